@@ -321,7 +321,6 @@ func (v *AppBackups) GetBackupPolicy() model.BackupPolicy { return v.BackupPolic
 func (v *AppBackups) GetVolumeRecords() []model.VolumeRecord { return v.VolumeRecords }
 
 func (v *AppBackups) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -573,7 +572,6 @@ type BackUpVolumeBackUpVolumeBackUpVolumePayload struct {
 func (v *BackUpVolumeBackUpVolumeBackUpVolumePayload) GetJob() *model.VolumeJob { return v.Job }
 
 func (v *BackUpVolumeBackUpVolumeBackUpVolumePayload) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -692,7 +690,6 @@ func (v *CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload) GetJob() *model.V
 }
 
 func (v *CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -1350,7 +1347,6 @@ func (v *Evidence) GetClockSkew() *time.Duration { return v.ClockSkew }
 func (v *Evidence) GetExitCode() *int { return v.ExitCode }
 
 func (v *Evidence) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -1583,7 +1579,6 @@ type HeartbeatResponse struct {
 func (v *HeartbeatResponse) GetHeartbeat() *model.Beat { return v.Heartbeat }
 
 func (v *HeartbeatResponse) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -1777,7 +1772,6 @@ func (v *ImageConfig) GetLabels() model.Map { return v.Labels }
 func (v *ImageConfig) GetCheck() *model.Check { return v.Check }
 
 func (v *ImageConfig) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -2792,7 +2786,6 @@ func (v *ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge) GetNode(
 }
 
 func (v *ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -2901,7 +2894,6 @@ func (v *ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEd
 }
 
 func (v *ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -3512,7 +3504,6 @@ type ReadAssignmentsResponse struct {
 func (v *ReadAssignmentsResponse) GetAssignments() *model.Assignments { return v.Assignments }
 
 func (v *ReadAssignmentsResponse) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -3674,7 +3665,6 @@ func (v *Recovery) GetApp() *App { return v.App }
 func (v *Recovery) GetJobs() []model.VolumeJob { return v.Jobs }
 
 func (v *Recovery) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -4105,7 +4095,6 @@ func (v *ReleaseSpec) GetStableFor() time.Duration { return v.StableFor }
 func (v *ReleaseSpec) GetDrainFor() time.Duration { return v.DrainFor }
 
 func (v *ReleaseSpec) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -4721,7 +4710,6 @@ type RestoreVolumeRestoreVolumeRestoreVolumePayload struct {
 func (v *RestoreVolumeRestoreVolumeRestoreVolumePayload) GetJob() *model.VolumeJob { return v.Job }
 
 func (v *RestoreVolumeRestoreVolumeRestoreVolumePayload) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -4976,7 +4964,6 @@ func (v *Rollout) GetUnavailable() int { return v.Unavailable }
 func (v *Rollout) GetDeadline() time.Duration { return v.Deadline }
 
 func (v *Rollout) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -5180,7 +5167,6 @@ func (v *ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload) GetJob() *m
 }
 
 func (v *ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -5271,7 +5257,6 @@ func (v *ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload)
 }
 
 func (v *ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -5399,7 +5384,6 @@ func (v *ServerInfo) GetUnhealthyAfter() time.Duration { return v.UnhealthyAfter
 func (v *ServerInfo) GetPruneAfter() time.Duration { return v.PruneAfter }
 
 func (v *ServerInfo) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -5767,7 +5751,6 @@ func (v *Service) GetRemovedAt() *time.Time { return v.RemovedAt }
 func (v *Service) GetRevision() int64 { return v.Revision }
 
 func (v *Service) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -6529,7 +6512,6 @@ func (v *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload) GetJob()
 }
 
 func (v *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -6701,7 +6683,6 @@ type VolumeJobByIDResponse struct {
 func (v *VolumeJobByIDResponse) GetVolumeJob() *model.VolumeJob { return v.VolumeJob }
 
 func (v *VolumeJobByIDResponse) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -6776,7 +6757,6 @@ type VolumeRecordByNameResponse struct {
 func (v *VolumeRecordByNameResponse) GetVolumeRecord() *model.VolumeRecord { return v.VolumeRecord }
 
 func (v *VolumeRecordByNameResponse) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -7404,7 +7384,6 @@ func (v *Why) GetBecause() []string { return v.Explanation.Because }
 func (v *Why) GetRemedies() []model.Remedy { return v.Explanation.Remedies }
 
 func (v *Why) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -7591,7 +7570,6 @@ type __CreateJoinTokenInput struct {
 func (v *__CreateJoinTokenInput) GetInput() model.CreateJoinTokenInput { return v.Input }
 
 func (v *__CreateJoinTokenInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -7662,7 +7640,6 @@ type __CreateSignInInput struct {
 func (v *__CreateSignInInput) GetTtl() time.Duration { return v.Ttl }
 
 func (v *__CreateSignInInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -7733,7 +7710,6 @@ type __DeployAppInput struct {
 func (v *__DeployAppInput) GetInput() model.DeployAppInput { return v.Input }
 
 func (v *__DeployAppInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -7804,7 +7780,6 @@ type __DeployServiceInput struct {
 func (v *__DeployServiceInput) GetInput() model.DeployServiceInput { return v.Input }
 
 func (v *__DeployServiceInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -7883,7 +7858,6 @@ type __DrainNodeInput struct {
 func (v *__DrainNodeInput) GetInput() model.DrainNodeInput { return v.Input }
 
 func (v *__DrainNodeInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -8062,7 +8036,6 @@ type __LaunchInstanceInput struct {
 func (v *__LaunchInstanceInput) GetInput() model.LaunchInstanceInput { return v.Input }
 
 func (v *__LaunchInstanceInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -8405,7 +8378,6 @@ type __PlanAppInput struct {
 func (v *__PlanAppInput) GetInput() model.DeployAppInput { return v.Input }
 
 func (v *__PlanAppInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -8496,7 +8468,6 @@ func (v *__PullImageInput) GetId() string { return v.Id }
 func (v *__PullImageInput) GetWait() *time.Duration { return v.Wait }
 
 func (v *__PullImageInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -8643,7 +8614,6 @@ type __RegisterInput struct {
 func (v *__RegisterInput) GetInput() model.RegisterInput { return v.Input }
 
 func (v *__RegisterInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -8722,7 +8692,6 @@ type __RegisterServiceInput struct {
 func (v *__RegisterServiceInput) GetInput() model.RegisterServiceInput { return v.Input }
 
 func (v *__RegisterServiceInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -8961,7 +8930,6 @@ func (v *__RotateAccessKeyInput) GetId() string { return v.Id }
 func (v *__RotateAccessKeyInput) GetOverlap() *time.Duration { return v.Overlap }
 
 func (v *__RotateAccessKeyInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -9074,7 +9042,6 @@ func (v *__ScheduleVolumeBackupsInput) GetName() string { return v.Name }
 func (v *__ScheduleVolumeBackupsInput) GetEvery() time.Duration { return v.Every }
 
 func (v *__ScheduleVolumeBackupsInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}

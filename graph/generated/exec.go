@@ -21596,6 +21596,7 @@ func (ec *executionContext) _AcceptVolumePayload_volume(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AcceptVolumePayload_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AcceptVolumePayload",
@@ -21628,6 +21629,7 @@ func (ec *executionContext) _AcceptVolumePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AcceptVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AcceptVolumePayload", field, false, false, "Int64")
 }
@@ -21651,6 +21653,7 @@ func (ec *executionContext) _AccessKey_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
 }
@@ -21674,6 +21677,7 @@ func (ec *executionContext) _AccessKey_name(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "String")
 }
@@ -21697,6 +21701,7 @@ func (ec *executionContext) _AccessKey_role(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Role")
 }
@@ -21720,6 +21725,7 @@ func (ec *executionContext) _AccessKey_scope(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_scope(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKey",
@@ -21752,6 +21758,7 @@ func (ec *executionContext) _AccessKey_nodeUid(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_nodeUid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
 }
@@ -21775,6 +21782,7 @@ func (ec *executionContext) _AccessKey_parent(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_parent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
 }
@@ -21798,6 +21806,7 @@ func (ec *executionContext) _AccessKey_status(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, true, true, "KeyStatus")
 }
@@ -21821,6 +21830,7 @@ func (ec *executionContext) _AccessKey_createdAt(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -21844,6 +21854,7 @@ func (ec *executionContext) _AccessKey_createdBy(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_createdBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "String")
 }
@@ -21867,6 +21878,7 @@ func (ec *executionContext) _AccessKey_expiresAt(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -21890,6 +21902,7 @@ func (ec *executionContext) _AccessKey_revokedAt(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_revokedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -21913,6 +21926,7 @@ func (ec *executionContext) _AccessKey_lastUsedAt(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_lastUsedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, true, true, "Time")
 }
@@ -21936,6 +21950,7 @@ func (ec *executionContext) _AccessKey_formerUntil(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_formerUntil(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -21959,6 +21974,7 @@ func (ec *executionContext) _AccessKey_revision(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Int64")
 }
@@ -21982,6 +21998,7 @@ func (ec *executionContext) _AccessKeyConnection_edges(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKeyConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKeyConnection",
@@ -22014,6 +22031,7 @@ func (ec *executionContext) _AccessKeyConnection_pageInfo(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKeyConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKeyConnection",
@@ -22046,6 +22064,7 @@ func (ec *executionContext) _AccessKeyConnection_totalCount(ctx context.Context,
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKeyConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKeyConnection", field, true, false, "Int")
 }
@@ -22069,6 +22088,7 @@ func (ec *executionContext) _AccessKeyEdge_cursor(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKeyEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKeyEdge", field, false, false, "String")
 }
@@ -22092,6 +22112,7 @@ func (ec *executionContext) _AccessKeyEdge_node(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKeyEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKeyEdge",
@@ -22124,6 +22145,7 @@ func (ec *executionContext) _AdoptInstancePayload_instance(ctx context.Context, 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AdoptInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AdoptInstancePayload",
@@ -22156,6 +22178,7 @@ func (ec *executionContext) _AdoptInstancePayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AdoptInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AdoptInstancePayload", field, false, false, "Int64")
 }
@@ -22179,6 +22202,7 @@ func (ec *executionContext) _AgentRequest_id(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AgentRequest_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AgentRequest", field, false, false, "Int64")
 }
@@ -22202,6 +22226,7 @@ func (ec *executionContext) _AgentRequest_log(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AgentRequest_log(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AgentRequest",
@@ -22234,6 +22259,7 @@ func (ec *executionContext) _AgentRequest_check(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AgentRequest_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AgentRequest",
@@ -22266,6 +22292,7 @@ func (ec *executionContext) _AgentRequest_exec(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AgentRequest_exec(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AgentRequest",
@@ -22298,6 +22325,7 @@ func (ec *executionContext) _AnswerAgentRequestPayload_wanted(ctx context.Contex
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AnswerAgentRequestPayload_wanted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AnswerAgentRequestPayload", field, false, false, "Boolean")
 }
@@ -22321,6 +22349,7 @@ func (ec *executionContext) _App_id(ctx context.Context, field graphql.Collected
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "ID")
 }
@@ -22344,6 +22373,7 @@ func (ec *executionContext) _App_project(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "String")
 }
@@ -22367,6 +22397,7 @@ func (ec *executionContext) _App_name(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "String")
 }
@@ -22390,6 +22421,7 @@ func (ec *executionContext) _App_replicas(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_replicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22413,6 +22445,7 @@ func (ec *executionContext) _App_readyReplicas(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_readyReplicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22436,6 +22469,7 @@ func (ec *executionContext) _App_updatedReplicas(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_updatedReplicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22459,6 +22493,7 @@ func (ec *executionContext) _App_waitingReplicas(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_waitingReplicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22482,6 +22517,7 @@ func (ec *executionContext) _App_status(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "AppStatus")
 }
@@ -22505,6 +22541,7 @@ func (ec *executionContext) _App_statusReason(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "String")
 }
@@ -22528,6 +22565,7 @@ func (ec *executionContext) _App_desired(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "DesiredStatus")
 }
@@ -22551,6 +22589,7 @@ func (ec *executionContext) _App_paused(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_paused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Boolean")
 }
@@ -22574,6 +22613,7 @@ func (ec *executionContext) _App_targetRelease(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_targetRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22597,6 +22637,7 @@ func (ec *executionContext) _App_currentRelease(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_currentRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22620,6 +22661,7 @@ func (ec *executionContext) _App_previousRelease(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_previousRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22643,6 +22685,7 @@ func (ec *executionContext) _App_latestRelease(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_latestRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22666,6 +22709,7 @@ func (ec *executionContext) _App_rollout(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_rollout(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "App",
@@ -22698,6 +22742,7 @@ func (ec *executionContext) _App_backupPolicy(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_backupPolicy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "App",
@@ -22730,6 +22775,7 @@ func (ec *executionContext) _App_volumeRecords(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_volumeRecords(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "App",
@@ -22762,6 +22808,7 @@ func (ec *executionContext) _App_releases(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_releases(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "App",
@@ -22794,6 +22841,7 @@ func (ec *executionContext) _App_services(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "App",
@@ -22826,6 +22874,7 @@ func (ec *executionContext) _App_createdAt(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Time")
 }
@@ -22849,6 +22898,7 @@ func (ec *executionContext) _App_revision(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int64")
 }
@@ -22872,6 +22922,7 @@ func (ec *executionContext) _App_why(ctx context.Context, field graphql.Collecte
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_App_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "App",
@@ -22904,6 +22955,7 @@ func (ec *executionContext) _AppChange_type(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "EventType")
 }
@@ -22927,6 +22979,7 @@ func (ec *executionContext) _AppChange_cursor(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, true, false, "Cursor")
 }
@@ -22950,6 +23003,7 @@ func (ec *executionContext) _AppChange_revision(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "Int64")
 }
@@ -22973,6 +23027,7 @@ func (ec *executionContext) _AppChange_at(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "Time")
 }
@@ -22996,6 +23051,7 @@ func (ec *executionContext) _AppChange_kind(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, true, false, "ChangeKind")
 }
@@ -23019,6 +23075,7 @@ func (ec *executionContext) _AppChange_reason(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
 }
@@ -23042,6 +23099,7 @@ func (ec *executionContext) _AppChange_actor(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
 }
@@ -23065,6 +23123,7 @@ func (ec *executionContext) _AppChange_actorKey(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "ID")
 }
@@ -23088,6 +23147,7 @@ func (ec *executionContext) _AppChange_actorAddr(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
 }
@@ -23111,6 +23171,7 @@ func (ec *executionContext) _AppChange_previousStatus(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
 }
@@ -23134,6 +23195,7 @@ func (ec *executionContext) _AppChange_status(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
 }
@@ -23157,6 +23219,7 @@ func (ec *executionContext) _AppChange_left(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "Boolean")
 }
@@ -23180,6 +23243,7 @@ func (ec *executionContext) _AppChange_app(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppChange_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppChange",
@@ -23212,6 +23276,7 @@ func (ec *executionContext) _AppConnection_edges(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppConnection",
@@ -23244,6 +23309,7 @@ func (ec *executionContext) _AppConnection_pageInfo(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppConnection",
@@ -23276,6 +23342,7 @@ func (ec *executionContext) _AppConnection_totalCount(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppConnection", field, true, false, "Int")
 }
@@ -23299,6 +23366,7 @@ func (ec *executionContext) _AppEdge_cursor(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppEdge", field, false, false, "String")
 }
@@ -23322,6 +23390,7 @@ func (ec *executionContext) _AppEdge_node(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppEdge",
@@ -23354,6 +23423,7 @@ func (ec *executionContext) _AppPlan_creates(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppPlan_creates(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppPlan", field, false, false, "Boolean")
 }
@@ -23377,6 +23447,7 @@ func (ec *executionContext) _AppPlan_release(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppPlan_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppPlan", field, false, false, "Int")
 }
@@ -23400,6 +23471,7 @@ func (ec *executionContext) _AppPlan_changes(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppPlan_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppPlan",
@@ -23432,6 +23504,7 @@ func (ec *executionContext) _AppPlan_placements(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppPlan_placements(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppPlan",
@@ -23464,6 +23537,7 @@ func (ec *executionContext) _AppPlan_volumes(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppPlan_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppPlan",
@@ -23496,6 +23570,7 @@ func (ec *executionContext) _AppPlan_warnings(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AppPlan_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppPlan",
@@ -23528,6 +23603,7 @@ func (ec *executionContext) _Assignment_id(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "ID")
 }
@@ -23551,6 +23627,7 @@ func (ec *executionContext) _Assignment_generation(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int64")
 }
@@ -23574,6 +23651,7 @@ func (ec *executionContext) _Assignment_machine(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23597,6 +23675,7 @@ func (ec *executionContext) _Assignment_desired(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "DesiredStatus")
 }
@@ -23620,6 +23699,7 @@ func (ec *executionContext) _Assignment_ended(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_ended(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Boolean")
 }
@@ -23643,6 +23723,7 @@ func (ec *executionContext) _Assignment_name(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23666,6 +23747,7 @@ func (ec *executionContext) _Assignment_baseImage(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_baseImage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23689,6 +23771,7 @@ func (ec *executionContext) _Assignment_imageDigest(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_imageDigest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23712,6 +23795,7 @@ func (ec *executionContext) _Assignment_command(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23735,6 +23819,7 @@ func (ec *executionContext) _Assignment_env(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Map")
 }
@@ -23758,6 +23843,7 @@ func (ec *executionContext) _Assignment_cpuLimit(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int")
 }
@@ -23781,6 +23867,7 @@ func (ec *executionContext) _Assignment_memLimitMb(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int")
 }
@@ -23804,6 +23891,7 @@ func (ec *executionContext) _Assignment_addr(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23827,6 +23915,7 @@ func (ec *executionContext) _Assignment_volumes(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignment",
@@ -23859,6 +23948,7 @@ func (ec *executionContext) _Assignment_diskLimitMb(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_diskLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int")
 }
@@ -23882,6 +23972,7 @@ func (ec *executionContext) _Assignment_drain(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_drain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Duration")
 }
@@ -23905,6 +23996,7 @@ func (ec *executionContext) _Assignment_services(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignment",
@@ -23937,6 +24029,7 @@ func (ec *executionContext) _Assignment_entrypoint(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_entrypoint(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23960,6 +24053,7 @@ func (ec *executionContext) _Assignment_idle(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_idle(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Boolean")
 }
@@ -23983,6 +24077,7 @@ func (ec *executionContext) _Assignment_capabilities(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_capabilities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -24006,6 +24101,7 @@ func (ec *executionContext) _Assignment_lease(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_lease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Duration")
 }
@@ -24029,6 +24125,7 @@ func (ec *executionContext) _Assignment_runtime(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_runtime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignment",
@@ -24061,6 +24158,7 @@ func (ec *executionContext) _Assignments_epoch(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignments_epoch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "String")
 }
@@ -24084,6 +24182,7 @@ func (ec *executionContext) _Assignments_desiredRevision(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignments_desiredRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "Int64")
 }
@@ -24107,6 +24206,7 @@ func (ec *executionContext) _Assignments_subnet(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignments_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "String")
 }
@@ -24130,6 +24230,7 @@ func (ec *executionContext) _Assignments_instances(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignments_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignments",
@@ -24162,6 +24263,7 @@ func (ec *executionContext) _Assignments_removeVolumes(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignments_removeVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "String")
 }
@@ -24185,6 +24287,7 @@ func (ec *executionContext) _Assignments_volumeTasks(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignments_volumeTasks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignments",
@@ -24217,6 +24320,7 @@ func (ec *executionContext) _Assignments_volumes(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignments_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignments",
@@ -24249,6 +24353,7 @@ func (ec *executionContext) _AuditConnection_edges(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AuditConnection",
@@ -24281,6 +24386,7 @@ func (ec *executionContext) _AuditConnection_pageInfo(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AuditConnection",
@@ -24313,6 +24419,7 @@ func (ec *executionContext) _AuditEdge_cursor(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEdge", field, false, false, "String")
 }
@@ -24336,6 +24443,7 @@ func (ec *executionContext) _AuditEdge_node(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AuditEdge",
@@ -24368,6 +24476,7 @@ func (ec *executionContext) _AuditEntry_at(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "Time")
 }
@@ -24391,6 +24500,7 @@ func (ec *executionContext) _AuditEntry_key(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "ID")
 }
@@ -24414,6 +24524,7 @@ func (ec *executionContext) _AuditEntry_name(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -24437,6 +24548,7 @@ func (ec *executionContext) _AuditEntry_addr(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -24460,6 +24572,7 @@ func (ec *executionContext) _AuditEntry_action(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -24483,6 +24596,7 @@ func (ec *executionContext) _AuditEntry_target(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -24506,6 +24620,7 @@ func (ec *executionContext) _AuditEntry_outcome(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_outcome(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -24529,6 +24644,7 @@ func (ec *executionContext) _AuditEntry_reason(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -24552,6 +24668,7 @@ func (ec *executionContext) _AuditEntry_count(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "Int")
 }
@@ -24575,6 +24692,7 @@ func (ec *executionContext) _BackUpVolumePayload_job(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_BackUpVolumePayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "BackUpVolumePayload",
@@ -24607,6 +24725,7 @@ func (ec *executionContext) _BackUpVolumePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_BackUpVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackUpVolumePayload", field, false, false, "Int64")
 }
@@ -24630,6 +24749,7 @@ func (ec *executionContext) _Backup_at(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Backup_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "Time")
 }
@@ -24653,6 +24773,7 @@ func (ec *executionContext) _Backup_revision(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Backup_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "Int64")
 }
@@ -24676,6 +24797,7 @@ func (ec *executionContext) _Backup_size(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Backup_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "Int64")
 }
@@ -24699,6 +24821,7 @@ func (ec *executionContext) _Backup_target(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Backup_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "String")
 }
@@ -24722,6 +24845,7 @@ func (ec *executionContext) _BackupPolicy_every(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_BackupPolicy_every(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Duration")
 }
@@ -24745,6 +24869,7 @@ func (ec *executionContext) _BackupPolicy_keep(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_BackupPolicy_keep(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Int")
 }
@@ -24768,6 +24893,7 @@ func (ec *executionContext) _BackupPolicy_keepDays(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_BackupPolicy_keepDays(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Int")
 }
@@ -24791,6 +24917,7 @@ func (ec *executionContext) _BackupPolicy_pause(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_BackupPolicy_pause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Duration")
 }
@@ -24814,6 +24941,7 @@ func (ec *executionContext) _BackupPolicy_before(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_BackupPolicy_before(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "String")
 }
@@ -24837,6 +24965,7 @@ func (ec *executionContext) _BackupPolicy_after(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_BackupPolicy_after(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "String")
 }
@@ -24860,6 +24989,7 @@ func (ec *executionContext) _BackupPolicy_verifyEvery(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_BackupPolicy_verifyEvery(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Duration")
 }
@@ -24883,6 +25013,7 @@ func (ec *executionContext) _Brake_state(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Brake_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "ConditionStatus")
 }
@@ -24906,6 +25037,7 @@ func (ec *executionContext) _Brake_reason(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Brake_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "String")
 }
@@ -24929,6 +25061,7 @@ func (ec *executionContext) _Brake_since(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Brake_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "Time")
 }
@@ -24952,6 +25085,7 @@ func (ec *executionContext) _Brake_releasesAt(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Brake_releasesAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "Time")
 }
@@ -24975,6 +25109,7 @@ func (ec *executionContext) _CancelVolumeJobPayload_job(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_CancelVolumeJobPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CancelVolumeJobPayload",
@@ -25007,6 +25142,7 @@ func (ec *executionContext) _CancelVolumeJobPayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CancelVolumeJobPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CancelVolumeJobPayload", field, false, false, "Int64")
 }
@@ -25030,6 +25166,7 @@ func (ec *executionContext) _Capacity_cpuPercent(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Capacity_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Capacity", field, false, false, "Int")
 }
@@ -25053,6 +25190,7 @@ func (ec *executionContext) _Capacity_memoryMb(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Capacity_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Capacity", field, false, false, "Int")
 }
@@ -25076,6 +25214,7 @@ func (ec *executionContext) _Capacity_instances(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Capacity_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Capacity", field, false, false, "Int")
 }
@@ -25099,6 +25238,7 @@ func (ec *executionContext) _CertificateAuthority_pin(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CertificateAuthority_pin(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "String")
 }
@@ -25122,6 +25262,7 @@ func (ec *executionContext) _CertificateAuthority_notBefore(ctx context.Context,
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CertificateAuthority_notBefore(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Time")
 }
@@ -25145,6 +25286,7 @@ func (ec *executionContext) _CertificateAuthority_notAfter(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CertificateAuthority_notAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Time")
 }
@@ -25168,6 +25310,7 @@ func (ec *executionContext) _CertificateAuthority_issues(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CertificateAuthority_issues(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Boolean")
 }
@@ -25191,6 +25334,7 @@ func (ec *executionContext) _CertificateAuthority_certificate(ctx context.Contex
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CertificateAuthority_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "String")
 }
@@ -25214,6 +25358,7 @@ func (ec *executionContext) _Change_revision(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Int64")
 }
@@ -25237,6 +25382,7 @@ func (ec *executionContext) _Change_cursor(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, true, false, "Cursor")
 }
@@ -25260,6 +25406,7 @@ func (ec *executionContext) _Change_at(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Time")
 }
@@ -25283,6 +25430,7 @@ func (ec *executionContext) _Change_kind(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "ChangeKind")
 }
@@ -25306,6 +25454,7 @@ func (ec *executionContext) _Change_objectId(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "ID")
 }
@@ -25329,6 +25478,7 @@ func (ec *executionContext) _Change_reason(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -25352,6 +25502,7 @@ func (ec *executionContext) _Change_actor(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -25375,6 +25526,7 @@ func (ec *executionContext) _Change_actorKey(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "ID")
 }
@@ -25398,6 +25550,7 @@ func (ec *executionContext) _Change_actorAddr(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -25421,6 +25574,7 @@ func (ec *executionContext) _Change_previousStatus(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -25444,6 +25598,7 @@ func (ec *executionContext) _Change_status(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -25467,6 +25622,7 @@ func (ec *executionContext) _Change_previousRevision(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_previousRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Int64")
 }
@@ -25490,6 +25646,7 @@ func (ec *executionContext) _Change_deleted(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_deleted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Boolean")
 }
@@ -25513,6 +25670,7 @@ func (ec *executionContext) _Change_node(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25545,6 +25703,7 @@ func (ec *executionContext) _Change_instance(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25577,6 +25736,7 @@ func (ec *executionContext) _Change_service(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25609,6 +25769,7 @@ func (ec *executionContext) _Change_condition(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_condition(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25641,6 +25802,7 @@ func (ec *executionContext) _Change_image(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25673,6 +25835,7 @@ func (ec *executionContext) _Change_app(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25705,6 +25868,7 @@ func (ec *executionContext) _Change_release(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25737,6 +25901,7 @@ func (ec *executionContext) _Change_objectName(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_objectName(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, true, false, "String")
 }
@@ -25760,6 +25925,7 @@ func (ec *executionContext) _ChangeConnection_edges(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ChangeConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ChangeConnection",
@@ -25792,6 +25958,7 @@ func (ec *executionContext) _ChangeConnection_pageInfo(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ChangeConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ChangeConnection",
@@ -25824,6 +25991,7 @@ func (ec *executionContext) _ChangeConnection_oldest(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ChangeConnection_oldest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ChangeConnection", field, false, false, "Cursor")
 }
@@ -25847,6 +26015,7 @@ func (ec *executionContext) _ChangeEdge_cursor(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ChangeEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ChangeEdge", field, false, false, "Cursor")
 }
@@ -25870,6 +26039,7 @@ func (ec *executionContext) _ChangeEdge_node(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ChangeEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ChangeEdge",
@@ -25902,6 +26072,7 @@ func (ec *executionContext) _Check_name(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -25925,6 +26096,7 @@ func (ec *executionContext) _Check_kind(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "CheckKind")
 }
@@ -25948,6 +26120,7 @@ func (ec *executionContext) _Check_command(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -25971,6 +26144,7 @@ func (ec *executionContext) _Check_port(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -25994,6 +26168,7 @@ func (ec *executionContext) _Check_path(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -26017,6 +26192,7 @@ func (ec *executionContext) _Check_tls(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_tls(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Boolean")
 }
@@ -26040,6 +26216,7 @@ func (ec *executionContext) _Check_skipVerify(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_skipVerify(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Boolean")
 }
@@ -26063,6 +26240,7 @@ func (ec *executionContext) _Check_status(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -26086,6 +26264,7 @@ func (ec *executionContext) _Check_body(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_body(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -26109,6 +26288,7 @@ func (ec *executionContext) _Check_interval(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_interval(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -26132,6 +26312,7 @@ func (ec *executionContext) _Check_timeout(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_timeout(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -26155,6 +26336,7 @@ func (ec *executionContext) _Check_tries(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_tries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -26178,6 +26360,7 @@ func (ec *executionContext) _Check_pause(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_pause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -26201,6 +26384,7 @@ func (ec *executionContext) _Check_initialDelay(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_initialDelay(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -26224,6 +26408,7 @@ func (ec *executionContext) _Check_failAfter(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_failAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -26247,6 +26432,7 @@ func (ec *executionContext) _Check_passAfter(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_passAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -26270,6 +26456,7 @@ func (ec *executionContext) _Check_startPeriod(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_startPeriod(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -26293,6 +26480,7 @@ func (ec *executionContext) _CheckRequest_service(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckRequest_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "ID")
 }
@@ -26316,6 +26504,7 @@ func (ec *executionContext) _CheckRequest_check(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckRequest_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "String")
 }
@@ -26339,6 +26528,7 @@ func (ec *executionContext) _CheckRequest_status(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckRequest_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "CheckStatus")
 }
@@ -26362,6 +26552,7 @@ func (ec *executionContext) _CheckRequest_output(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckRequest_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "String")
 }
@@ -26385,6 +26576,7 @@ func (ec *executionContext) _CheckResult_name(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckResult_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "String")
 }
@@ -26408,6 +26600,7 @@ func (ec *executionContext) _CheckResult_status(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckResult_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "CheckStatus")
 }
@@ -26431,6 +26624,7 @@ func (ec *executionContext) _CheckResult_since(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckResult_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "Time")
 }
@@ -26454,6 +26648,7 @@ func (ec *executionContext) _CheckResult_output(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckResult_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "String")
 }
@@ -26477,6 +26672,7 @@ func (ec *executionContext) _CheckResult_at(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckResult_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "Time")
 }
@@ -26500,6 +26696,7 @@ func (ec *executionContext) _ClusterHealth_status(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ClusterHealth", field, false, false, "HealthStatus")
 }
@@ -26523,6 +26720,7 @@ func (ec *executionContext) _ClusterHealth_degradedBecause(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_degradedBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26555,6 +26753,7 @@ func (ec *executionContext) _ClusterHealth_nodes(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26587,6 +26786,7 @@ func (ec *executionContext) _ClusterHealth_instances(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26619,6 +26819,7 @@ func (ec *executionContext) _ClusterHealth_conditions(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_conditions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26651,6 +26852,7 @@ func (ec *executionContext) _ClusterHealth_nodeConditions(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_nodeConditions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26683,6 +26885,7 @@ func (ec *executionContext) _ClusterHealth_brake(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_brake(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26715,6 +26918,7 @@ func (ec *executionContext) _ClusterHealth_revision(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ClusterHealth", field, false, false, "Int64")
 }
@@ -26738,6 +26942,7 @@ func (ec *executionContext) _ClusterHealth_lastBackup(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_lastBackup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26770,6 +26975,7 @@ func (ec *executionContext) _ClusterHealth_why(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26802,6 +27008,7 @@ func (ec *executionContext) _Condition_name(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Condition_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "ConditionName")
 }
@@ -26825,6 +27032,7 @@ func (ec *executionContext) _Condition_status(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Condition_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "ConditionStatus")
 }
@@ -26848,6 +27056,7 @@ func (ec *executionContext) _Condition_reason(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Condition_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "String")
 }
@@ -26871,6 +27080,7 @@ func (ec *executionContext) _Condition_since(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Condition_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "Time")
 }
@@ -26894,6 +27104,7 @@ func (ec *executionContext) _Condition_until(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Condition_until(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "Time")
 }
@@ -26917,6 +27128,7 @@ func (ec *executionContext) _CordonNodePayload_node(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_CordonNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CordonNodePayload",
@@ -26949,6 +27161,7 @@ func (ec *executionContext) _CordonNodePayload_revision(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CordonNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CordonNodePayload", field, false, false, "Int64")
 }
@@ -26972,6 +27185,7 @@ func (ec *executionContext) _CreateAccessKeyPayload_accessKey(ctx context.Contex
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CreateAccessKeyPayload",
@@ -27004,6 +27218,7 @@ func (ec *executionContext) _CreateAccessKeyPayload_text(ctx context.Context, fi
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateAccessKeyPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateAccessKeyPayload", field, false, false, "String")
 }
@@ -27027,6 +27242,7 @@ func (ec *executionContext) _CreateAccessKeyPayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateAccessKeyPayload", field, false, false, "Int64")
 }
@@ -27050,6 +27266,7 @@ func (ec *executionContext) _CreateJoinTokenPayload_joinToken(ctx context.Contex
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateJoinTokenPayload_joinToken(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CreateJoinTokenPayload",
@@ -27082,6 +27299,7 @@ func (ec *executionContext) _CreateJoinTokenPayload_text(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateJoinTokenPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateJoinTokenPayload", field, false, false, "String")
 }
@@ -27105,6 +27323,7 @@ func (ec *executionContext) _CreateJoinTokenPayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateJoinTokenPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateJoinTokenPayload", field, false, false, "Int64")
 }
@@ -27128,6 +27347,7 @@ func (ec *executionContext) _CreateSignInPayload_path(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateSignInPayload_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "String")
 }
@@ -27151,6 +27371,7 @@ func (ec *executionContext) _CreateSignInPayload_expiresAt(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateSignInPayload_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "Time")
 }
@@ -27174,6 +27395,7 @@ func (ec *executionContext) _CreateSignInPayload_consolePath(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateSignInPayload_consolePath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "String")
 }
@@ -27197,6 +27419,7 @@ func (ec *executionContext) _DegradedReason_code(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DegradedReason_code(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "String")
 }
@@ -27220,6 +27443,7 @@ func (ec *executionContext) _DegradedReason_objects(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DegradedReason_objects(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "ID")
 }
@@ -27243,6 +27467,7 @@ func (ec *executionContext) _DegradedReason_count(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DegradedReason_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "Int")
 }
@@ -27266,6 +27491,7 @@ func (ec *executionContext) _DegradedReason_message(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DegradedReason_message(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "String")
 }
@@ -27289,6 +27515,7 @@ func (ec *executionContext) _DeployAppPayload_app(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeployAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployAppPayload",
@@ -27321,6 +27548,7 @@ func (ec *executionContext) _DeployAppPayload_release(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeployAppPayload_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployAppPayload",
@@ -27353,6 +27581,7 @@ func (ec *executionContext) _DeployAppPayload_changes(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeployAppPayload_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployAppPayload",
@@ -27385,6 +27614,7 @@ func (ec *executionContext) _DeployAppPayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeployAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DeployAppPayload", field, false, false, "Int64")
 }
@@ -27408,6 +27638,7 @@ func (ec *executionContext) _DeployAppPayload_volumes(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeployAppPayload_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployAppPayload",
@@ -27440,6 +27671,7 @@ func (ec *executionContext) _DeployAppPayload_warnings(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeployAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployAppPayload",
@@ -27472,6 +27704,7 @@ func (ec *executionContext) _DeployServicePayload_service(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeployServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployServicePayload",
@@ -27504,6 +27737,7 @@ func (ec *executionContext) _DeployServicePayload_warnings(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeployServicePayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployServicePayload",
@@ -27536,6 +27770,7 @@ func (ec *executionContext) _DeployServicePayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeployServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DeployServicePayload", field, false, false, "Int64")
 }
@@ -27559,6 +27794,7 @@ func (ec *executionContext) _DeregisterPayload_registration(ctx context.Context,
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeregisterPayload_registration(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeregisterPayload",
@@ -27591,6 +27827,7 @@ func (ec *executionContext) _DeregisterPayload_revision(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeregisterPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DeregisterPayload", field, false, false, "Int64")
 }
@@ -27614,6 +27851,7 @@ func (ec *executionContext) _Difference_kind(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Difference_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Difference", field, false, false, "DifferenceKind")
 }
@@ -27637,6 +27875,7 @@ func (ec *executionContext) _Difference_before(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Difference_before(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Difference",
@@ -27669,6 +27908,7 @@ func (ec *executionContext) _Difference_after(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Difference_after(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Difference",
@@ -27701,6 +27941,7 @@ func (ec *executionContext) _Difference_fields(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Difference_fields(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Difference",
@@ -27733,6 +27974,7 @@ func (ec *executionContext) _DifferenceConnection_edges(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DifferenceConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DifferenceConnection",
@@ -27765,6 +28007,7 @@ func (ec *executionContext) _DifferenceConnection_pageInfo(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DifferenceConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DifferenceConnection",
@@ -27797,6 +28040,7 @@ func (ec *executionContext) _DifferenceConnection_totalCount(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DifferenceConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DifferenceConnection", field, false, false, "Int")
 }
@@ -27820,6 +28064,7 @@ func (ec *executionContext) _DifferenceEdge_cursor(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DifferenceEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DifferenceEdge", field, false, false, "String")
 }
@@ -27843,6 +28088,7 @@ func (ec *executionContext) _DifferenceEdge_node(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DifferenceEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DifferenceEdge",
@@ -27875,6 +28121,7 @@ func (ec *executionContext) _Drain_since(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Drain_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Time")
 }
@@ -27898,6 +28145,7 @@ func (ec *executionContext) _Drain_deadline(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Drain_deadline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Time")
 }
@@ -27921,6 +28169,7 @@ func (ec *executionContext) _Drain_stopping(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Drain_stopping(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Boolean")
 }
@@ -27944,6 +28193,7 @@ func (ec *executionContext) _Drain_done(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Drain_done(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Time")
 }
@@ -27967,6 +28217,7 @@ func (ec *executionContext) _Drain_removes(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Drain_removes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Boolean")
 }
@@ -27990,6 +28241,7 @@ func (ec *executionContext) _DrainNodePayload_node(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_DrainNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DrainNodePayload",
@@ -28022,6 +28274,7 @@ func (ec *executionContext) _DrainNodePayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DrainNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DrainNodePayload", field, false, false, "Int64")
 }
@@ -28045,6 +28298,7 @@ func (ec *executionContext) _Evidence_reason(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Evidence_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "String")
 }
@@ -28068,6 +28322,7 @@ func (ec *executionContext) _Evidence_lastBeat(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Evidence_lastBeat(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Time")
 }
@@ -28091,6 +28346,7 @@ func (ec *executionContext) _Evidence_silence(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Evidence_silence(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Duration")
 }
@@ -28114,6 +28370,7 @@ func (ec *executionContext) _Evidence_missedBeats(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Evidence_missedBeats(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Int")
 }
@@ -28137,6 +28394,7 @@ func (ec *executionContext) _Evidence_clockSkew(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Evidence_clockSkew(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Duration")
 }
@@ -28160,6 +28418,7 @@ func (ec *executionContext) _Evidence_exitCode(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Evidence_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Int")
 }
@@ -28183,6 +28442,7 @@ func (ec *executionContext) _ExecRequest_session(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_session(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "ID")
 }
@@ -28206,6 +28466,7 @@ func (ec *executionContext) _ExecRequest_machine(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -28229,6 +28490,7 @@ func (ec *executionContext) _ExecRequest_command(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -28252,6 +28514,7 @@ func (ec *executionContext) _ExecRequest_env(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Map")
 }
@@ -28275,6 +28538,7 @@ func (ec *executionContext) _ExecRequest_user(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -28298,6 +28562,7 @@ func (ec *executionContext) _ExecRequest_dir(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -28321,6 +28586,7 @@ func (ec *executionContext) _ExecRequest_terminal(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_terminal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Boolean")
 }
@@ -28344,6 +28610,7 @@ func (ec *executionContext) _ExecRequest_rows(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_rows(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Int")
 }
@@ -28367,6 +28634,7 @@ func (ec *executionContext) _ExecRequest_columns(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_columns(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Int")
 }
@@ -28390,6 +28658,7 @@ func (ec *executionContext) _ExecRequest_tools(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_tools(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Boolean")
 }
@@ -28413,6 +28682,7 @@ func (ec *executionContext) _FeedFinding_subject(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_FeedFinding_subject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FeedFinding", field, false, false, "String")
 }
@@ -28436,6 +28706,7 @@ func (ec *executionContext) _FeedFinding_damage(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_FeedFinding_damage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FeedFinding", field, false, false, "String")
 }
@@ -28459,6 +28730,7 @@ func (ec *executionContext) _FieldChange_field(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_FieldChange_field(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FieldChange", field, false, false, "String")
 }
@@ -28482,6 +28754,7 @@ func (ec *executionContext) _FieldChange_from(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_FieldChange_from(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FieldChange", field, false, false, "String")
 }
@@ -28505,6 +28778,7 @@ func (ec *executionContext) _FieldChange_to(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_FieldChange_to(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FieldChange", field, false, false, "String")
 }
@@ -28528,6 +28802,7 @@ func (ec *executionContext) _FileMount_path(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_FileMount_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FileMount", field, false, false, "String")
 }
@@ -28551,6 +28826,7 @@ func (ec *executionContext) _FileMount_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_FileMount_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FileMount", field, false, false, "String")
 }
@@ -28574,6 +28850,7 @@ func (ec *executionContext) _FileMount_writable(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_FileMount_writable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FileMount", field, false, false, "Boolean")
 }
@@ -28597,6 +28874,7 @@ func (ec *executionContext) _FileMount_uid(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_FileMount_uid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FileMount", field, false, false, "Int")
 }
@@ -28620,6 +28898,7 @@ func (ec *executionContext) _FileMount_gid(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_FileMount_gid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FileMount", field, false, false, "Int")
 }
@@ -28643,6 +28922,7 @@ func (ec *executionContext) _FileMount_mode(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_FileMount_mode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FileMount", field, false, false, "String")
 }
@@ -28666,6 +28946,7 @@ func (ec *executionContext) _ForgetNodePayload_node(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ForgetNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ForgetNodePayload",
@@ -28698,6 +28979,7 @@ func (ec *executionContext) _ForgetNodePayload_revision(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ForgetNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ForgetNodePayload", field, false, false, "Int64")
 }
@@ -28721,6 +29003,7 @@ func (ec *executionContext) _HealthChange_type(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "EventType")
 }
@@ -28744,6 +29027,7 @@ func (ec *executionContext) _HealthChange_cursor(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, true, false, "Cursor")
 }
@@ -28767,6 +29051,7 @@ func (ec *executionContext) _HealthChange_revision(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "Int64")
 }
@@ -28790,6 +29075,7 @@ func (ec *executionContext) _HealthChange_at(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "Time")
 }
@@ -28813,6 +29099,7 @@ func (ec *executionContext) _HealthChange_kind(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, true, false, "ChangeKind")
 }
@@ -28836,6 +29123,7 @@ func (ec *executionContext) _HealthChange_objectId(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "ID")
 }
@@ -28859,6 +29147,7 @@ func (ec *executionContext) _HealthChange_reason(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -28882,6 +29171,7 @@ func (ec *executionContext) _HealthChange_actor(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -28905,6 +29195,7 @@ func (ec *executionContext) _HealthChange_actorKey(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "ID")
 }
@@ -28928,6 +29219,7 @@ func (ec *executionContext) _HealthChange_actorAddr(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -28951,6 +29243,7 @@ func (ec *executionContext) _HealthChange_previousStatus(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -28974,6 +29267,7 @@ func (ec *executionContext) _HealthChange_status(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -28997,6 +29291,7 @@ func (ec *executionContext) _HealthChange_left(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "Boolean")
 }
@@ -29020,6 +29315,7 @@ func (ec *executionContext) _HealthChange_node(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -29052,6 +29348,7 @@ func (ec *executionContext) _HealthChange_instance(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -29084,6 +29381,7 @@ func (ec *executionContext) _HealthChange_service(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -29116,6 +29414,7 @@ func (ec *executionContext) _HealthChange_condition(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_condition(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -29148,6 +29447,7 @@ func (ec *executionContext) _HealthChange_app(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -29180,6 +29480,7 @@ func (ec *executionContext) _HeartbeatPayload_nextBeatIn(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HeartbeatPayload_nextBeatIn(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "Duration")
 }
@@ -29203,6 +29504,7 @@ func (ec *executionContext) _HeartbeatPayload_epoch(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HeartbeatPayload_epoch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "String")
 }
@@ -29226,6 +29528,7 @@ func (ec *executionContext) _HeartbeatPayload_desiredRevision(ctx context.Contex
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HeartbeatPayload_desiredRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "Int64")
 }
@@ -29249,6 +29552,7 @@ func (ec *executionContext) _HeartbeatPayload_reportSequence(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HeartbeatPayload_reportSequence(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "Int64")
 }
@@ -29272,6 +29576,7 @@ func (ec *executionContext) _HeartbeatPayload_peers(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HeartbeatPayload_peers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "String")
 }
@@ -29295,6 +29600,7 @@ func (ec *executionContext) _Image_name(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
 }
@@ -29318,6 +29624,7 @@ func (ec *executionContext) _Image_digest(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
 }
@@ -29341,6 +29648,7 @@ func (ec *executionContext) _Image_size(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
 }
@@ -29364,6 +29672,7 @@ func (ec *executionContext) _Image_sharedSize(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_sharedSize(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, true, true, "Int64")
 }
@@ -29387,6 +29696,7 @@ func (ec *executionContext) _Image_oci(ctx context.Context, field graphql.Collec
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_oci(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Image",
@@ -29419,6 +29729,7 @@ func (ec *executionContext) _Image_unpackedSize(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_unpackedSize(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
 }
@@ -29442,6 +29753,7 @@ func (ec *executionContext) _Image_entries(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_entries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int")
 }
@@ -29465,6 +29777,7 @@ func (ec *executionContext) _Image_boot(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_boot(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Boolean")
 }
@@ -29488,6 +29801,7 @@ func (ec *executionContext) _Image_source(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_source(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
 }
@@ -29511,6 +29825,7 @@ func (ec *executionContext) _Image_importedAt(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_importedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Time")
 }
@@ -29534,6 +29849,7 @@ func (ec *executionContext) _Image_revision(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
 }
@@ -29557,6 +29873,7 @@ func (ec *executionContext) _ImageConfig_entrypoint(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_entrypoint(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29580,6 +29897,7 @@ func (ec *executionContext) _ImageConfig_command(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29603,6 +29921,7 @@ func (ec *executionContext) _ImageConfig_envNames(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29626,6 +29945,7 @@ func (ec *executionContext) _ImageConfig_user(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29649,6 +29969,7 @@ func (ec *executionContext) _ImageConfig_dir(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29672,6 +29993,7 @@ func (ec *executionContext) _ImageConfig_stopSignal(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29695,6 +30017,7 @@ func (ec *executionContext) _ImageConfig_ports(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConfig",
@@ -29727,6 +30050,7 @@ func (ec *executionContext) _ImageConfig_volumes(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29750,6 +30074,7 @@ func (ec *executionContext) _ImageConfig_labels(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "Map")
 }
@@ -29773,6 +30098,7 @@ func (ec *executionContext) _ImageConfig_check(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConfig",
@@ -29805,6 +30131,7 @@ func (ec *executionContext) _ImageConnection_edges(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConnection",
@@ -29837,6 +30164,7 @@ func (ec *executionContext) _ImageConnection_pageInfo(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConnection",
@@ -29869,6 +30197,7 @@ func (ec *executionContext) _ImageConnection_totalCount(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConnection", field, true, false, "Int")
 }
@@ -29892,6 +30221,7 @@ func (ec *executionContext) _ImageEdge_cursor(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageEdge", field, false, false, "String")
 }
@@ -29915,6 +30245,7 @@ func (ec *executionContext) _ImageEdge_node(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageEdge",
@@ -29947,6 +30278,7 @@ func (ec *executionContext) _ImageLayer_digest(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageLayer_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageLayer", field, false, false, "String")
 }
@@ -29970,6 +30302,7 @@ func (ec *executionContext) _ImageLayer_size(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageLayer_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageLayer", field, false, false, "Int64")
 }
@@ -29993,6 +30326,7 @@ func (ec *executionContext) _ImagePort_port(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePort_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePort", field, false, false, "Int")
 }
@@ -30016,6 +30350,7 @@ func (ec *executionContext) _ImagePort_protocol(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePort_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePort", field, false, false, "PortProtocol")
 }
@@ -30039,6 +30374,7 @@ func (ec *executionContext) _ImagePull_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePull_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
 }
@@ -30062,6 +30398,7 @@ func (ec *executionContext) _ImagePull_reference(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePull_reference(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
 }
@@ -30085,6 +30422,7 @@ func (ec *executionContext) _ImagePull_bytes(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePull_bytes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "Int64")
 }
@@ -30108,6 +30446,7 @@ func (ec *executionContext) _ImagePull_total(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePull_total(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "Int64")
 }
@@ -30131,6 +30470,7 @@ func (ec *executionContext) _ImagePull_problem(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePull_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
 }
@@ -30154,6 +30494,7 @@ func (ec *executionContext) _ImagePull_image(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePull_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImagePull",
@@ -30186,6 +30527,7 @@ func (ec *executionContext) _ImageTag_digest(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageTag_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageTag", field, false, false, "String")
 }
@@ -30209,6 +30551,7 @@ func (ec *executionContext) _ImageTag_problem(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageTag_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageTag", field, false, false, "String")
 }
@@ -30232,6 +30575,7 @@ func (ec *executionContext) _Instance_id(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "ID")
 }
@@ -30255,6 +30599,7 @@ func (ec *executionContext) _Instance_name(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30278,6 +30623,7 @@ func (ec *executionContext) _Instance_node(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -30310,6 +30656,7 @@ func (ec *executionContext) _Instance_type(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "InstanceType")
 }
@@ -30333,6 +30680,7 @@ func (ec *executionContext) _Instance_cpuLimit(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -30356,6 +30704,7 @@ func (ec *executionContext) _Instance_memLimitMb(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -30379,6 +30728,7 @@ func (ec *executionContext) _Instance_baseImage(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_baseImage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30402,6 +30752,7 @@ func (ec *executionContext) _Instance_imageDigest(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_imageDigest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30425,6 +30776,7 @@ func (ec *executionContext) _Instance_entrypoint(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_entrypoint(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30448,6 +30800,7 @@ func (ec *executionContext) _Instance_capabilities(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_capabilities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, true, false, "String")
 }
@@ -30471,6 +30824,7 @@ func (ec *executionContext) _Instance_command(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30494,6 +30848,7 @@ func (ec *executionContext) _Instance_envNames(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30517,6 +30872,7 @@ func (ec *executionContext) _Instance_labels(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Map")
 }
@@ -30540,6 +30896,7 @@ func (ec *executionContext) _Instance_nodeSelector(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_nodeSelector(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Map")
 }
@@ -30563,6 +30920,7 @@ func (ec *executionContext) _Instance_volumes(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -30595,6 +30953,7 @@ func (ec *executionContext) _Instance_diskLimitMb(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_diskLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -30618,6 +30977,7 @@ func (ec *executionContext) _Instance_status(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "InstanceStatus")
 }
@@ -30641,6 +31001,7 @@ func (ec *executionContext) _Instance_statusReason(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30664,6 +31025,7 @@ func (ec *executionContext) _Instance_unhealthyBecause(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_unhealthyBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -30697,6 +31059,7 @@ func (ec *executionContext) _Instance_pendingBecause(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_pendingBecause(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -30740,6 +31103,7 @@ func (ec *executionContext) _Instance_desired(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "DesiredStatus")
 }
@@ -30763,6 +31127,7 @@ func (ec *executionContext) _Instance_generation(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int64")
 }
@@ -30786,6 +31151,7 @@ func (ec *executionContext) _Instance_machine(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30809,6 +31175,7 @@ func (ec *executionContext) _Instance_addr(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30832,6 +31199,7 @@ func (ec *executionContext) _Instance_pid(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_pid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -30855,6 +31223,7 @@ func (ec *executionContext) _Instance_exitCode(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -30878,6 +31247,7 @@ func (ec *executionContext) _Instance_output(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30901,6 +31271,7 @@ func (ec *executionContext) _Instance_usage(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_usage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -30933,6 +31304,7 @@ func (ec *executionContext) _Instance_createdAt(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -30956,6 +31328,7 @@ func (ec *executionContext) _Instance_startedAt(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -30979,6 +31352,7 @@ func (ec *executionContext) _Instance_endedAt(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -31002,6 +31376,7 @@ func (ec *executionContext) _Instance_terminatedAt(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_terminatedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -31025,6 +31400,7 @@ func (ec *executionContext) _Instance_queueDeadline(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_queueDeadline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -31048,6 +31424,7 @@ func (ec *executionContext) _Instance_drainUntil(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_drainUntil(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -31071,6 +31448,7 @@ func (ec *executionContext) _Instance_revision(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int64")
 }
@@ -31095,6 +31473,7 @@ func (ec *executionContext) _Instance_changes(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -31138,6 +31517,7 @@ func (ec *executionContext) _Instance_why(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -31170,6 +31550,7 @@ func (ec *executionContext) _Instance_warnings(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -31202,6 +31583,7 @@ func (ec *executionContext) _InstanceChange_type(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "EventType")
 }
@@ -31225,6 +31607,7 @@ func (ec *executionContext) _InstanceChange_cursor(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, true, false, "Cursor")
 }
@@ -31248,6 +31631,7 @@ func (ec *executionContext) _InstanceChange_revision(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "Int64")
 }
@@ -31271,6 +31655,7 @@ func (ec *executionContext) _InstanceChange_at(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "Time")
 }
@@ -31294,6 +31679,7 @@ func (ec *executionContext) _InstanceChange_kind(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, true, false, "ChangeKind")
 }
@@ -31317,6 +31703,7 @@ func (ec *executionContext) _InstanceChange_reason(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -31340,6 +31727,7 @@ func (ec *executionContext) _InstanceChange_actor(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -31363,6 +31751,7 @@ func (ec *executionContext) _InstanceChange_actorKey(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "ID")
 }
@@ -31386,6 +31775,7 @@ func (ec *executionContext) _InstanceChange_actorAddr(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -31409,6 +31799,7 @@ func (ec *executionContext) _InstanceChange_previousStatus(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -31432,6 +31823,7 @@ func (ec *executionContext) _InstanceChange_status(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -31455,6 +31847,7 @@ func (ec *executionContext) _InstanceChange_left(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "Boolean")
 }
@@ -31478,6 +31871,7 @@ func (ec *executionContext) _InstanceChange_instance(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceChange",
@@ -31510,6 +31904,7 @@ func (ec *executionContext) _InstanceConnection_edges(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceConnection",
@@ -31542,6 +31937,7 @@ func (ec *executionContext) _InstanceConnection_pageInfo(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceConnection",
@@ -31574,6 +31970,7 @@ func (ec *executionContext) _InstanceConnection_totalCount(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceConnection", field, true, false, "Int")
 }
@@ -31597,6 +31994,7 @@ func (ec *executionContext) _InstanceEdge_cursor(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceEdge", field, false, false, "String")
 }
@@ -31620,6 +32018,7 @@ func (ec *executionContext) _InstanceEdge_node(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceEdge",
@@ -31652,6 +32051,7 @@ func (ec *executionContext) _InstanceTypeInfo_type(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceTypeInfo_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "InstanceType")
 }
@@ -31675,6 +32075,7 @@ func (ec *executionContext) _InstanceTypeInfo_cpuLimit(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceTypeInfo_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "Int")
 }
@@ -31698,6 +32099,7 @@ func (ec *executionContext) _InstanceTypeInfo_memLimitMb(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceTypeInfo_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "Int")
 }
@@ -31721,6 +32123,7 @@ func (ec *executionContext) _JobVolume_name(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JobVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
 }
@@ -31744,6 +32147,7 @@ func (ec *executionContext) _JobVolume_backup(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JobVolume_backup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
 }
@@ -31767,6 +32171,7 @@ func (ec *executionContext) _JobVolume_dataAt(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_JobVolume_dataAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "Time")
 }
@@ -31790,6 +32195,7 @@ func (ec *executionContext) _JobVolume_as(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JobVolume_as(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
 }
@@ -31813,6 +32219,7 @@ func (ec *executionContext) _JobVolume_keptAs(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JobVolume_keptAs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
 }
@@ -31836,6 +32243,7 @@ func (ec *executionContext) _JobVolume_temporary(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JobVolume_temporary(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
 }
@@ -31859,6 +32267,7 @@ func (ec *executionContext) _JobVolume_volumeId(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JobVolume_volumeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
 }
@@ -31882,6 +32291,7 @@ func (ec *executionContext) _JoinNodePayload_nodeUid(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinNodePayload_nodeUid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "ID")
 }
@@ -31905,6 +32315,7 @@ func (ec *executionContext) _JoinNodePayload_key(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinNodePayload_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "String")
 }
@@ -31928,6 +32339,7 @@ func (ec *executionContext) _JoinNodePayload_certificate(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinNodePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "String")
 }
@@ -31951,6 +32363,7 @@ func (ec *executionContext) _JoinNodePayload_ca(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinNodePayload_ca(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "String")
 }
@@ -31974,6 +32387,7 @@ func (ec *executionContext) _JoinNodePayload_revision(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "Int64")
 }
@@ -31997,6 +32411,7 @@ func (ec *executionContext) _JoinToken_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "ID")
 }
@@ -32020,6 +32435,7 @@ func (ec *executionContext) _JoinToken_role(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, true, true, "NodeRole")
 }
@@ -32043,6 +32459,7 @@ func (ec *executionContext) _JoinToken_labels(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Map")
 }
@@ -32066,6 +32483,7 @@ func (ec *executionContext) _JoinToken_server(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_server(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Boolean")
 }
@@ -32089,6 +32507,7 @@ func (ec *executionContext) _JoinToken_uses(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_uses(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Int")
 }
@@ -32112,6 +32531,7 @@ func (ec *executionContext) _JoinToken_used(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_used(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "JoinToken",
@@ -32144,6 +32564,7 @@ func (ec *executionContext) _JoinToken_createdAt(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Time")
 }
@@ -32167,6 +32588,7 @@ func (ec *executionContext) _JoinToken_createdBy(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_createdBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "String")
 }
@@ -32190,6 +32612,7 @@ func (ec *executionContext) _JoinToken_expiresAt(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Time")
 }
@@ -32213,6 +32636,7 @@ func (ec *executionContext) _KeptVolume_name(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_KeptVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeptVolume", field, false, false, "String")
 }
@@ -32236,6 +32660,7 @@ func (ec *executionContext) _KeptVolume_node(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_KeptVolume_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeptVolume", field, false, false, "ID")
 }
@@ -32259,6 +32684,7 @@ func (ec *executionContext) _KeyScope_nodes(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_KeyScope_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
 }
@@ -32282,6 +32708,7 @@ func (ec *executionContext) _KeyScope_clusters(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_KeyScope_clusters(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
 }
@@ -32305,6 +32732,7 @@ func (ec *executionContext) _KeyScope_services(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_KeyScope_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
 }
@@ -32328,6 +32756,7 @@ func (ec *executionContext) _LabelInstancePayload_instance(ctx context.Context, 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_LabelInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LabelInstancePayload",
@@ -32360,6 +32789,7 @@ func (ec *executionContext) _LabelInstancePayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LabelInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LabelInstancePayload", field, false, false, "Int64")
 }
@@ -32383,6 +32813,7 @@ func (ec *executionContext) _LabelNodePayload_node(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_LabelNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LabelNodePayload",
@@ -32415,6 +32846,7 @@ func (ec *executionContext) _LabelNodePayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LabelNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LabelNodePayload", field, false, false, "Int64")
 }
@@ -32438,6 +32870,7 @@ func (ec *executionContext) _LaunchInstancePayload_instance(ctx context.Context,
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_LaunchInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LaunchInstancePayload",
@@ -32470,6 +32903,7 @@ func (ec *executionContext) _LaunchInstancePayload_revision(ctx context.Context,
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LaunchInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LaunchInstancePayload", field, false, false, "Int64")
 }
@@ -32493,6 +32927,7 @@ func (ec *executionContext) _LogPiece_text(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "String")
 }
@@ -32516,6 +32951,7 @@ func (ec *executionContext) _LogPiece_place(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_place(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "String")
 }
@@ -32539,6 +32975,7 @@ func (ec *executionContext) _LogPiece_generation(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Int64")
 }
@@ -32562,6 +32999,7 @@ func (ec *executionContext) _LogPiece_offset(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_offset(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Int64")
 }
@@ -32585,6 +33023,7 @@ func (ec *executionContext) _LogPiece_skipped(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_skipped(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Int64")
 }
@@ -32608,6 +33047,7 @@ func (ec *executionContext) _LogPiece_incomplete(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_incomplete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Boolean")
 }
@@ -32631,6 +33071,7 @@ func (ec *executionContext) _LogPiece_end(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_end(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Boolean")
 }
@@ -32654,6 +33095,7 @@ func (ec *executionContext) _LogRequest_machine(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogRequest_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "String")
 }
@@ -32677,6 +33119,7 @@ func (ec *executionContext) _LogRequest_process(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogRequest_process(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "String")
 }
@@ -32700,6 +33143,7 @@ func (ec *executionContext) _LogRequest_offset(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogRequest_offset(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int64")
 }
@@ -32723,6 +33167,7 @@ func (ec *executionContext) _LogRequest_tail(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogRequest_tail(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int")
 }
@@ -32746,6 +33191,7 @@ func (ec *executionContext) _LogRequest_limit(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogRequest_limit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int")
 }
@@ -32769,6 +33215,7 @@ func (ec *executionContext) _LogRequest_wait(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogRequest_wait(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Boolean")
 }
@@ -32792,6 +33239,7 @@ func (ec *executionContext) _LoginRegistryPayload_login(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_LoginRegistryPayload_login(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LoginRegistryPayload",
@@ -32824,6 +33272,7 @@ func (ec *executionContext) _LoginRegistryPayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LoginRegistryPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LoginRegistryPayload", field, false, false, "Int64")
 }
@@ -32847,6 +33296,7 @@ func (ec *executionContext) _LogoutRegistryPayload_login(ctx context.Context, fi
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogoutRegistryPayload_login(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LogoutRegistryPayload",
@@ -32879,6 +33329,7 @@ func (ec *executionContext) _LogoutRegistryPayload_revision(ctx context.Context,
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogoutRegistryPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogoutRegistryPayload", field, false, false, "Int64")
 }
@@ -32902,6 +33353,7 @@ func (ec *executionContext) _Move_instance(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Move_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Move", field, false, false, "ID")
 }
@@ -32925,6 +33377,7 @@ func (ec *executionContext) _Move_name(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Move_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Move", field, false, false, "String")
 }
@@ -32948,6 +33401,7 @@ func (ec *executionContext) _Move_app(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Move_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Move", field, false, false, "String")
 }
@@ -32971,6 +33425,7 @@ func (ec *executionContext) _Move_action(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Move_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Move", field, false, false, "MoveAction")
 }
@@ -32994,6 +33449,7 @@ func (ec *executionContext) _Move_node(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Move_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Move", field, false, false, "ID")
 }
@@ -33017,6 +33473,7 @@ func (ec *executionContext) _Move_reason(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Move_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Move", field, false, false, "String")
 }
@@ -33059,6 +33516,7 @@ func (ec *executionContext) _Mutation_registerNode(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_registerNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33121,6 +33579,7 @@ func (ec *executionContext) _Mutation_heartbeat(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_heartbeat(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33183,6 +33642,7 @@ func (ec *executionContext) _Mutation_cordonNode(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_cordonNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33245,6 +33705,7 @@ func (ec *executionContext) _Mutation_uncordonNode(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_uncordonNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33307,6 +33768,7 @@ func (ec *executionContext) _Mutation_drainNode(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_drainNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33369,6 +33831,7 @@ func (ec *executionContext) _Mutation_labelNode(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_labelNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33431,6 +33894,7 @@ func (ec *executionContext) _Mutation_removeNode(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_removeNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33493,6 +33957,7 @@ func (ec *executionContext) _Mutation_forgetNode(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_forgetNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33555,6 +34020,7 @@ func (ec *executionContext) _Mutation_launchInstance(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_launchInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33617,6 +34083,7 @@ func (ec *executionContext) _Mutation_startInstance(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_startInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33679,6 +34146,7 @@ func (ec *executionContext) _Mutation_stopInstance(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_stopInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33741,6 +34209,7 @@ func (ec *executionContext) _Mutation_restartInstance(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_restartInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33803,6 +34272,7 @@ func (ec *executionContext) _Mutation_adoptInstance(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_adoptInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33865,6 +34335,7 @@ func (ec *executionContext) _Mutation_terminateInstance(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_terminateInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33927,6 +34398,7 @@ func (ec *executionContext) _Mutation_labelInstance(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_labelInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33989,6 +34461,7 @@ func (ec *executionContext) _Mutation_deployService(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_deployService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34051,6 +34524,7 @@ func (ec *executionContext) _Mutation_registerService(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_registerService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34113,6 +34587,7 @@ func (ec *executionContext) _Mutation_startService(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_startService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34175,6 +34650,7 @@ func (ec *executionContext) _Mutation_stopService(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_stopService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34237,6 +34713,7 @@ func (ec *executionContext) _Mutation_restartService(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_restartService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34299,6 +34776,7 @@ func (ec *executionContext) _Mutation_removeService(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_removeService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34361,6 +34839,7 @@ func (ec *executionContext) _Mutation_reportCheck(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_reportCheck(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34423,6 +34902,7 @@ func (ec *executionContext) _Mutation_deployApp(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_deployApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34485,6 +34965,7 @@ func (ec *executionContext) _Mutation_scaleApp(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_scaleApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34547,6 +35028,7 @@ func (ec *executionContext) _Mutation_rollbackApp(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_rollbackApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34609,6 +35091,7 @@ func (ec *executionContext) _Mutation_restartApp(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_restartApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34671,6 +35154,7 @@ func (ec *executionContext) _Mutation_stopApp(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_stopApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34733,6 +35217,7 @@ func (ec *executionContext) _Mutation_startApp(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_startApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34795,6 +35280,7 @@ func (ec *executionContext) _Mutation_removeApp(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_removeApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34857,6 +35343,7 @@ func (ec *executionContext) _Mutation_pauseRollout(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_pauseRollout(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34919,6 +35406,7 @@ func (ec *executionContext) _Mutation_resumeRollout(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_resumeRollout(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34981,6 +35469,7 @@ func (ec *executionContext) _Mutation_register(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_register(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35043,6 +35532,7 @@ func (ec *executionContext) _Mutation_deregister(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_deregister(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35105,6 +35595,7 @@ func (ec *executionContext) _Mutation_verifyFeed(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_verifyFeed(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35167,6 +35658,7 @@ func (ec *executionContext) _Mutation_removeImage(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_removeImage(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35229,6 +35721,7 @@ func (ec *executionContext) _Mutation_pullImage(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_pullImage(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35291,6 +35784,7 @@ func (ec *executionContext) _Mutation_loginRegistry(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_loginRegistry(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35353,6 +35847,7 @@ func (ec *executionContext) _Mutation_logoutRegistry(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_logoutRegistry(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35415,6 +35910,7 @@ func (ec *executionContext) _Mutation_backUpVolume(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_backUpVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35477,6 +35973,7 @@ func (ec *executionContext) _Mutation_restoreVolume(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_restoreVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35539,6 +36036,7 @@ func (ec *executionContext) _Mutation_verifyVolumeBackup(ctx context.Context, fi
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_verifyVolumeBackup(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35601,6 +36099,7 @@ func (ec *executionContext) _Mutation_scanVolumeBackups(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_scanVolumeBackups(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35663,6 +36162,7 @@ func (ec *executionContext) _Mutation_cancelVolumeJob(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_cancelVolumeJob(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35725,6 +36225,7 @@ func (ec *executionContext) _Mutation_scheduleVolumeBackups(ctx context.Context,
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_scheduleVolumeBackups(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35787,6 +36288,7 @@ func (ec *executionContext) _Mutation_recoverApp(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_recoverApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35849,6 +36351,7 @@ func (ec *executionContext) _Mutation_setVolumeBackupKey(ctx context.Context, fi
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_setVolumeBackupKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35911,6 +36414,7 @@ func (ec *executionContext) _Mutation_revealVolumeBackupKey(ctx context.Context,
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_revealVolumeBackupKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35973,6 +36477,7 @@ func (ec *executionContext) _Mutation_acceptVolume(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_acceptVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36035,6 +36540,7 @@ func (ec *executionContext) _Mutation_removeVolume(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_removeVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36097,6 +36603,7 @@ func (ec *executionContext) _Mutation_releaseBrake(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_releaseBrake(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36159,6 +36666,7 @@ func (ec *executionContext) _Mutation_removeServer(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_removeServer(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36221,6 +36729,7 @@ func (ec *executionContext) _Mutation_createAccessKey(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_createAccessKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36283,6 +36792,7 @@ func (ec *executionContext) _Mutation_revokeAccessKey(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_revokeAccessKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36345,6 +36855,7 @@ func (ec *executionContext) _Mutation_rotateAccessKey(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_rotateAccessKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36407,6 +36918,7 @@ func (ec *executionContext) _Mutation_createJoinToken(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_createJoinToken(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36469,6 +36981,7 @@ func (ec *executionContext) _Mutation_revokeJoinToken(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_revokeJoinToken(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36531,6 +37044,7 @@ func (ec *executionContext) _Mutation_joinNode(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_joinNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36593,6 +37107,7 @@ func (ec *executionContext) _Mutation_rotateCertificateAuthority(ctx context.Con
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_rotateCertificateAuthority(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36655,6 +37170,7 @@ func (ec *executionContext) _Mutation_renewCertificate(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_renewCertificate(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36717,6 +37233,7 @@ func (ec *executionContext) _Mutation_createSignIn(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_createSignIn(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36779,6 +37296,7 @@ func (ec *executionContext) _Mutation_reportInstances(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_reportInstances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36841,6 +37359,7 @@ func (ec *executionContext) _Mutation_answerAgentRequest(ctx context.Context, fi
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_answerAgentRequest(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36884,6 +37403,7 @@ func (ec *executionContext) _Node_id(ctx context.Context, field graphql.Collecte
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "ID")
 }
@@ -36907,6 +37427,7 @@ func (ec *executionContext) _Node_uid(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_uid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "ID")
 }
@@ -36930,6 +37451,7 @@ func (ec *executionContext) _Node_hostname(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_hostname(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -36953,6 +37475,7 @@ func (ec *executionContext) _Node_addr(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -36976,6 +37499,7 @@ func (ec *executionContext) _Node_port(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int")
 }
@@ -36999,6 +37523,7 @@ func (ec *executionContext) _Node_secure(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_secure(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Boolean")
 }
@@ -37022,6 +37547,7 @@ func (ec *executionContext) _Node_role(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "NodeRole")
 }
@@ -37045,6 +37571,7 @@ func (ec *executionContext) _Node_cpuCount(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_cpuCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int")
 }
@@ -37068,6 +37595,7 @@ func (ec *executionContext) _Node_memoryMb(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int")
 }
@@ -37091,6 +37619,7 @@ func (ec *executionContext) _Node_status(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "NodeStatus")
 }
@@ -37114,6 +37643,7 @@ func (ec *executionContext) _Node_statusReason(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37137,6 +37667,7 @@ func (ec *executionContext) _Node_statusSince(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_statusSince(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Time")
 }
@@ -37160,6 +37691,7 @@ func (ec *executionContext) _Node_unhealthyBecause(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_unhealthyBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37192,6 +37724,7 @@ func (ec *executionContext) _Node_schedulable(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_schedulable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Boolean")
 }
@@ -37215,6 +37748,7 @@ func (ec *executionContext) _Node_drain(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_drain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37247,6 +37781,7 @@ func (ec *executionContext) _Node_labels(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Map")
 }
@@ -37270,6 +37805,7 @@ func (ec *executionContext) _Node_lastSeen(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_lastSeen(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, true, true, "Time")
 }
@@ -37293,6 +37829,7 @@ func (ec *executionContext) _Node_incarnation(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_incarnation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int64")
 }
@@ -37316,6 +37853,7 @@ func (ec *executionContext) _Node_version(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37339,6 +37877,7 @@ func (ec *executionContext) _Node_bootId(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_bootId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37362,6 +37901,7 @@ func (ec *executionContext) _Node_images(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_images(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37385,6 +37925,7 @@ func (ec *executionContext) _Node_volumes(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37417,6 +37958,7 @@ func (ec *executionContext) _Node_hostPaths(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_hostPaths(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37440,6 +37982,7 @@ func (ec *executionContext) _Node_diskLimits(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_diskLimits(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Boolean")
 }
@@ -37463,6 +38006,7 @@ func (ec *executionContext) _Node_features(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_features(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37486,6 +38030,7 @@ func (ec *executionContext) _Node_conditions(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_conditions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37518,6 +38063,7 @@ func (ec *executionContext) _Node_subnet(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37541,6 +38087,7 @@ func (ec *executionContext) _Node_desiredRevision(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_desiredRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, true, true, "Int64")
 }
@@ -37564,6 +38111,7 @@ func (ec *executionContext) _Node_registeredAt(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_registeredAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Time")
 }
@@ -37587,6 +38135,7 @@ func (ec *executionContext) _Node_revision(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int64")
 }
@@ -37610,6 +38159,7 @@ func (ec *executionContext) _Node_allocated(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_allocated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37642,6 +38192,7 @@ func (ec *executionContext) _Node_free(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_free(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37674,6 +38225,7 @@ func (ec *executionContext) _Node_usage(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_usage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37707,6 +38259,7 @@ func (ec *executionContext) _Node_instances(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_instances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37751,6 +38304,7 @@ func (ec *executionContext) _Node_changes(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37794,6 +38348,7 @@ func (ec *executionContext) _Node_why(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37826,6 +38381,7 @@ func (ec *executionContext) _NodeChange_type(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "EventType")
 }
@@ -37849,6 +38405,7 @@ func (ec *executionContext) _NodeChange_cursor(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, true, false, "Cursor")
 }
@@ -37872,6 +38429,7 @@ func (ec *executionContext) _NodeChange_revision(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "Int64")
 }
@@ -37895,6 +38453,7 @@ func (ec *executionContext) _NodeChange_at(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "Time")
 }
@@ -37918,6 +38477,7 @@ func (ec *executionContext) _NodeChange_kind(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, true, false, "ChangeKind")
 }
@@ -37941,6 +38501,7 @@ func (ec *executionContext) _NodeChange_reason(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -37964,6 +38525,7 @@ func (ec *executionContext) _NodeChange_actor(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -37987,6 +38549,7 @@ func (ec *executionContext) _NodeChange_actorKey(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "ID")
 }
@@ -38010,6 +38573,7 @@ func (ec *executionContext) _NodeChange_actorAddr(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -38033,6 +38597,7 @@ func (ec *executionContext) _NodeChange_previousStatus(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -38056,6 +38621,7 @@ func (ec *executionContext) _NodeChange_status(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -38079,6 +38645,7 @@ func (ec *executionContext) _NodeChange_left(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "Boolean")
 }
@@ -38102,6 +38669,7 @@ func (ec *executionContext) _NodeChange_node(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeChange",
@@ -38134,6 +38702,7 @@ func (ec *executionContext) _NodeCondition_node(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "ID")
 }
@@ -38157,6 +38726,7 @@ func (ec *executionContext) _NodeCondition_code(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_code(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -38180,6 +38750,7 @@ func (ec *executionContext) _NodeCondition_message(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_message(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -38203,6 +38774,7 @@ func (ec *executionContext) _NodeCondition_fix(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_fix(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -38226,6 +38798,7 @@ func (ec *executionContext) _NodeCondition_object(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_object(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -38249,6 +38822,7 @@ func (ec *executionContext) _NodeCondition_notice(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_notice(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "Boolean")
 }
@@ -38272,6 +38846,7 @@ func (ec *executionContext) _NodeCondition_since(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "Time")
 }
@@ -38295,6 +38870,7 @@ func (ec *executionContext) _NodeConnection_edges(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeConnection",
@@ -38327,6 +38903,7 @@ func (ec *executionContext) _NodeConnection_pageInfo(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeConnection",
@@ -38359,6 +38936,7 @@ func (ec *executionContext) _NodeConnection_totalCount(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeConnection", field, true, false, "Int")
 }
@@ -38382,6 +38960,7 @@ func (ec *executionContext) _NodeEdge_cursor(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeEdge", field, false, false, "String")
 }
@@ -38405,6 +38984,7 @@ func (ec *executionContext) _NodeEdge_node(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeEdge",
@@ -38437,6 +39017,7 @@ func (ec *executionContext) _OCIImage_reference(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_OCIImage_reference(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("OCIImage", field, false, false, "String")
 }
@@ -38460,6 +39041,7 @@ func (ec *executionContext) _OCIImage_architectures(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_OCIImage_architectures(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("OCIImage", field, false, false, "String")
 }
@@ -38483,6 +39065,7 @@ func (ec *executionContext) _OCIImage_config(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_OCIImage_config(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "OCIImage",
@@ -38515,6 +39098,7 @@ func (ec *executionContext) _OCIImage_layers(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_OCIImage_layers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "OCIImage",
@@ -38547,6 +39131,7 @@ func (ec *executionContext) _Overview_at(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Overview_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Overview", field, false, false, "Time")
 }
@@ -38570,6 +39155,7 @@ func (ec *executionContext) _Overview_reset(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Overview_reset(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Overview", field, false, false, "Boolean")
 }
@@ -38593,6 +39179,7 @@ func (ec *executionContext) _Overview_cursor(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Overview_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Overview", field, false, false, "Cursor")
 }
@@ -38616,6 +39203,7 @@ func (ec *executionContext) _Overview_updated(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Overview_updated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Overview",
@@ -38648,6 +39236,7 @@ func (ec *executionContext) _Overview_removed(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Overview_removed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Overview",
@@ -38680,6 +39269,7 @@ func (ec *executionContext) _Overview_changes(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Overview_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Overview",
@@ -38712,6 +39302,7 @@ func (ec *executionContext) _Overview_gap(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Overview_gap(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Overview", field, false, false, "Boolean")
 }
@@ -38735,6 +39326,7 @@ func (ec *executionContext) _Overview_accessChanged(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Overview_accessChanged(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Overview", field, false, false, "Boolean")
 }
@@ -38758,6 +39350,7 @@ func (ec *executionContext) _Overview_why(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Overview_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Overview",
@@ -38790,6 +39383,7 @@ func (ec *executionContext) _PageInfo_hasNextPage(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PageInfo_hasNextPage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "Boolean")
 }
@@ -38813,6 +39407,7 @@ func (ec *executionContext) _PageInfo_hasPreviousPage(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PageInfo_hasPreviousPage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "Boolean")
 }
@@ -38836,6 +39431,7 @@ func (ec *executionContext) _PageInfo_startCursor(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_PageInfo_startCursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "String")
 }
@@ -38859,6 +39455,7 @@ func (ec *executionContext) _PageInfo_endCursor(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_PageInfo_endCursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "String")
 }
@@ -38882,6 +39479,7 @@ func (ec *executionContext) _PauseRolloutPayload_app(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_PauseRolloutPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "PauseRolloutPayload",
@@ -38914,6 +39512,7 @@ func (ec *executionContext) _PauseRolloutPayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PauseRolloutPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PauseRolloutPayload", field, false, false, "Int64")
 }
@@ -38937,6 +39536,7 @@ func (ec *executionContext) _Peer_id(ctx context.Context, field graphql.Collecte
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peer_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peer", field, false, false, "ID")
 }
@@ -38960,6 +39560,7 @@ func (ec *executionContext) _Peer_addr(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peer_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peer", field, false, false, "String")
 }
@@ -38983,6 +39584,7 @@ func (ec *executionContext) _Peer_subnet(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peer_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peer", field, false, false, "String")
 }
@@ -39006,6 +39608,7 @@ func (ec *executionContext) _PeerChanges_tag(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PeerChanges_tag(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
 }
@@ -39029,6 +39632,7 @@ func (ec *executionContext) _PeerChanges_network(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PeerChanges_network(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
 }
@@ -39052,6 +39656,7 @@ func (ec *executionContext) _PeerChanges_subnet(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PeerChanges_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
 }
@@ -39075,6 +39680,7 @@ func (ec *executionContext) _PeerChanges_complete(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PeerChanges_complete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "Boolean")
 }
@@ -39098,6 +39704,7 @@ func (ec *executionContext) _PeerChanges_nodes(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PeerChanges_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "PeerChanges",
@@ -39130,6 +39737,7 @@ func (ec *executionContext) _PeerChanges_gone(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PeerChanges_gone(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "ID")
 }
@@ -39153,6 +39761,7 @@ func (ec *executionContext) _Peers_tag(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peers_tag(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
 }
@@ -39176,6 +39785,7 @@ func (ec *executionContext) _Peers_network(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peers_network(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
 }
@@ -39199,6 +39809,7 @@ func (ec *executionContext) _Peers_subnet(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peers_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
 }
@@ -39222,6 +39833,7 @@ func (ec *executionContext) _Peers_nodes(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peers_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Peers",
@@ -39254,6 +39866,7 @@ func (ec *executionContext) _Placement_replica(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Placement_replica(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Placement", field, false, false, "String")
 }
@@ -39277,6 +39890,7 @@ func (ec *executionContext) _Placement_action(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Placement_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Placement", field, false, false, "PlacementAction")
 }
@@ -39300,6 +39914,7 @@ func (ec *executionContext) _Placement_node(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Placement_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Placement", field, false, false, "ID")
 }
@@ -39323,6 +39938,7 @@ func (ec *executionContext) _Placement_reason(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Placement_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Placement", field, false, false, "String")
 }
@@ -39346,6 +39962,7 @@ func (ec *executionContext) _PlannedVolume_replica(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PlannedVolume_replica(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
 }
@@ -39369,6 +39986,7 @@ func (ec *executionContext) _PlannedVolume_path(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PlannedVolume_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
 }
@@ -39392,6 +40010,7 @@ func (ec *executionContext) _PlannedVolume_volume(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PlannedVolume_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
 }
@@ -39415,6 +40034,7 @@ func (ec *executionContext) _PlannedVolume_use(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PlannedVolume_use(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "VolumeUse")
 }
@@ -39438,6 +40058,7 @@ func (ec *executionContext) _PlannedVolume_sharedWith(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PlannedVolume_sharedWith(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
 }
@@ -39461,6 +40082,7 @@ func (ec *executionContext) _PortMapping_port(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PortMapping_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Int")
 }
@@ -39484,6 +40106,7 @@ func (ec *executionContext) _PortMapping_target(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PortMapping_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Int")
 }
@@ -39507,6 +40130,7 @@ func (ec *executionContext) _PortMapping_count(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PortMapping_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Int")
 }
@@ -39530,6 +40154,7 @@ func (ec *executionContext) _PortMapping_protocol(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PortMapping_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "PortProtocol")
 }
@@ -39553,6 +40178,7 @@ func (ec *executionContext) _PortMapping_address(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PortMapping_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "String")
 }
@@ -39576,6 +40202,7 @@ func (ec *executionContext) _PortMapping_assigned(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PortMapping_assigned(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Boolean")
 }
@@ -39599,6 +40226,7 @@ func (ec *executionContext) _Published_port(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Published_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Published", field, false, false, "Int")
 }
@@ -39622,6 +40250,7 @@ func (ec *executionContext) _Published_protocol(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Published_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Published", field, false, false, "PortProtocol")
 }
@@ -39645,6 +40274,7 @@ func (ec *executionContext) _Published_address(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Published_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Published", field, false, false, "String")
 }
@@ -39668,6 +40298,7 @@ func (ec *executionContext) _PullImagePayload_pull(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_PullImagePayload_pull(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "PullImagePayload",
@@ -39700,6 +40331,7 @@ func (ec *executionContext) _PullImagePayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PullImagePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PullImagePayload", field, false, false, "Int64")
 }
@@ -39742,6 +40374,7 @@ func (ec *executionContext) _Query_node(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_node(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -39804,6 +40437,7 @@ func (ec *executionContext) _Query_nodes(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_nodes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -39866,6 +40500,7 @@ func (ec *executionContext) _Query_planDrain(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_planDrain(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -39928,6 +40563,7 @@ func (ec *executionContext) _Query_instance(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_instance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -39990,6 +40626,7 @@ func (ec *executionContext) _Query_instances(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_instances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40051,6 +40688,7 @@ func (ec *executionContext) _Query_instanceTypes(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_instanceTypes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40102,6 +40740,7 @@ func (ec *executionContext) _Query_service(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_service(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40164,6 +40803,7 @@ func (ec *executionContext) _Query_services(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_services(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40226,6 +40866,7 @@ func (ec *executionContext) _Query_changes(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40288,6 +40929,7 @@ func (ec *executionContext) _Query_app(ctx context.Context, field graphql.Collec
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_app(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40350,6 +40992,7 @@ func (ec *executionContext) _Query_apps(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_apps(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40412,6 +41055,7 @@ func (ec *executionContext) _Query_planApp(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_planApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40474,6 +41118,7 @@ func (ec *executionContext) _Query_registrations(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_registrations(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40536,6 +41181,7 @@ func (ec *executionContext) _Query_image(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_image(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40598,6 +41244,7 @@ func (ec *executionContext) _Query_imageTag(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_imageTag(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40660,6 +41307,7 @@ func (ec *executionContext) _Query_storedLayers(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_storedLayers(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40721,6 +41369,7 @@ func (ec *executionContext) _Query_registryLogins(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_registryLogins(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40772,6 +41421,7 @@ func (ec *executionContext) _Query_images(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_images(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40834,6 +41484,7 @@ func (ec *executionContext) _Query_volumeRecord(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_volumeRecord(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40896,6 +41547,7 @@ func (ec *executionContext) _Query_volumeRecords(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_volumeRecords(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40958,6 +41610,7 @@ func (ec *executionContext) _Query_volumeJob(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_volumeJob(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41020,6 +41673,7 @@ func (ec *executionContext) _Query_volumeJobs(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_volumeJobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41082,6 +41736,7 @@ func (ec *executionContext) _Query_volumes(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_volumes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41143,6 +41798,7 @@ func (ec *executionContext) _Query_clusterHealth(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_clusterHealth(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41193,6 +41849,7 @@ func (ec *executionContext) _Query_serverInfo(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_serverInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41243,6 +41900,7 @@ func (ec *executionContext) _Query_servers(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_servers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41294,6 +41952,7 @@ func (ec *executionContext) _Query_why(ctx context.Context, field graphql.Collec
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_why(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41356,6 +42015,7 @@ func (ec *executionContext) _Query_usageHistory(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_usageHistory(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41418,6 +42078,7 @@ func (ec *executionContext) _Query_stateAt(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_stateAt(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41480,6 +42141,7 @@ func (ec *executionContext) _Query_difference(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_difference(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41542,6 +42204,7 @@ func (ec *executionContext) _Query_timeline(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_timeline(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41603,6 +42266,7 @@ func (ec *executionContext) _Query_whoami(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_whoami(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41654,6 +42318,7 @@ func (ec *executionContext) _Query_accessKeys(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_accessKeys(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41715,6 +42380,7 @@ func (ec *executionContext) _Query_joinTokens(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_joinTokens(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41765,6 +42431,7 @@ func (ec *executionContext) _Query_certificateAuthorities(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_certificateAuthorities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41816,6 +42483,7 @@ func (ec *executionContext) _Query_auditLog(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_auditLog(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41878,6 +42546,7 @@ func (ec *executionContext) _Query_assignments(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_assignments(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41940,6 +42609,7 @@ func (ec *executionContext) _Query_peers(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_peers(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -42002,6 +42672,7 @@ func (ec *executionContext) _Query_peerChanges(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_peerChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -42046,6 +42717,7 @@ func (ec *executionContext) _Query___type(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query___type(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -42089,6 +42761,7 @@ func (ec *executionContext) _Query___schema(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query___schema(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -42121,6 +42794,7 @@ func (ec *executionContext) _RecoverAppPayload_app(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RecoverAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RecoverAppPayload",
@@ -42153,6 +42827,7 @@ func (ec *executionContext) _RecoverAppPayload_jobs(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RecoverAppPayload_jobs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RecoverAppPayload",
@@ -42185,6 +42860,7 @@ func (ec *executionContext) _RecoverAppPayload_revision(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RecoverAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RecoverAppPayload", field, false, false, "Int64")
 }
@@ -42208,6 +42884,7 @@ func (ec *executionContext) _Refusal_node(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Refusal_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "ID")
 }
@@ -42231,6 +42908,7 @@ func (ec *executionContext) _Refusal_reason(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Refusal_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "String")
 }
@@ -42254,6 +42932,7 @@ func (ec *executionContext) _Refusal_need(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Refusal_need(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "Int")
 }
@@ -42277,6 +42956,7 @@ func (ec *executionContext) _Refusal_have(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Refusal_have(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "Int")
 }
@@ -42300,6 +42980,7 @@ func (ec *executionContext) _RegisterNodePayload_node(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterNodePayload",
@@ -42332,6 +43013,7 @@ func (ec *executionContext) _RegisterNodePayload_server(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterNodePayload_server(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterNodePayload",
@@ -42364,6 +43046,7 @@ func (ec *executionContext) _RegisterNodePayload_remove(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterNodePayload_remove(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterNodePayload", field, false, false, "String")
 }
@@ -42387,6 +43070,7 @@ func (ec *executionContext) _RegisterNodePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterNodePayload", field, false, false, "Int64")
 }
@@ -42410,6 +43094,7 @@ func (ec *executionContext) _RegisterPayload_registration(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterPayload_registration(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterPayload",
@@ -42442,6 +43127,7 @@ func (ec *executionContext) _RegisterPayload_revision(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterPayload", field, false, false, "Int64")
 }
@@ -42465,6 +43151,7 @@ func (ec *executionContext) _RegisterServicePayload_service(ctx context.Context,
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterServicePayload",
@@ -42497,6 +43184,7 @@ func (ec *executionContext) _RegisterServicePayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterServicePayload", field, false, false, "Int64")
 }
@@ -42520,6 +43208,7 @@ func (ec *executionContext) _Registration_key(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "ID")
 }
@@ -42543,6 +43232,7 @@ func (ec *executionContext) _Registration_cluster(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_cluster(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -42566,6 +43256,7 @@ func (ec *executionContext) _Registration_protocol(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -42589,6 +43280,7 @@ func (ec *executionContext) _Registration_service(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -42612,6 +43304,7 @@ func (ec *executionContext) _Registration_address(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -42635,6 +43328,7 @@ func (ec *executionContext) _Registration_port(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Int")
 }
@@ -42658,6 +43352,7 @@ func (ec *executionContext) _Registration_priority(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_priority(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Int")
 }
@@ -42681,6 +43376,7 @@ func (ec *executionContext) _Registration_annotations(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_annotations(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Map")
 }
@@ -42704,6 +43400,7 @@ func (ec *executionContext) _Registration_ttl(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_ttl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, true, true, "String")
 }
@@ -42727,6 +43424,7 @@ func (ec *executionContext) _Registration_own(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_own(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Boolean")
 }
@@ -42750,6 +43448,7 @@ func (ec *executionContext) _Registration_origin(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_origin(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -42773,6 +43472,7 @@ func (ec *executionContext) _Registration_owners(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_owners(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -42796,6 +43496,7 @@ func (ec *executionContext) _Registration_status(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "EntryStatus")
 }
@@ -42819,6 +43520,7 @@ func (ec *executionContext) _Registration_stale(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_stale(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, true, true, "Boolean")
 }
@@ -42842,6 +43544,7 @@ func (ec *executionContext) _Registration_registeredAt(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_registeredAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Time")
 }
@@ -42865,6 +43568,7 @@ func (ec *executionContext) _Registration_revision(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Int64")
 }
@@ -42888,6 +43592,7 @@ func (ec *executionContext) _RegistrationChange_type(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "EventType")
 }
@@ -42911,6 +43616,7 @@ func (ec *executionContext) _RegistrationChange_cursor(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, true, false, "Cursor")
 }
@@ -42934,6 +43640,7 @@ func (ec *executionContext) _RegistrationChange_revision(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "Int64")
 }
@@ -42957,6 +43664,7 @@ func (ec *executionContext) _RegistrationChange_at(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "Time")
 }
@@ -42980,6 +43688,7 @@ func (ec *executionContext) _RegistrationChange_kind(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, true, false, "ChangeKind")
 }
@@ -43003,6 +43712,7 @@ func (ec *executionContext) _RegistrationChange_reason(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -43026,6 +43736,7 @@ func (ec *executionContext) _RegistrationChange_actor(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -43049,6 +43760,7 @@ func (ec *executionContext) _RegistrationChange_actorKey(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "ID")
 }
@@ -43072,6 +43784,7 @@ func (ec *executionContext) _RegistrationChange_actorAddr(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -43095,6 +43808,7 @@ func (ec *executionContext) _RegistrationChange_previousStatus(ctx context.Conte
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -43118,6 +43832,7 @@ func (ec *executionContext) _RegistrationChange_status(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -43141,6 +43856,7 @@ func (ec *executionContext) _RegistrationChange_left(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "Boolean")
 }
@@ -43164,6 +43880,7 @@ func (ec *executionContext) _RegistrationChange_registration(ctx context.Context
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_registration(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegistrationChange",
@@ -43196,6 +43913,7 @@ func (ec *executionContext) _RegistrationSpec_cluster(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_cluster(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -43219,6 +43937,7 @@ func (ec *executionContext) _RegistrationSpec_protocol(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -43242,6 +43961,7 @@ func (ec *executionContext) _RegistrationSpec_service(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -43265,6 +43985,7 @@ func (ec *executionContext) _RegistrationSpec_address(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -43288,6 +44009,7 @@ func (ec *executionContext) _RegistrationSpec_port(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Int")
 }
@@ -43311,6 +44033,7 @@ func (ec *executionContext) _RegistrationSpec_priority(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_priority(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Int")
 }
@@ -43334,6 +44057,7 @@ func (ec *executionContext) _RegistrationSpec_annotations(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_annotations(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Map")
 }
@@ -43357,6 +44081,7 @@ func (ec *executionContext) _RegistrationSpec_ttl(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_ttl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Duration")
 }
@@ -43380,6 +44105,7 @@ func (ec *executionContext) _Registrations_entries(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registrations_entries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Registrations",
@@ -43412,6 +44138,7 @@ func (ec *executionContext) _Registrations_complete(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registrations_complete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registrations", field, false, false, "Boolean")
 }
@@ -43435,6 +44162,7 @@ func (ec *executionContext) _Registrations_asOf(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registrations_asOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registrations", field, false, false, "Time")
 }
@@ -43458,6 +44186,7 @@ func (ec *executionContext) _Registrations_revision(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registrations_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registrations", field, false, false, "Int64")
 }
@@ -43481,6 +44210,7 @@ func (ec *executionContext) _RegistryLogin_host(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistryLogin_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "String")
 }
@@ -43504,6 +44234,7 @@ func (ec *executionContext) _RegistryLogin_username(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistryLogin_username(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "String")
 }
@@ -43527,6 +44258,7 @@ func (ec *executionContext) _RegistryLogin_hasCa(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistryLogin_hasCa(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistryLogin", field, true, false, "Boolean")
 }
@@ -43550,6 +44282,7 @@ func (ec *executionContext) _RegistryLogin_plainHttp(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistryLogin_plainHttp(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "Boolean")
 }
@@ -43573,6 +44306,7 @@ func (ec *executionContext) _Release_id(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "ID")
 }
@@ -43596,6 +44330,7 @@ func (ec *executionContext) _Release_appId(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "ID")
 }
@@ -43619,6 +44354,7 @@ func (ec *executionContext) _Release_number(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "Int")
 }
@@ -43642,6 +44378,7 @@ func (ec *executionContext) _Release_restartOf(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_restartOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "Int")
 }
@@ -43665,6 +44402,7 @@ func (ec *executionContext) _Release_status(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "ReleaseStatus")
 }
@@ -43688,6 +44426,7 @@ func (ec *executionContext) _Release_statusReason(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -43711,6 +44450,7 @@ func (ec *executionContext) _Release_output(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -43734,6 +44474,7 @@ func (ec *executionContext) _Release_imageDigest(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_imageDigest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -43757,6 +44498,7 @@ func (ec *executionContext) _Release_spec(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_spec(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Release",
@@ -43789,6 +44531,7 @@ func (ec *executionContext) _Release_envNames(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -43812,6 +44555,7 @@ func (ec *executionContext) _Release_beforeDeploy(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_beforeDeploy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -43835,6 +44579,7 @@ func (ec *executionContext) _Release_exclusive(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_exclusive(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "Boolean")
 }
@@ -43858,6 +44603,7 @@ func (ec *executionContext) _Release_onePerNode(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_onePerNode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "Boolean")
 }
@@ -43881,6 +44627,7 @@ func (ec *executionContext) _Release_actor(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -43904,6 +44651,7 @@ func (ec *executionContext) _Release_createdAt(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "Time")
 }
@@ -43927,6 +44675,7 @@ func (ec *executionContext) _Release_temporaryVolumes(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_temporaryVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -43950,6 +44699,7 @@ func (ec *executionContext) _Release_sharedVolumes(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Release_sharedVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, true, false, "String")
 }
@@ -43973,6 +44723,7 @@ func (ec *executionContext) _ReleaseBrakePayload_brake(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseBrakePayload_brake(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseBrakePayload",
@@ -44005,6 +44756,7 @@ func (ec *executionContext) _ReleaseBrakePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseBrakePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseBrakePayload", field, false, false, "Int64")
 }
@@ -44028,6 +44780,7 @@ func (ec *executionContext) _ReleaseSpec_image(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44051,6 +44804,7 @@ func (ec *executionContext) _ReleaseSpec_cpuLimit(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
 }
@@ -44074,6 +44828,7 @@ func (ec *executionContext) _ReleaseSpec_memLimitMb(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
 }
@@ -44097,6 +44852,7 @@ func (ec *executionContext) _ReleaseSpec_diskLimitMb(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_diskLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
 }
@@ -44120,6 +44876,7 @@ func (ec *executionContext) _ReleaseSpec_volumes(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseSpec",
@@ -44152,6 +44909,7 @@ func (ec *executionContext) _ReleaseSpec_capabilities(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_capabilities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44175,6 +44933,7 @@ func (ec *executionContext) _ReleaseSpec_labels(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Map")
 }
@@ -44198,6 +44957,7 @@ func (ec *executionContext) _ReleaseSpec_nodeId(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "ID")
 }
@@ -44221,6 +44981,7 @@ func (ec *executionContext) _ReleaseSpec_nodeSelector(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_nodeSelector(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Map")
 }
@@ -44244,6 +45005,7 @@ func (ec *executionContext) _ReleaseSpec_deployUrl(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_deployUrl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44267,6 +45029,7 @@ func (ec *executionContext) _ReleaseSpec_sha256(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_sha256(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44290,6 +45053,7 @@ func (ec *executionContext) _ReleaseSpec_command(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44313,6 +45077,7 @@ func (ec *executionContext) _ReleaseSpec_user(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44336,6 +45101,7 @@ func (ec *executionContext) _ReleaseSpec_dir(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44359,6 +45125,7 @@ func (ec *executionContext) _ReleaseSpec_stopSignal(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44382,6 +45149,7 @@ func (ec *executionContext) _ReleaseSpec_port(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
 }
@@ -44405,6 +45173,7 @@ func (ec *executionContext) _ReleaseSpec_publish(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_publish(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseSpec",
@@ -44437,6 +45206,7 @@ func (ec *executionContext) _ReleaseSpec_ports(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseSpec",
@@ -44469,6 +45239,7 @@ func (ec *executionContext) _ReleaseSpec_checks(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_checks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseSpec",
@@ -44501,6 +45272,7 @@ func (ec *executionContext) _ReleaseSpec_restart(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseSpec",
@@ -44533,6 +45305,7 @@ func (ec *executionContext) _ReleaseSpec_registerWhenStable(ctx context.Context,
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_registerWhenStable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseSpec",
@@ -44565,6 +45338,7 @@ func (ec *executionContext) _ReleaseSpec_requireReachable(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_requireReachable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Boolean")
 }
@@ -44588,6 +45362,7 @@ func (ec *executionContext) _ReleaseSpec_stableFor(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_stableFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Duration")
 }
@@ -44611,6 +45386,7 @@ func (ec *executionContext) _ReleaseSpec_drainFor(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_drainFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Duration")
 }
@@ -44634,6 +45410,7 @@ func (ec *executionContext) _ReleaseSpec_runtime(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseSpec_runtime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseSpec",
@@ -44666,6 +45443,7 @@ func (ec *executionContext) _Remedy_title(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Remedy_title(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
 }
@@ -44689,6 +45467,7 @@ func (ec *executionContext) _Remedy_text(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Remedy_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
 }
@@ -44712,6 +45491,7 @@ func (ec *executionContext) _Remedy_command(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Remedy_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
 }
@@ -44735,6 +45515,7 @@ func (ec *executionContext) _Remedy_host(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Remedy_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
 }
@@ -44758,6 +45539,7 @@ func (ec *executionContext) _Remedy_mutation(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Remedy_mutation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
 }
@@ -44781,6 +45563,7 @@ func (ec *executionContext) _Remedy_requires(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Remedy_requires(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, true, false, "Role")
 }
@@ -44804,6 +45587,7 @@ func (ec *executionContext) _Remedy_affects(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Remedy_affects(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
 }
@@ -44827,6 +45611,7 @@ func (ec *executionContext) _Remedy_object(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Remedy_object(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "ID")
 }
@@ -44850,6 +45635,7 @@ func (ec *executionContext) _RemoveAppPayload_app(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveAppPayload",
@@ -44882,6 +45668,7 @@ func (ec *executionContext) _RemoveAppPayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveAppPayload", field, false, false, "Int64")
 }
@@ -44905,6 +45692,7 @@ func (ec *executionContext) _RemoveImagePayload_image(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveImagePayload_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveImagePayload",
@@ -44937,6 +45725,7 @@ func (ec *executionContext) _RemoveImagePayload_usedBy(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveImagePayload_usedBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveImagePayload", field, false, false, "Int")
 }
@@ -44960,6 +45749,7 @@ func (ec *executionContext) _RemoveImagePayload_revision(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveImagePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveImagePayload", field, false, false, "Int64")
 }
@@ -44983,6 +45773,7 @@ func (ec *executionContext) _RemoveNodePayload_node(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveNodePayload",
@@ -45015,6 +45806,7 @@ func (ec *executionContext) _RemoveNodePayload_revision(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveNodePayload", field, false, false, "Int64")
 }
@@ -45038,6 +45830,7 @@ func (ec *executionContext) _RemoveServerPayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveServerPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveServerPayload", field, false, false, "Int64")
 }
@@ -45061,6 +45854,7 @@ func (ec *executionContext) _RemoveServicePayload_service(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveServicePayload",
@@ -45093,6 +45887,7 @@ func (ec *executionContext) _RemoveServicePayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveServicePayload", field, false, false, "Int64")
 }
@@ -45116,6 +45911,7 @@ func (ec *executionContext) _RemoveVolumePayload_volume(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveVolumePayload_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveVolumePayload",
@@ -45148,6 +45944,7 @@ func (ec *executionContext) _RemoveVolumePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveVolumePayload", field, false, false, "Int64")
 }
@@ -45171,6 +45968,7 @@ func (ec *executionContext) _RenewCertificatePayload_certificate(ctx context.Con
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RenewCertificatePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RenewCertificatePayload", field, false, false, "String")
 }
@@ -45194,6 +45992,7 @@ func (ec *executionContext) _RenewCertificatePayload_ca(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RenewCertificatePayload_ca(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RenewCertificatePayload", field, false, false, "String")
 }
@@ -45217,6 +46016,7 @@ func (ec *executionContext) _Replica_appId(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Replica_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Replica", field, false, false, "ID")
 }
@@ -45240,6 +46040,7 @@ func (ec *executionContext) _Replica_release(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Replica_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Replica", field, false, false, "Int")
 }
@@ -45263,6 +46064,7 @@ func (ec *executionContext) _Replica_number(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Replica_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Replica", field, false, false, "Int")
 }
@@ -45286,6 +46088,7 @@ func (ec *executionContext) _Replica_serving(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Replica_serving(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Replica", field, false, false, "Boolean")
 }
@@ -45309,6 +46112,7 @@ func (ec *executionContext) _ReportCheckPayload_service(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReportCheckPayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReportCheckPayload",
@@ -45341,6 +46145,7 @@ func (ec *executionContext) _ReportInstancesPayload_remove(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReportInstancesPayload_remove(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReportInstancesPayload", field, false, false, "String")
 }
@@ -45364,6 +46169,7 @@ func (ec *executionContext) _ReportInstancesPayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReportInstancesPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReportInstancesPayload", field, false, false, "Int64")
 }
@@ -45387,6 +46193,7 @@ func (ec *executionContext) _RestartAppPayload_app(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartAppPayload",
@@ -45419,6 +46226,7 @@ func (ec *executionContext) _RestartAppPayload_release(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartAppPayload_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartAppPayload",
@@ -45451,6 +46259,7 @@ func (ec *executionContext) _RestartAppPayload_changes(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartAppPayload_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartAppPayload",
@@ -45483,6 +46292,7 @@ func (ec *executionContext) _RestartAppPayload_revision(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartAppPayload", field, false, false, "Int64")
 }
@@ -45506,6 +46316,7 @@ func (ec *executionContext) _RestartInstancePayload_instance(ctx context.Context
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartInstancePayload",
@@ -45538,6 +46349,7 @@ func (ec *executionContext) _RestartInstancePayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartInstancePayload", field, false, false, "Int64")
 }
@@ -45561,6 +46373,7 @@ func (ec *executionContext) _RestartPolicy_when(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartPolicy_when(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "RestartWhen")
 }
@@ -45584,6 +46397,7 @@ func (ec *executionContext) _RestartPolicy_backoff(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartPolicy_backoff(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Duration")
 }
@@ -45607,6 +46421,7 @@ func (ec *executionContext) _RestartPolicy_longest(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartPolicy_longest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Duration")
 }
@@ -45630,6 +46445,7 @@ func (ec *executionContext) _RestartPolicy_attempts(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartPolicy_attempts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Int")
 }
@@ -45653,6 +46469,7 @@ func (ec *executionContext) _RestartPolicy_window(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartPolicy_window(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Duration")
 }
@@ -45676,6 +46493,7 @@ func (ec *executionContext) _RestartPolicy_onCheck(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartPolicy_onCheck(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Boolean")
 }
@@ -45699,6 +46517,7 @@ func (ec *executionContext) _RestartServicePayload_service(ctx context.Context, 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartServicePayload",
@@ -45731,6 +46550,7 @@ func (ec *executionContext) _RestartServicePayload_revision(ctx context.Context,
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartServicePayload", field, false, false, "Int64")
 }
@@ -45754,6 +46574,7 @@ func (ec *executionContext) _RestoreVolumePayload_job(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestoreVolumePayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestoreVolumePayload",
@@ -45786,6 +46607,7 @@ func (ec *executionContext) _RestoreVolumePayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestoreVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestoreVolumePayload", field, false, false, "Int64")
 }
@@ -45809,6 +46631,7 @@ func (ec *executionContext) _ResumeRolloutPayload_app(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ResumeRolloutPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ResumeRolloutPayload",
@@ -45841,6 +46664,7 @@ func (ec *executionContext) _ResumeRolloutPayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ResumeRolloutPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ResumeRolloutPayload", field, false, false, "Int64")
 }
@@ -45864,6 +46688,7 @@ func (ec *executionContext) _RevealVolumeBackupKeyPayload_key(ctx context.Contex
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RevealVolumeBackupKeyPayload_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RevealVolumeBackupKeyPayload", field, false, false, "String")
 }
@@ -45887,6 +46712,7 @@ func (ec *executionContext) _RevealVolumeBackupKeyPayload_revision(ctx context.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RevealVolumeBackupKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RevealVolumeBackupKeyPayload", field, false, false, "Int64")
 }
@@ -45910,6 +46736,7 @@ func (ec *executionContext) _RevokeAccessKeyPayload_accessKey(ctx context.Contex
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RevokeAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RevokeAccessKeyPayload",
@@ -45942,6 +46769,7 @@ func (ec *executionContext) _RevokeAccessKeyPayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RevokeAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RevokeAccessKeyPayload", field, false, false, "Int64")
 }
@@ -45965,6 +46793,7 @@ func (ec *executionContext) _RevokeJoinTokenPayload_joinToken(ctx context.Contex
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RevokeJoinTokenPayload_joinToken(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RevokeJoinTokenPayload",
@@ -45997,6 +46826,7 @@ func (ec *executionContext) _RevokeJoinTokenPayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RevokeJoinTokenPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RevokeJoinTokenPayload", field, false, false, "Int64")
 }
@@ -46020,6 +46850,7 @@ func (ec *executionContext) _RollbackAppPayload_app(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RollbackAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RollbackAppPayload",
@@ -46052,6 +46883,7 @@ func (ec *executionContext) _RollbackAppPayload_release(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RollbackAppPayload_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RollbackAppPayload",
@@ -46084,6 +46916,7 @@ func (ec *executionContext) _RollbackAppPayload_changes(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RollbackAppPayload_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RollbackAppPayload",
@@ -46116,6 +46949,7 @@ func (ec *executionContext) _RollbackAppPayload_revision(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RollbackAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RollbackAppPayload", field, false, false, "Int64")
 }
@@ -46139,6 +46973,7 @@ func (ec *executionContext) _RollbackAppPayload_volumes(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RollbackAppPayload_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RollbackAppPayload",
@@ -46171,6 +47006,7 @@ func (ec *executionContext) _RollbackAppPayload_warnings(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RollbackAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RollbackAppPayload",
@@ -46203,6 +47039,7 @@ func (ec *executionContext) _Rollout_surge(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Rollout_surge(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Rollout", field, false, false, "Int")
 }
@@ -46226,6 +47063,7 @@ func (ec *executionContext) _Rollout_unavailable(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Rollout_unavailable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Rollout", field, false, false, "Int")
 }
@@ -46249,6 +47087,7 @@ func (ec *executionContext) _Rollout_deadline(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Rollout_deadline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Rollout", field, false, false, "Duration")
 }
@@ -46272,6 +47111,7 @@ func (ec *executionContext) _RotateAccessKeyPayload_accessKey(ctx context.Contex
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RotateAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RotateAccessKeyPayload",
@@ -46304,6 +47144,7 @@ func (ec *executionContext) _RotateAccessKeyPayload_text(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RotateAccessKeyPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateAccessKeyPayload", field, false, false, "String")
 }
@@ -46327,6 +47168,7 @@ func (ec *executionContext) _RotateAccessKeyPayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RotateAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateAccessKeyPayload", field, false, false, "Int64")
 }
@@ -46350,6 +47192,7 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload_certificateAuthor
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RotateCertificateAuthorityPayload_certificateAuthorities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RotateCertificateAuthorityPayload",
@@ -46382,6 +47225,7 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload_revision(ctx cont
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RotateCertificateAuthorityPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateCertificateAuthorityPayload", field, false, false, "Int64")
 }
@@ -46405,6 +47249,7 @@ func (ec *executionContext) _Runtime_stopGrace(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_stopGrace(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Duration")
 }
@@ -46428,6 +47273,7 @@ func (ec *executionContext) _Runtime_mountFiles(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_mountFiles(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Runtime",
@@ -46460,6 +47306,7 @@ func (ec *executionContext) _Runtime_init(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_init(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Boolean")
 }
@@ -46483,6 +47330,7 @@ func (ec *executionContext) _Runtime_readOnly(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_readOnly(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Boolean")
 }
@@ -46506,6 +47354,7 @@ func (ec *executionContext) _Runtime_tmpfs(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_tmpfs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -46529,6 +47378,7 @@ func (ec *executionContext) _Runtime_shmSizeMb(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_shmSizeMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Int")
 }
@@ -46552,6 +47402,7 @@ func (ec *executionContext) _Runtime_devices(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_devices(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -46575,6 +47426,7 @@ func (ec *executionContext) _Runtime_capDrop(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_capDrop(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -46598,6 +47450,7 @@ func (ec *executionContext) _Runtime_noNewPrivileges(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_noNewPrivileges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Boolean")
 }
@@ -46621,6 +47474,7 @@ func (ec *executionContext) _Runtime_groupAdd(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_groupAdd(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -46644,6 +47498,7 @@ func (ec *executionContext) _Runtime_pidsLimit(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_pidsLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Int")
 }
@@ -46667,6 +47522,7 @@ func (ec *executionContext) _Runtime_ulimits(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_ulimits(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -46690,6 +47546,7 @@ func (ec *executionContext) _Runtime_sysctls(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_sysctls(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -46713,6 +47570,7 @@ func (ec *executionContext) _Runtime_tty(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_tty(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Boolean")
 }
@@ -46736,6 +47594,7 @@ func (ec *executionContext) _Runtime_hostname(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_hostname(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -46759,6 +47618,7 @@ func (ec *executionContext) _Runtime_extraHosts(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_extraHosts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -46782,6 +47642,7 @@ func (ec *executionContext) _Runtime_dns(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_dns(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -46805,6 +47666,7 @@ func (ec *executionContext) _Runtime_dnsSearch(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_dnsSearch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -46828,6 +47690,7 @@ func (ec *executionContext) _Runtime_dnsOptions(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_dnsOptions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -46851,6 +47714,7 @@ func (ec *executionContext) _Runtime_ports(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Runtime_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Runtime",
@@ -46883,6 +47747,7 @@ func (ec *executionContext) _ScaleAppPayload_app(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ScaleAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ScaleAppPayload",
@@ -46915,6 +47780,7 @@ func (ec *executionContext) _ScaleAppPayload_revision(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ScaleAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ScaleAppPayload", field, false, false, "Int64")
 }
@@ -46938,6 +47804,7 @@ func (ec *executionContext) _ScaleAppPayload_volumes(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ScaleAppPayload_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ScaleAppPayload",
@@ -46970,6 +47837,7 @@ func (ec *executionContext) _ScaleAppPayload_warnings(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ScaleAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ScaleAppPayload",
@@ -47002,6 +47870,7 @@ func (ec *executionContext) _ScanVolumeBackupsPayload_job(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ScanVolumeBackupsPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ScanVolumeBackupsPayload",
@@ -47034,6 +47903,7 @@ func (ec *executionContext) _ScanVolumeBackupsPayload_revision(ctx context.Conte
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ScanVolumeBackupsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ScanVolumeBackupsPayload", field, false, false, "Int64")
 }
@@ -47057,6 +47927,7 @@ func (ec *executionContext) _ScheduleVolumeBackupsPayload_record(ctx context.Con
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ScheduleVolumeBackupsPayload_record(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ScheduleVolumeBackupsPayload",
@@ -47089,6 +47960,7 @@ func (ec *executionContext) _ScheduleVolumeBackupsPayload_revision(ctx context.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ScheduleVolumeBackupsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ScheduleVolumeBackupsPayload", field, false, false, "Int64")
 }
@@ -47112,6 +47984,7 @@ func (ec *executionContext) _Server_name(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Server_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
 }
@@ -47135,6 +48008,7 @@ func (ec *executionContext) _Server_address(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Server_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
 }
@@ -47158,6 +48032,7 @@ func (ec *executionContext) _Server_role(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Server_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "ServerRole")
 }
@@ -47181,6 +48056,7 @@ func (ec *executionContext) _Server_status(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Server_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "ServerStatus")
 }
@@ -47204,6 +48080,7 @@ func (ec *executionContext) _Server_votes(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Server_votes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "Boolean")
 }
@@ -47227,6 +48104,7 @@ func (ec *executionContext) _Server_version(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Server_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
 }
@@ -47250,6 +48128,7 @@ func (ec *executionContext) _Server_lastContact(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Server_lastContact(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "Time")
 }
@@ -47273,6 +48152,7 @@ func (ec *executionContext) _Server_problems(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Server_problems(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
 }
@@ -47296,6 +48176,7 @@ func (ec *executionContext) _Server_upgradeNext(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Server_upgradeNext(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "Boolean")
 }
@@ -47319,6 +48200,7 @@ func (ec *executionContext) _ServerInfo_version(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "String")
 }
@@ -47342,6 +48224,7 @@ func (ec *executionContext) _ServerInfo_clusterUid(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_clusterUid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "ID")
 }
@@ -47365,6 +48248,7 @@ func (ec *executionContext) _ServerInfo_clusterShortId(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_clusterShortId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "String")
 }
@@ -47388,6 +48272,7 @@ func (ec *executionContext) _ServerInfo_epoch(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_epoch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "String")
 }
@@ -47411,6 +48296,7 @@ func (ec *executionContext) _ServerInfo_revision(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Int64")
 }
@@ -47434,6 +48320,7 @@ func (ec *executionContext) _ServerInfo_cursor(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Cursor")
 }
@@ -47457,6 +48344,7 @@ func (ec *executionContext) _ServerInfo_oldestRevision(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_oldestRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Int64")
 }
@@ -47480,6 +48368,7 @@ func (ec *executionContext) _ServerInfo_startedAt(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Time")
 }
@@ -47503,6 +48392,7 @@ func (ec *executionContext) _ServerInfo_heartbeatInterval(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_heartbeatInterval(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Duration")
 }
@@ -47526,6 +48416,7 @@ func (ec *executionContext) _ServerInfo_unhealthyAfter(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_unhealthyAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Duration")
 }
@@ -47549,6 +48440,7 @@ func (ec *executionContext) _ServerInfo_pruneAfter(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_pruneAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Duration")
 }
@@ -47572,6 +48464,7 @@ func (ec *executionContext) _Service_id(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ID")
 }
@@ -47595,6 +48488,7 @@ func (ec *executionContext) _Service_name(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -47618,6 +48512,7 @@ func (ec *executionContext) _Service_instanceId(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_instanceId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ID")
 }
@@ -47641,6 +48536,7 @@ func (ec *executionContext) _Service_instance(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -47673,6 +48569,7 @@ func (ec *executionContext) _Service_node(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -47705,6 +48602,7 @@ func (ec *executionContext) _Service_ownsInstance(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_ownsInstance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Boolean")
 }
@@ -47728,6 +48626,7 @@ func (ec *executionContext) _Service_announced(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_announced(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Boolean")
 }
@@ -47751,6 +48650,7 @@ func (ec *executionContext) _Service_deployUrl(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_deployUrl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -47774,6 +48674,7 @@ func (ec *executionContext) _Service_sha256(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_sha256(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -47797,6 +48698,7 @@ func (ec *executionContext) _Service_command(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -47820,6 +48722,7 @@ func (ec *executionContext) _Service_envNames(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -47843,6 +48746,7 @@ func (ec *executionContext) _Service_user(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -47866,6 +48770,7 @@ func (ec *executionContext) _Service_dir(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -47889,6 +48794,7 @@ func (ec *executionContext) _Service_port(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -47912,6 +48818,7 @@ func (ec *executionContext) _Service_publish(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_publish(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -47944,6 +48851,7 @@ func (ec *executionContext) _Service_ports(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -47976,6 +48884,7 @@ func (ec *executionContext) _Service_checks(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_checks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48008,6 +48917,7 @@ func (ec *executionContext) _Service_checkResults(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_checkResults(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48040,6 +48950,7 @@ func (ec *executionContext) _Service_restart(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48072,6 +48983,7 @@ func (ec *executionContext) _Service_registerWhenStable(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_registerWhenStable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48104,6 +49016,7 @@ func (ec *executionContext) _Service_stableFor(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_stableFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Duration")
 }
@@ -48127,6 +49040,7 @@ func (ec *executionContext) _Service_requireReachable(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_requireReachable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Boolean")
 }
@@ -48150,6 +49064,7 @@ func (ec *executionContext) _Service_drainFor(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_drainFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Duration")
 }
@@ -48173,6 +49088,7 @@ func (ec *executionContext) _Service_drainUntil(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_drainUntil(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -48196,6 +49112,7 @@ func (ec *executionContext) _Service_notRegisteredBecause(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_notRegisteredBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "String")
 }
@@ -48219,6 +49136,7 @@ func (ec *executionContext) _Service_withheld(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_withheld(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "Boolean")
 }
@@ -48242,6 +49160,7 @@ func (ec *executionContext) _Service_registrationProblems(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_registrationProblems(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "String")
 }
@@ -48265,6 +49184,7 @@ func (ec *executionContext) _Service_status(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ServiceStatus")
 }
@@ -48288,6 +49208,7 @@ func (ec *executionContext) _Service_statusReason(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -48311,6 +49232,7 @@ func (ec *executionContext) _Service_health(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_health(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "ServiceHealth")
 }
@@ -48334,6 +49256,7 @@ func (ec *executionContext) _Service_reportedHealth(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_reportedHealth(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ServiceHealth")
 }
@@ -48357,6 +49280,7 @@ func (ec *executionContext) _Service_healthReason(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_healthReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -48380,6 +49304,7 @@ func (ec *executionContext) _Service_unhealthyBecause(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_unhealthyBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48412,6 +49337,7 @@ func (ec *executionContext) _Service_desired(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "DesiredStatus")
 }
@@ -48435,6 +49361,7 @@ func (ec *executionContext) _Service_generation(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int64")
 }
@@ -48458,6 +49385,7 @@ func (ec *executionContext) _Service_restarts(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_restarts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -48481,6 +49409,7 @@ func (ec *executionContext) _Service_pid(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_pid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -48504,6 +49433,7 @@ func (ec *executionContext) _Service_exitCode(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -48527,6 +49457,7 @@ func (ec *executionContext) _Service_createdAt(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -48550,6 +49481,7 @@ func (ec *executionContext) _Service_startedAt(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -48573,6 +49505,7 @@ func (ec *executionContext) _Service_endedAt(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -48596,6 +49529,7 @@ func (ec *executionContext) _Service_removedAt(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_removedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -48619,6 +49553,7 @@ func (ec *executionContext) _Service_revision(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int64")
 }
@@ -48643,6 +49578,7 @@ func (ec *executionContext) _Service_changes(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48686,6 +49622,7 @@ func (ec *executionContext) _Service_stopSignal(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -48709,6 +49646,7 @@ func (ec *executionContext) _Service_replica(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_replica(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48741,6 +49679,7 @@ func (ec *executionContext) _Service_why(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48773,6 +49712,7 @@ func (ec *executionContext) _Service_runtime(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_runtime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48805,6 +49745,7 @@ func (ec *executionContext) _ServiceAssignment_id(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "ID")
 }
@@ -48828,6 +49769,7 @@ func (ec *executionContext) _ServiceAssignment_generation(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Int64")
 }
@@ -48851,6 +49793,7 @@ func (ec *executionContext) _ServiceAssignment_name(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -48874,6 +49817,7 @@ func (ec *executionContext) _ServiceAssignment_desired(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "DesiredStatus")
 }
@@ -48897,6 +49841,7 @@ func (ec *executionContext) _ServiceAssignment_ended(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_ended(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Boolean")
 }
@@ -48920,6 +49865,7 @@ func (ec *executionContext) _ServiceAssignment_announced(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_announced(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Boolean")
 }
@@ -48943,6 +49889,7 @@ func (ec *executionContext) _ServiceAssignment_deployUrl(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_deployUrl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -48966,6 +49913,7 @@ func (ec *executionContext) _ServiceAssignment_sha256(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_sha256(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -48989,6 +49937,7 @@ func (ec *executionContext) _ServiceAssignment_command(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49012,6 +49961,7 @@ func (ec *executionContext) _ServiceAssignment_env(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Map")
 }
@@ -49035,6 +49985,7 @@ func (ec *executionContext) _ServiceAssignment_user(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49058,6 +50009,7 @@ func (ec *executionContext) _ServiceAssignment_dir(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49081,6 +50033,7 @@ func (ec *executionContext) _ServiceAssignment_port(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Int")
 }
@@ -49104,6 +50057,7 @@ func (ec *executionContext) _ServiceAssignment_publish(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_publish(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -49136,6 +50090,7 @@ func (ec *executionContext) _ServiceAssignment_checks(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_checks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -49168,6 +50123,7 @@ func (ec *executionContext) _ServiceAssignment_restart(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -49200,6 +50156,7 @@ func (ec *executionContext) _ServiceAssignment_drain(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_drain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Duration")
 }
@@ -49223,6 +50180,7 @@ func (ec *executionContext) _ServiceAssignment_missingEnv(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_missingEnv(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49246,6 +50204,7 @@ func (ec *executionContext) _ServiceAssignment_record(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_record(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49269,6 +50228,7 @@ func (ec *executionContext) _ServiceAssignment_stopSignal(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49292,6 +50252,7 @@ func (ec *executionContext) _ServiceAssignment_sharedPort(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_sharedPort(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "ID")
 }
@@ -49315,6 +50276,7 @@ func (ec *executionContext) _ServiceAssignment_standby(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_standby(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Boolean")
 }
@@ -49338,6 +50300,7 @@ func (ec *executionContext) _ServiceAssignment_runtime(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_runtime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -49370,6 +50333,7 @@ func (ec *executionContext) _ServiceChange_type(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "EventType")
 }
@@ -49393,6 +50357,7 @@ func (ec *executionContext) _ServiceChange_cursor(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, true, false, "Cursor")
 }
@@ -49416,6 +50381,7 @@ func (ec *executionContext) _ServiceChange_revision(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "Int64")
 }
@@ -49439,6 +50405,7 @@ func (ec *executionContext) _ServiceChange_at(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "Time")
 }
@@ -49462,6 +50429,7 @@ func (ec *executionContext) _ServiceChange_kind(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, true, false, "ChangeKind")
 }
@@ -49485,6 +50453,7 @@ func (ec *executionContext) _ServiceChange_reason(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -49508,6 +50477,7 @@ func (ec *executionContext) _ServiceChange_actor(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -49531,6 +50501,7 @@ func (ec *executionContext) _ServiceChange_actorKey(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "ID")
 }
@@ -49554,6 +50525,7 @@ func (ec *executionContext) _ServiceChange_actorAddr(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -49577,6 +50549,7 @@ func (ec *executionContext) _ServiceChange_previousStatus(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -49600,6 +50573,7 @@ func (ec *executionContext) _ServiceChange_status(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -49623,6 +50597,7 @@ func (ec *executionContext) _ServiceChange_left(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "Boolean")
 }
@@ -49646,6 +50621,7 @@ func (ec *executionContext) _ServiceChange_service(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceChange",
@@ -49678,6 +50654,7 @@ func (ec *executionContext) _ServiceConnection_edges(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceConnection",
@@ -49710,6 +50687,7 @@ func (ec *executionContext) _ServiceConnection_pageInfo(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceConnection",
@@ -49742,6 +50720,7 @@ func (ec *executionContext) _ServiceConnection_totalCount(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceConnection", field, true, false, "Int")
 }
@@ -49765,6 +50744,7 @@ func (ec *executionContext) _ServiceEdge_cursor(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceEdge", field, false, false, "String")
 }
@@ -49788,6 +50768,7 @@ func (ec *executionContext) _ServiceEdge_node(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceEdge",
@@ -49820,6 +50801,7 @@ func (ec *executionContext) _SetVolumeBackupKeyPayload_key(ctx context.Context, 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_SetVolumeBackupKeyPayload_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("SetVolumeBackupKeyPayload", field, false, false, "String")
 }
@@ -49843,6 +50825,7 @@ func (ec *executionContext) _SetVolumeBackupKeyPayload_revision(ctx context.Cont
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_SetVolumeBackupKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("SetVolumeBackupKeyPayload", field, false, false, "Int64")
 }
@@ -49866,6 +50849,7 @@ func (ec *executionContext) _StartAppPayload_app(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_StartAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StartAppPayload",
@@ -49898,6 +50882,7 @@ func (ec *executionContext) _StartAppPayload_revision(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StartAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StartAppPayload", field, false, false, "Int64")
 }
@@ -49921,6 +50906,7 @@ func (ec *executionContext) _StartInstancePayload_instance(ctx context.Context, 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_StartInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StartInstancePayload",
@@ -49953,6 +50939,7 @@ func (ec *executionContext) _StartInstancePayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StartInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StartInstancePayload", field, false, false, "Int64")
 }
@@ -49976,6 +50963,7 @@ func (ec *executionContext) _StartServicePayload_service(ctx context.Context, fi
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_StartServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StartServicePayload",
@@ -50008,6 +50996,7 @@ func (ec *executionContext) _StartServicePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StartServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StartServicePayload", field, false, false, "Int64")
 }
@@ -50031,6 +51020,7 @@ func (ec *executionContext) _State_cursor(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("State", field, false, false, "Cursor")
 }
@@ -50054,6 +51044,7 @@ func (ec *executionContext) _State_at(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("State", field, false, false, "Time")
 }
@@ -50078,6 +51069,7 @@ func (ec *executionContext) _State_node(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_node(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50122,6 +51114,7 @@ func (ec *executionContext) _State_nodes(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_nodes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50166,6 +51159,7 @@ func (ec *executionContext) _State_instance(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_instance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50210,6 +51204,7 @@ func (ec *executionContext) _State_instances(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_instances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50254,6 +51249,7 @@ func (ec *executionContext) _State_service(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_service(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50298,6 +51294,7 @@ func (ec *executionContext) _State_services(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_services(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50342,6 +51339,7 @@ func (ec *executionContext) _State_app(ctx context.Context, field graphql.Collec
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_app(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50386,6 +51384,7 @@ func (ec *executionContext) _State_apps(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_apps(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50430,6 +51429,7 @@ func (ec *executionContext) _State_volumes(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_volumes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50474,6 +51474,7 @@ func (ec *executionContext) _State_volumeRecords(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_volumeRecords(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50518,6 +51519,7 @@ func (ec *executionContext) _State_volumeJobs(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_volumeJobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50562,6 +51564,7 @@ func (ec *executionContext) _State_why(ctx context.Context, field graphql.Collec
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_why(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50606,6 +51609,7 @@ func (ec *executionContext) _State_usageHistory(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_State_usageHistory(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50649,6 +51653,7 @@ func (ec *executionContext) _StatusCount_status(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StatusCount_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StatusCount", field, false, false, "String")
 }
@@ -50672,6 +51677,7 @@ func (ec *executionContext) _StatusCount_count(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StatusCount_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StatusCount", field, false, false, "Int")
 }
@@ -50695,6 +51701,7 @@ func (ec *executionContext) _StopAppPayload_app(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_StopAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StopAppPayload",
@@ -50727,6 +51734,7 @@ func (ec *executionContext) _StopAppPayload_revision(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StopAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StopAppPayload", field, false, false, "Int64")
 }
@@ -50750,6 +51758,7 @@ func (ec *executionContext) _StopInstancePayload_instance(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_StopInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StopInstancePayload",
@@ -50782,6 +51791,7 @@ func (ec *executionContext) _StopInstancePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StopInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StopInstancePayload", field, false, false, "Int64")
 }
@@ -50805,6 +51815,7 @@ func (ec *executionContext) _StopServicePayload_service(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_StopServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StopServicePayload",
@@ -50837,6 +51848,7 @@ func (ec *executionContext) _StopServicePayload_revision(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StopServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StopServicePayload", field, false, false, "Int64")
 }
@@ -50879,6 +51891,7 @@ func (ec *executionContext) _Subscription_healthChanges(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_healthChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -50941,6 +51954,7 @@ func (ec *executionContext) _Subscription_nodeChanges(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_nodeChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51003,6 +52017,7 @@ func (ec *executionContext) _Subscription_instanceChanges(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_instanceChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51065,6 +52080,7 @@ func (ec *executionContext) _Subscription_instanceLogs(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_instanceLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51127,6 +52143,7 @@ func (ec *executionContext) _Subscription_serviceChanges(ctx context.Context, fi
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_serviceChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51189,6 +52206,7 @@ func (ec *executionContext) _Subscription_serviceLogs(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_serviceLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51251,6 +52269,7 @@ func (ec *executionContext) _Subscription_appChanges(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_appChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51313,6 +52332,7 @@ func (ec *executionContext) _Subscription_registrationChanges(ctx context.Contex
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_registrationChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51375,6 +52395,7 @@ func (ec *executionContext) _Subscription_overview(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_overview(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51437,6 +52458,7 @@ func (ec *executionContext) _Subscription_usageHistory(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_usageHistory(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51499,6 +52521,7 @@ func (ec *executionContext) _Subscription_agentRequests(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_agentRequests(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51542,6 +52565,7 @@ func (ec *executionContext) _Summary_kind(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "ChangeKind")
 }
@@ -51565,6 +52589,7 @@ func (ec *executionContext) _Summary_id(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "ID")
 }
@@ -51588,6 +52613,7 @@ func (ec *executionContext) _Summary_name(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
 }
@@ -51611,6 +52637,7 @@ func (ec *executionContext) _Summary_state(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
 }
@@ -51634,6 +52661,7 @@ func (ec *executionContext) _Summary_severity(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Severity")
 }
@@ -51657,6 +52685,7 @@ func (ec *executionContext) _Summary_stale(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_stale(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Boolean")
 }
@@ -51680,6 +52709,7 @@ func (ec *executionContext) _Summary_reason(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
 }
@@ -51703,6 +52733,7 @@ func (ec *executionContext) _Summary_nodeId(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "ID")
 }
@@ -51726,6 +52757,7 @@ func (ec *executionContext) _Summary_instanceId(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_instanceId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "ID")
 }
@@ -51749,6 +52781,7 @@ func (ec *executionContext) _Summary_appId(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "ID")
 }
@@ -51772,6 +52805,7 @@ func (ec *executionContext) _Summary_image(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
 }
@@ -51795,6 +52829,7 @@ func (ec *executionContext) _Summary_address(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
 }
@@ -51818,6 +52853,7 @@ func (ec *executionContext) _Summary_release(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -51841,6 +52877,7 @@ func (ec *executionContext) _Summary_ready(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_ready(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -51864,6 +52901,7 @@ func (ec *executionContext) _Summary_count(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -51887,6 +52925,7 @@ func (ec *executionContext) _Summary_cpuPercent(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -51910,6 +52949,7 @@ func (ec *executionContext) _Summary_cpuCapacity(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_cpuCapacity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -51933,6 +52973,7 @@ func (ec *executionContext) _Summary_memoryMb(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -51956,6 +52997,7 @@ func (ec *executionContext) _Summary_memoryCapacityMb(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Summary_memoryCapacityMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -51979,6 +53021,7 @@ func (ec *executionContext) _TerminateInstancePayload_instance(ctx context.Conte
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_TerminateInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TerminateInstancePayload",
@@ -52011,6 +53054,7 @@ func (ec *executionContext) _TerminateInstancePayload_revision(ctx context.Conte
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TerminateInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TerminateInstancePayload", field, false, false, "Int64")
 }
@@ -52034,6 +53078,7 @@ func (ec *executionContext) _TimelineConnection_edges(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TimelineConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TimelineConnection",
@@ -52066,6 +53111,7 @@ func (ec *executionContext) _TimelineConnection_pageInfo(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TimelineConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TimelineConnection",
@@ -52098,6 +53144,7 @@ func (ec *executionContext) _TimelineEdge_cursor(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TimelineEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TimelineEdge", field, false, false, "String")
 }
@@ -52121,6 +53168,7 @@ func (ec *executionContext) _TimelineEdge_node(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TimelineEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TimelineEdge",
@@ -52153,6 +53201,7 @@ func (ec *executionContext) _TimelineEntry_at(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TimelineEntry_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TimelineEntry", field, false, false, "Time")
 }
@@ -52176,6 +53225,7 @@ func (ec *executionContext) _TimelineEntry_change(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_TimelineEntry_change(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TimelineEntry",
@@ -52208,6 +53258,7 @@ func (ec *executionContext) _TimelineEntry_audit(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_TimelineEntry_audit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TimelineEntry",
@@ -52240,6 +53291,7 @@ func (ec *executionContext) _TokenUse_nodeId(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TokenUse_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "ID")
 }
@@ -52263,6 +53315,7 @@ func (ec *executionContext) _TokenUse_key(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TokenUse_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "ID")
 }
@@ -52286,6 +53339,7 @@ func (ec *executionContext) _TokenUse_at(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TokenUse_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "Time")
 }
@@ -52309,6 +53363,7 @@ func (ec *executionContext) _TokenUse_addr(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TokenUse_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "String")
 }
@@ -52332,6 +53387,7 @@ func (ec *executionContext) _UncordonNodePayload_node(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_UncordonNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "UncordonNodePayload",
@@ -52364,6 +53420,7 @@ func (ec *executionContext) _UncordonNodePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_UncordonNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("UncordonNodePayload", field, false, false, "Int64")
 }
@@ -52387,6 +53444,7 @@ func (ec *executionContext) _Usage_cpuPercent(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Usage_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Float")
 }
@@ -52410,6 +53468,7 @@ func (ec *executionContext) _Usage_memoryMb(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Usage_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Int")
 }
@@ -52433,6 +53492,7 @@ func (ec *executionContext) _Usage_memoryPeakMb(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Usage_memoryPeakMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Int")
 }
@@ -52456,6 +53516,7 @@ func (ec *executionContext) _Usage_diskMb(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Usage_diskMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Int")
 }
@@ -52479,6 +53540,7 @@ func (ec *executionContext) _Usage_diskAt(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Usage_diskAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Time")
 }
@@ -52502,6 +53564,7 @@ func (ec *executionContext) _Usage_at(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Usage_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Time")
 }
@@ -52525,6 +53588,7 @@ func (ec *executionContext) _UsageHistory_step(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_UsageHistory_step(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("UsageHistory", field, false, false, "Duration")
 }
@@ -52548,6 +53612,7 @@ func (ec *executionContext) _UsageHistory_points(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_UsageHistory_points(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "UsageHistory",
@@ -52580,6 +53645,7 @@ func (ec *executionContext) _UsagePoint_at(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_UsagePoint_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("UsagePoint", field, false, false, "Time")
 }
@@ -52603,6 +53669,7 @@ func (ec *executionContext) _UsagePoint_cpuPercent(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_UsagePoint_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("UsagePoint", field, false, false, "Float")
 }
@@ -52626,6 +53693,7 @@ func (ec *executionContext) _UsagePoint_memoryMb(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_UsagePoint_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("UsagePoint", field, false, false, "Int")
 }
@@ -52649,6 +53717,7 @@ func (ec *executionContext) _Verification_restorable(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Verification_restorable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "Boolean")
 }
@@ -52672,6 +53741,7 @@ func (ec *executionContext) _Verification_checked(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Verification_checked(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "Boolean")
 }
@@ -52695,6 +53765,7 @@ func (ec *executionContext) _Verification_backup(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Verification_backup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "String")
 }
@@ -52718,6 +53789,7 @@ func (ec *executionContext) _Verification_dataAt(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Verification_dataAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "Time")
 }
@@ -52741,6 +53813,7 @@ func (ec *executionContext) _Verification_at(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Verification_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "Time")
 }
@@ -52764,6 +53837,7 @@ func (ec *executionContext) _Verification_took(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Verification_took(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "Duration")
 }
@@ -52787,6 +53861,7 @@ func (ec *executionContext) _Verification_reason(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Verification_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "String")
 }
@@ -52810,6 +53885,7 @@ func (ec *executionContext) _VerifyFeedPayload_findings(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VerifyFeedPayload_findings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VerifyFeedPayload",
@@ -52842,6 +53918,7 @@ func (ec *executionContext) _VerifyVolumeBackupPayload_job(ctx context.Context, 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_VerifyVolumeBackupPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VerifyVolumeBackupPayload",
@@ -52874,6 +53951,7 @@ func (ec *executionContext) _VerifyVolumeBackupPayload_revision(ctx context.Cont
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VerifyVolumeBackupPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VerifyVolumeBackupPayload", field, false, false, "Int64")
 }
@@ -52897,6 +53975,7 @@ func (ec *executionContext) _Volume_name(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, false, false, "String")
 }
@@ -52920,6 +53999,7 @@ func (ec *executionContext) _Volume_node(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Volume",
@@ -52952,6 +54032,7 @@ func (ec *executionContext) _Volume_removing(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_removing(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, false, false, "Boolean")
 }
@@ -52975,6 +54056,7 @@ func (ec *executionContext) _Volume_instances(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Volume",
@@ -53007,6 +54089,7 @@ func (ec *executionContext) _Volume_id(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, false, false, "String")
 }
@@ -53030,6 +54113,7 @@ func (ec *executionContext) _Volume_status(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, false, false, "VolumeStatus")
 }
@@ -53053,6 +54137,7 @@ func (ec *executionContext) _Volume_owner(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_owner(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, true, true, "String")
 }
@@ -53076,6 +54161,7 @@ func (ec *executionContext) _Volume_apps(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, true, true, "String")
 }
@@ -53099,6 +54185,7 @@ func (ec *executionContext) _Volume_size(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, true, true, "Int64")
 }
@@ -53122,6 +54209,7 @@ func (ec *executionContext) _Volume_lastBackup(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_lastBackup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Volume",
@@ -53154,6 +54242,7 @@ func (ec *executionContext) _VolumeAssignment_name(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeAssignment_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "String")
 }
@@ -53177,6 +54266,7 @@ func (ec *executionContext) _VolumeAssignment_id(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeAssignment_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "String")
 }
@@ -53200,6 +54290,7 @@ func (ec *executionContext) _VolumeAssignment_new(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeAssignment_new(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "Boolean")
 }
@@ -53223,6 +54314,7 @@ func (ec *executionContext) _VolumeAssignment_mayBeEmpty(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeAssignment_mayBeEmpty(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "Boolean")
 }
@@ -53246,6 +54338,7 @@ func (ec *executionContext) _VolumeAssignment_superseded(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeAssignment_superseded(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "Boolean")
 }
@@ -53269,6 +54362,7 @@ func (ec *executionContext) _VolumeBackup_id(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeBackup_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "String")
 }
@@ -53292,6 +54386,7 @@ func (ec *executionContext) _VolumeBackup_at(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeBackup_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Time")
 }
@@ -53315,6 +54410,7 @@ func (ec *executionContext) _VolumeBackup_size(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeBackup_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Int64")
 }
@@ -53338,6 +54434,7 @@ func (ec *executionContext) _VolumeBackup_volumeId(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeBackup_volumeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "String")
 }
@@ -53361,6 +54458,7 @@ func (ec *executionContext) _VolumeConnection_edges(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeConnection",
@@ -53393,6 +54491,7 @@ func (ec *executionContext) _VolumeConnection_pageInfo(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeConnection",
@@ -53425,6 +54524,7 @@ func (ec *executionContext) _VolumeConnection_totalCount(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeConnection", field, true, false, "Int")
 }
@@ -53448,6 +54548,7 @@ func (ec *executionContext) _VolumeEdge_cursor(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeEdge", field, false, false, "String")
 }
@@ -53471,6 +54572,7 @@ func (ec *executionContext) _VolumeEdge_node(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeEdge",
@@ -53503,6 +54605,7 @@ func (ec *executionContext) _VolumeJob_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJob_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "ID")
 }
@@ -53526,6 +54629,7 @@ func (ec *executionContext) _VolumeJob_kind(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJob_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "VolumeJobKind")
 }
@@ -53549,6 +54653,7 @@ func (ec *executionContext) _VolumeJob_status(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJob_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "VolumeJobStatus")
 }
@@ -53572,6 +54677,7 @@ func (ec *executionContext) _VolumeJob_statusReason(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJob_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "String")
 }
@@ -53595,6 +54701,7 @@ func (ec *executionContext) _VolumeJob_node(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJob_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "ID")
 }
@@ -53618,6 +54725,7 @@ func (ec *executionContext) _VolumeJob_appId(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJob_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "ID")
 }
@@ -53641,6 +54749,7 @@ func (ec *executionContext) _VolumeJob_volumes(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJob_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeJob",
@@ -53673,6 +54782,7 @@ func (ec *executionContext) _VolumeJob_paused(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJob_paused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Duration")
 }
@@ -53696,6 +54806,7 @@ func (ec *executionContext) _VolumeJob_createdAt(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJob_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Time")
 }
@@ -53719,6 +54830,7 @@ func (ec *executionContext) _VolumeJob_startedAt(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJob_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Time")
 }
@@ -53742,6 +54854,7 @@ func (ec *executionContext) _VolumeJob_endedAt(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJob_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Time")
 }
@@ -53765,6 +54878,7 @@ func (ec *executionContext) _VolumeJob_revision(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJob_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Int64")
 }
@@ -53788,6 +54902,7 @@ func (ec *executionContext) _VolumeJobConnection_edges(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJobConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeJobConnection",
@@ -53820,6 +54935,7 @@ func (ec *executionContext) _VolumeJobConnection_pageInfo(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJobConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeJobConnection",
@@ -53852,6 +54968,7 @@ func (ec *executionContext) _VolumeJobConnection_totalCount(ctx context.Context,
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJobConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJobConnection", field, true, false, "Int")
 }
@@ -53875,6 +54992,7 @@ func (ec *executionContext) _VolumeJobEdge_cursor(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJobEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJobEdge", field, false, false, "String")
 }
@@ -53898,6 +55016,7 @@ func (ec *executionContext) _VolumeJobEdge_node(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeJobEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeJobEdge",
@@ -53930,6 +55049,7 @@ func (ec *executionContext) _VolumeMount_name(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeMount_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -53953,6 +55073,7 @@ func (ec *executionContext) _VolumeMount_hostPath(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeMount_hostPath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -53976,6 +55097,7 @@ func (ec *executionContext) _VolumeMount_path(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeMount_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -53999,6 +55121,7 @@ func (ec *executionContext) _VolumeMount_readOnly(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeMount_readOnly(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "Boolean")
 }
@@ -54022,6 +55145,7 @@ func (ec *executionContext) _VolumeMount_subpath(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeMount_subpath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -54045,6 +55169,7 @@ func (ec *executionContext) _VolumeRecord_name(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecord_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
 }
@@ -54068,6 +55193,7 @@ func (ec *executionContext) _VolumeRecord_app(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecord_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
 }
@@ -54091,6 +55217,7 @@ func (ec *executionContext) _VolumeRecord_every(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecord_every(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Duration")
 }
@@ -54114,6 +55241,7 @@ func (ec *executionContext) _VolumeRecord_backups(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecord_backups(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeRecord",
@@ -54146,6 +55274,7 @@ func (ec *executionContext) _VolumeRecord_attemptedAt(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecord_attemptedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Time")
 }
@@ -54169,6 +55298,7 @@ func (ec *executionContext) _VolumeRecord_failure(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecord_failure(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
 }
@@ -54192,6 +55322,7 @@ func (ec *executionContext) _VolumeRecord_verification(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecord_verification(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeRecord",
@@ -54224,6 +55355,7 @@ func (ec *executionContext) _VolumeRecord_kept(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecord_kept(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeRecord",
@@ -54256,6 +55388,7 @@ func (ec *executionContext) _VolumeRecord_revision(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecord_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Int64")
 }
@@ -54279,6 +55412,7 @@ func (ec *executionContext) _VolumeRecord_volumeId(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecord_volumeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
 }
@@ -54302,6 +55436,7 @@ func (ec *executionContext) _VolumeRecord_owner(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecord_owner(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
 }
@@ -54325,6 +55460,7 @@ func (ec *executionContext) _VolumeRecord_paused(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecord_paused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Duration")
 }
@@ -54348,6 +55484,7 @@ func (ec *executionContext) _VolumeRecordConnection_edges(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecordConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeRecordConnection",
@@ -54380,6 +55517,7 @@ func (ec *executionContext) _VolumeRecordConnection_pageInfo(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecordConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeRecordConnection",
@@ -54412,6 +55550,7 @@ func (ec *executionContext) _VolumeRecordConnection_totalCount(ctx context.Conte
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecordConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecordConnection", field, true, false, "Int")
 }
@@ -54435,6 +55574,7 @@ func (ec *executionContext) _VolumeRecordEdge_cursor(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecordEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecordEdge", field, false, false, "String")
 }
@@ -54458,6 +55598,7 @@ func (ec *executionContext) _VolumeRecordEdge_node(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeRecordEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeRecordEdge",
@@ -54490,6 +55631,7 @@ func (ec *executionContext) _VolumeTask_job(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeTask_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "ID")
 }
@@ -54513,6 +55655,7 @@ func (ec *executionContext) _VolumeTask_kind(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeTask_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "VolumeTaskKind")
 }
@@ -54536,6 +55679,7 @@ func (ec *executionContext) _VolumeTask_volumes(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeTask_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeTask",
@@ -54568,6 +55712,7 @@ func (ec *executionContext) _VolumeTask_key(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeTask_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
 }
@@ -54591,6 +55736,7 @@ func (ec *executionContext) _VolumeTask_now(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeTask_now(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "Time")
 }
@@ -54614,6 +55760,7 @@ func (ec *executionContext) _VolumeTask_policy(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeTask_policy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeTask",
@@ -54646,6 +55793,7 @@ func (ec *executionContext) _VolumeTask_service(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeTask_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "ID")
 }
@@ -54669,6 +55817,7 @@ func (ec *executionContext) _VolumeTask_retain(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeTask_retain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
 }
@@ -54692,6 +55841,7 @@ func (ec *executionContext) _Warning_code(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Warning_code(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Warning", field, false, false, "String")
 }
@@ -54715,6 +55865,7 @@ func (ec *executionContext) _Warning_message(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Warning_message(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Warning", field, false, false, "String")
 }
@@ -54738,6 +55889,7 @@ func (ec *executionContext) _Warning_avoid(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Warning_avoid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Warning", field, false, false, "String")
 }
@@ -54761,6 +55913,7 @@ func (ec *executionContext) _Warning_acknowledge(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Warning_acknowledge(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Warning", field, false, false, "String")
 }
@@ -54784,6 +55937,7 @@ func (ec *executionContext) _Why_kind(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "ChangeKind")
 }
@@ -54807,6 +55961,7 @@ func (ec *executionContext) _Why_id(ctx context.Context, field graphql.Collected
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "ID")
 }
@@ -54830,6 +55985,7 @@ func (ec *executionContext) _Why_name(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "String")
 }
@@ -54853,6 +56009,7 @@ func (ec *executionContext) _Why_state(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "String")
 }
@@ -54876,6 +56033,7 @@ func (ec *executionContext) _Why_severity(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "Severity")
 }
@@ -54899,6 +56057,7 @@ func (ec *executionContext) _Why_stale(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_stale(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "Boolean")
 }
@@ -54922,6 +56081,7 @@ func (ec *executionContext) _Why_well(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_well(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "Boolean")
 }
@@ -54945,6 +56105,7 @@ func (ec *executionContext) _Why_summary(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_summary(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "String")
 }
@@ -54968,6 +56129,7 @@ func (ec *executionContext) _Why_because(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_because(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "String")
 }
@@ -54991,6 +56153,7 @@ func (ec *executionContext) _Why_evidence(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_evidence(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Why",
@@ -55023,6 +56186,7 @@ func (ec *executionContext) _Why_cause(ctx context.Context, field graphql.Collec
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_cause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Why",
@@ -55055,6 +56219,7 @@ func (ec *executionContext) _Why_remedies(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_remedies(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Why",
@@ -55088,6 +56253,7 @@ func (ec *executionContext) _Why_problems(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_problems(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Why",
@@ -55131,6 +56297,7 @@ func (ec *executionContext) _Why_problemCount(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_problemCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "Int")
 }
@@ -55155,6 +56322,7 @@ func (ec *executionContext) _Why_changes(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Why_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Why",
@@ -55198,6 +56366,7 @@ func (ec *executionContext) ___Directive_name(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Directive_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, false, false, "String")
 }
@@ -55221,6 +56390,7 @@ func (ec *executionContext) ___Directive_description(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Directive_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, true, false, "String")
 }
@@ -55244,6 +56414,7 @@ func (ec *executionContext) ___Directive_isRepeatable(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Directive_isRepeatable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, false, false, "Boolean")
 }
@@ -55267,6 +56438,7 @@ func (ec *executionContext) ___Directive_locations(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Directive_locations(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, false, false, "__DirectiveLocation")
 }
@@ -55291,6 +56463,7 @@ func (ec *executionContext) ___Directive_args(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Directive_args(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Directive",
@@ -55334,6 +56507,7 @@ func (ec *executionContext) ___EnumValue_name(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___EnumValue_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, false, false, "String")
 }
@@ -55357,6 +56531,7 @@ func (ec *executionContext) ___EnumValue_description(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___EnumValue_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, true, false, "String")
 }
@@ -55380,6 +56555,7 @@ func (ec *executionContext) ___EnumValue_isDeprecated(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___EnumValue_isDeprecated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, true, false, "Boolean")
 }
@@ -55403,6 +56579,7 @@ func (ec *executionContext) ___EnumValue_deprecationReason(ctx context.Context, 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___EnumValue_deprecationReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, true, false, "String")
 }
@@ -55426,6 +56603,7 @@ func (ec *executionContext) ___Field_name(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Field_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, false, false, "String")
 }
@@ -55449,6 +56627,7 @@ func (ec *executionContext) ___Field_description(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Field_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, true, false, "String")
 }
@@ -55473,6 +56652,7 @@ func (ec *executionContext) ___Field_args(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Field_args(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Field",
@@ -55516,6 +56696,7 @@ func (ec *executionContext) ___Field_type(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Field_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Field",
@@ -55548,6 +56729,7 @@ func (ec *executionContext) ___Field_isDeprecated(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Field_isDeprecated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, true, false, "Boolean")
 }
@@ -55571,6 +56753,7 @@ func (ec *executionContext) ___Field_deprecationReason(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Field_deprecationReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, true, false, "String")
 }
@@ -55594,6 +56777,7 @@ func (ec *executionContext) ___InputValue_name(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___InputValue_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, false, false, "String")
 }
@@ -55617,6 +56801,7 @@ func (ec *executionContext) ___InputValue_description(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___InputValue_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, true, false, "String")
 }
@@ -55640,6 +56825,7 @@ func (ec *executionContext) ___InputValue_type(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___InputValue_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__InputValue",
@@ -55672,6 +56858,7 @@ func (ec *executionContext) ___InputValue_defaultValue(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___InputValue_defaultValue(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, false, false, "String")
 }
@@ -55695,6 +56882,7 @@ func (ec *executionContext) ___InputValue_isDeprecated(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___InputValue_isDeprecated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, true, false, "Boolean")
 }
@@ -55718,6 +56906,7 @@ func (ec *executionContext) ___InputValue_deprecationReason(ctx context.Context,
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___InputValue_deprecationReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, true, false, "String")
 }
@@ -55741,6 +56930,7 @@ func (ec *executionContext) ___Schema_description(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Schema_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Schema", field, true, false, "String")
 }
@@ -55764,6 +56954,7 @@ func (ec *executionContext) ___Schema_types(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Schema_types(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -55796,6 +56987,7 @@ func (ec *executionContext) ___Schema_queryType(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Schema_queryType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -55828,6 +57020,7 @@ func (ec *executionContext) ___Schema_mutationType(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Schema_mutationType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -55860,6 +57053,7 @@ func (ec *executionContext) ___Schema_subscriptionType(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Schema_subscriptionType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -55892,6 +57086,7 @@ func (ec *executionContext) ___Schema_directives(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Schema_directives(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -55924,6 +57119,7 @@ func (ec *executionContext) ___Type_kind(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "__TypeKind")
 }
@@ -55947,6 +57143,7 @@ func (ec *executionContext) ___Type_name(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "String")
 }
@@ -55970,6 +57167,7 @@ func (ec *executionContext) ___Type_description(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "String")
 }
@@ -55993,6 +57191,7 @@ func (ec *executionContext) ___Type_specifiedByURL(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_specifiedByURL(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "String")
 }
@@ -56017,6 +57216,7 @@ func (ec *executionContext) ___Type_fields(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_fields(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -56060,6 +57260,7 @@ func (ec *executionContext) ___Type_interfaces(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_interfaces(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -56092,6 +57293,7 @@ func (ec *executionContext) ___Type_possibleTypes(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_possibleTypes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -56125,6 +57327,7 @@ func (ec *executionContext) ___Type_enumValues(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_enumValues(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -56169,6 +57372,7 @@ func (ec *executionContext) ___Type_inputFields(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_inputFields(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -56212,6 +57416,7 @@ func (ec *executionContext) ___Type_ofType(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_ofType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -56244,6 +57449,7 @@ func (ec *executionContext) ___Type_isOneOf(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_isOneOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "Boolean")
 }

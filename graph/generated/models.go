@@ -222,8 +222,7 @@ type LogoutRegistryPayload struct {
 }
 
 // Write operations.
-type Mutation struct {
-}
+type Mutation struct{}
 
 // The input of `pauseRollout`.
 type PauseRolloutInput struct {
@@ -248,8 +247,7 @@ type PullImagePayload struct {
 }
 
 // Read operations.
-type Query struct {
-}
+type Query struct{}
 
 // The result of `recoverApp`.
 type RecoverAppPayload struct {
@@ -700,8 +698,7 @@ type StopServicePayload struct {
 }
 
 // Streams of events. The `…Changes` streams deliver each change exactly once and resume from a cursor.
-type Subscription struct {
-}
+type Subscription struct{}
 
 // The instance to terminate.
 type TerminateInstanceInput struct {

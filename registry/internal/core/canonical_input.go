@@ -15,6 +15,7 @@ func inputDefaults() []any {
 		model.LaunchInstanceInput{Image: model.DefaultImage},
 		model.DeployServiceInput{DrainFor: new(model.DefaultDrainFor)},
 		model.Published{Protocol: model.TCP},
+		model.PortMapping{Count: 1, Protocol: model.TCP},
 		model.Check{Interval: model.DefaultCheckInterval, Tries: 1, FailAfter: 1, PassAfter: 1},
 		model.RestartPolicy{}.WithDefaults(),
 		model.RegistrationSpec{Priority: new(model.DefaultPriority)},

@@ -292,7 +292,7 @@ func TestLogin_AsksOnATerminalWithoutShowingTheKey(t *testing.T) {
 		state, err := unix.IoctlGetTermios(int(screen.Fd()), unix.TCGETS)
 		return err == nil && state.Lflag&unix.ECHO == 0
 	}
-	for deadline := time.Now().Add(10 * time.Second); !quiet(); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); !quiet(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("the terminal shows what is typed")
 		}

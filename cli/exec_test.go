@@ -275,7 +275,7 @@ const cooked = unix.ICANON | unix.ECHO | unix.ISIG
 // grabbed waits until keys go to the command.
 func grabbed(t *testing.T, inner *os.File) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
 		raw := modes(t, inner)
 		if raw.Lflag&cooked == 0 && raw.Oflag&unix.OPOST == 0 {
 			return

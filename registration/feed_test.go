@@ -52,7 +52,7 @@ func opened(t testing.TB, opts registration.FeedOptions) (*registration.Feed, *r
 
 func eventually(t testing.TB, what string, is func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !is(); {
+	for deadline := time.Now().Add(time.Minute); !is(); {
 		if time.Now().After(deadline) {
 			t.Fatalf("%s did not come true", what)
 		}

@@ -133,7 +133,7 @@ func TestExec_EndsWithItsCaller(t *testing.T) {
 	}
 	select {
 	case <-ended:
-	case <-time.After(10 * time.Second):
+	case <-time.After(time.Minute):
 		t.Error("the command runs on")
 	}
 }

@@ -33,7 +33,7 @@ func (w *town) watching(key, query string) *websocket.Conn {
 // ends reads a stream to its end, and returns the close code.
 func ends(t *testing.T, conn *websocket.Conn) int {
 	t.Helper()
-	_ = conn.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = conn.SetReadDeadline(time.Now().Add(time.Minute))
 	for {
 		if _, _, err := conn.ReadMessage(); err != nil {
 			closed, ok := err.(*websocket.CloseError)
@@ -48,7 +48,7 @@ func ends(t *testing.T, conn *websocket.Conn) int {
 // lives reports whether a connection answers.
 func lives(t *testing.T, conn *websocket.Conn) bool {
 	t.Helper()
-	_ = conn.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = conn.SetReadDeadline(time.Now().Add(time.Minute))
 	if conn.WriteJSON(map[string]string{"type": "ping"}) != nil {
 		return false
 	}

@@ -236,7 +236,7 @@ func (w *town) open(c caller) (*websocket.Conn, string) {
 	if c.key != "" {
 		payload["Authorization"] = "Bearer " + c.key
 	}
-	_ = conn.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = conn.SetReadDeadline(time.Now().Add(time.Minute))
 	_ = conn.WriteJSON(map[string]any{"type": "connection_init", "payload": payload})
 	var m struct{ Type string }
 	if err := conn.ReadJSON(&m); err != nil {

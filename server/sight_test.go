@@ -30,7 +30,7 @@ func (w *town) metric(name string) int {
 // returns the nodes of the events before it.
 func told(t *testing.T, conn *websocket.Conn, until string) (nodes []string) {
 	t.Helper()
-	_ = conn.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = conn.SetReadDeadline(time.Now().Add(time.Minute))
 	for {
 		var m struct {
 			Type    string

@@ -276,7 +276,7 @@ func watching(t *testing.T, c *client.Client) *stream {
 
 func (s *stream) await(t *testing.T, want func(client.Event) bool) {
 	t.Helper()
-	deadline := time.After(10 * time.Second)
+	deadline := time.After(time.Minute)
 	for {
 		select {
 		case e := <-s.events:

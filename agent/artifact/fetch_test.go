@@ -80,7 +80,6 @@ func hostFiles(t *testing.T) string {
 func TestFetch(t *testing.T) {
 	server, allowed := serve(t), hostFiles(t)
 	dir := t.TempDir()
-	f := artifact.New(artifact.Options{Dir: dir, Limit: 1000, Stall: 200 * time.Millisecond, HostPaths: []string{allowed}})
 	hello := sumOf("hello")
 	for name, c := range map[string]struct {
 		url, sum string
@@ -118,7 +117,11 @@ func TestFetch(t *testing.T) {
 		"a file of a host":       {"file://example.org" + allowed + "/app", "", model.Invalid, "three slashes"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, err := f.Fetch(t.Context(), c.url, c.sum)
+			o := artifact.Options{Dir: dir, Limit: 1000, Stall: time.Minute, HostPaths: []string{allowed}}
+			if strings.Contains(c.url, "/stalls") {
+				o.Stall = 200 * time.Millisecond
+			}
+			got, err := artifact.New(o).Fetch(t.Context(), c.url, c.sum)
 			if c.code != "" {
 				if model.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.message) {
 					t.Errorf("%v (%s), want %s saying %q", err, model.CodeOf(err), c.code, c.message)

@@ -125,7 +125,11 @@ func TestProbe_TCP(t *testing.T) {
 		"a stopped one":     {stopped, 0, model.CheckUnknown, "the instance does not run"},
 		"no answer":         {deaf, 0, model.CheckCritical, "timed out after 50ms"},
 	} {
-		o := c.probe.Run(t.Context(), model.Check{Kind: model.TCPCheck, Port: c.port, Timeout: 50 * time.Millisecond})
+		timeout := time.Minute
+		if name == "no answer" {
+			timeout = 50 * time.Millisecond
+		}
+		o := c.probe.Run(t.Context(), model.Check{Kind: model.TCPCheck, Port: c.port, Timeout: timeout})
 		if o.Status != c.status || !strings.Contains(o.Output, c.output) {
 			t.Errorf("%s: %s with %q, want %s with %q", name, o.Status, o.Output, c.status, c.output)
 		}

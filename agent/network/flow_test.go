@@ -28,11 +28,11 @@ func talker(t *testing.T, from, to string) *net.UDPConn {
 }
 
 // say sends a datagram and returns the answer; empty: there is none.
-func say(t *testing.T, conn *net.UDPConn) string {
+func say(t *testing.T, conn *net.UDPConn, wait time.Duration) string {
 	t.Helper()
 	answer := make([]byte, 100)
 	_, _ = conn.Write([]byte("?"))
-	_ = conn.SetReadDeadline(time.Now().Add(500 * time.Millisecond))
+	_ = conn.SetReadDeadline(time.Now().Add(wait))
 	n, err := conn.Read(answer)
 	if err != nil {
 		return ""
@@ -72,7 +72,11 @@ func TestNetwork_FlowsFollowTheRules(t *testing.T) {
 	own := netip.MustParsePrefix("10.99.7.0/24")
 	wantAnswer := func(when string, conn *net.UDPConn, want string) {
 		t.Helper()
-		if got := say(t, conn); got != want {
+		wait := time.Minute
+		if want == "" {
+			wait = 500 * time.Millisecond
+		}
+		if got := say(t, conn, wait); got != want {
 			t.Errorf("%s: answer %q, want %q", when, got, want)
 		}
 	}

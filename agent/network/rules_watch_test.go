@@ -35,7 +35,7 @@ func TestRouter_NoticesAReloadedFirewall(t *testing.T) {
 			return false
 		}
 	}
-	for deadline := time.Now().Add(10 * time.Second); len(changes) == 0 && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(time.Minute); len(changes) == 0 && time.Now().Before(deadline); {
 		run(t, "nft", "add table ip other; delete table ip other") // until it watches
 	}
 	for range 3 {

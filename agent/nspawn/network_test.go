@@ -61,7 +61,7 @@ func fetch(t *testing.T, url string) string {
 	t.Helper()
 	client := http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	var last error
-	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
 		response, err := client.Get(url)
 		if err != nil {
 			last = err

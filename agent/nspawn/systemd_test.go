@@ -129,7 +129,7 @@ func launchInside(t *testing.T, h *testhost.Host, name, script string) driver.St
 func awaitEnding(t *testing.T, h *testhost.Host, name string) (e struct{ Reason string }) {
 	t.Helper()
 	path := filepath.Join(h.Dir, "var-tmp", name, "machines", name, "exit.json")
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		text, err := os.ReadFile(path)
 		if err == nil {
 			if err := json.Unmarshal(text, &e); err != nil {
@@ -174,7 +174,7 @@ func unitAsSeen(t *testing.T, h *testhost.Host) {
 // awaitOutput repeats a command inside until it prints something.
 func awaitOutput(t *testing.T, h *testhost.Host, want string, args ...string) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		out, err := h.Try(t.Context(), args...)
 		if strings.Contains(out, want) {
 			return

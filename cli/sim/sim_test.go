@@ -43,7 +43,7 @@ func serve(t *testing.T, network string) client.Options {
 		}
 	})
 	o := client.Options{URL: "http://" + s.Addr().String()}
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
 		if text, err := keyfile.Read(server.AdminKeyFile(dir)); err == nil {
 			o.Key = strings.TrimSpace(string(text))
 			return o

@@ -126,5 +126,5 @@ func TestBody_StrangersGetNoLargeOnes(t *testing.T) {
 	c := f.dial()
 	c.send(`{"type":"connection_init","payload":{"x":"` + strings.Repeat("x", 70<<10) + `"}}`)
 	c.expect("close 1009")
-	within(t, 10*time.Second, "it is counted", func() bool { return f.handler.Stats().Refused == 1 })
+	within(t, "it is counted", func() bool { return f.handler.Stats().Refused == 1 })
 }

@@ -222,7 +222,7 @@ func TestDelivery_AClientThatReadsNothing(t *testing.T) {
 		}
 		live.watch("w", map[string]any{"since": cursorAt(1)})
 		live.event() // SYNCED
-		within(t, 10*time.Second, "all subscribed", func() bool { return f.handler.Stats().Streams == 21 })
+		within(t, "all subscribed", func() bool { return f.handler.Stats().Streams == 21 })
 		revision := int64(1)
 		for f.handler.Stats().Stalled == 0 {
 			f.change(50)
@@ -236,7 +236,7 @@ func TestDelivery_AClientThatReadsNothing(t *testing.T) {
 				t.Fatal("the client that reads nothing was never closed")
 			}
 		}
-		within(t, 10*time.Second, "its subscriptions are gone", func() bool { return f.handler.Stats().Streams == 1 })
+		within(t, "its subscriptions are gone", func() bool { return f.handler.Stats().Streams == 1 })
 	})
 }
 
@@ -304,7 +304,7 @@ func TestDelivery_IsPulled(t *testing.T) {
 		}
 		b, _ := json.Marshal(map[string]any{"query": wide + "} } }", "variables": map[string]any{"since": cursorAt(1)}})
 		c.send(`{"id":"w","type":"subscribe","payload":` + string(b) + `}`)
-		within(t, 20*time.Second, "it is closed", func() bool { return f.handler.Stats().Stalled == 1 })
+		within(t, "it is closed", func() bool { return f.handler.Stats().Stalled == 1 })
 		const size = 600 // of an event, a little less than it is
 		if got := f.handler.Stats().Deliveries; got > 160<<10/size {
 			t.Errorf("%d KiB were written", got*size>>10)
@@ -315,7 +315,7 @@ func TestDelivery_IsPulled(t *testing.T) {
 // TestConnections_HalfOpen leaves nothing behind of 200 connections that never say
 // a word, and of 200 that break off in the middle.
 func TestConnections_HalfOpen(t *testing.T) {
-	f := newFixture(t, transport.Options{InitTimeout: 200 * time.Millisecond})
+	f := newFixture(t, transport.Options{InitTimeout: 2 * time.Second})
 	f.connect()
 	goroutines, files := runtime.NumGoroutine(), openFiles(t)
 	for _, breakOff := range []bool{false, true} {
@@ -338,8 +338,8 @@ func TestConnections_HalfOpen(t *testing.T) {
 			}
 		}
 	}
-	within(t, 20*time.Second, "one connection is left", func() bool { return f.handler.Stats().Connections == 1 })
-	within(t, 20*time.Second, "goroutines are back to base", func() bool { return runtime.NumGoroutine() <= goroutines })
+	within(t, "one connection is left", func() bool { return f.handler.Stats().Connections == 1 })
+	within(t, "goroutines are back to base", func() bool { return runtime.NumGoroutine() <= goroutines })
 	if s := f.handler.Stats(); s.Streams != 0 || s.Groups != 0 {
 		t.Errorf("left over: %+v", s)
 	}
@@ -369,5 +369,5 @@ func TestDelivery_AChangeWakesOnlyItsWatchers(t *testing.T) {
 	if n := a.f.handler.Stats().WakeUps - before; n > 2*20 {
 		t.Errorf("50 changes that nobody watches and one that 20 connections watch caused %d wake-ups", n)
 	}
-	within(t, 20*time.Second, "a wake-up is counted", func() bool { return a.f.handler.Stats().WakeUps > before })
+	within(t, "a wake-up is counted", func() bool { return a.f.handler.Stats().WakeUps > before })
 }

@@ -289,7 +289,7 @@ func (c *client) send(text string) {
 // receive returns the next message, or the close frame as "close 4400 reason".
 func (c *client) receive() string {
 	c.t.Helper()
-	_ = c.ws.SetReadDeadline(time.Now().Add(20 * time.Second))
+	_ = c.ws.SetReadDeadline(time.Now().Add(time.Minute))
 	_, b, err := c.ws.ReadMessage()
 	if closed, ok := errors.AsType[*websocket.CloseError](err); ok {
 		return fmt.Sprintf("close %d %s", closed.Code, closed.Text)
@@ -310,11 +310,11 @@ func (c *client) expect(prefix string) string {
 }
 
 // within waits until a condition holds that a real process brings about.
-func within(t testing.TB, d time.Duration, what string, holds func() bool) {
+func within(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	for end := time.Now().Add(d); !holds(); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("after %s still not: %s", d, what)
+			t.Fatalf("not within a minute: %s", what)
 		}
 	}
 }

@@ -93,7 +93,7 @@ func TestPull_Ends(t *testing.T) {
 			client.logs("a", "ends 1") // the id is free again
 			client.expect(next(1))
 			client.expect(`{"id":"a","type":"complete"}`)
-			within(t, 5*time.Second, "nothing is produced", func() bool { return f.producing.Load() == 0 && f.handler.Stats().Streams == 0 })
+			within(t, "nothing is produced", func() bool { return f.producing.Load() == 0 && f.handler.Stats().Streams == 0 })
 		})
 	}
 }
@@ -122,7 +122,7 @@ func TestPull_ClientCompletes(t *testing.T) {
 	c.logs("a", "endless")
 	c.expect(`{"id":"a","type":"next"`)
 	c.send(`{"id":"a","type":"complete"}`)
-	within(t, 5*time.Second, "nothing is produced", func() bool { return f.producing.Load() == 0 && f.handler.Stats().Streams == 0 })
+	within(t, "nothing is produced", func() bool { return f.producing.Load() == 0 && f.handler.Stats().Streams == 0 })
 	c.send(`{"type":"ping"}`)
 	for c.receive() != `{"type":"pong"}` { // what was under way
 	}
@@ -134,7 +134,7 @@ func TestPull_StalledClient(t *testing.T) {
 	f := newFixture(t, transport.Options{WriteStall: 300 * time.Millisecond})
 	c := f.connect()
 	c.logs("a", "flood")
-	within(t, 20*time.Second, "it is closed", func() bool { return f.handler.Stats().Connections == 0 })
+	within(t, "it is closed", func() bool { return f.handler.Stats().Connections == 0 })
 	if made := f.produced.Load() * 64 << 10; made == 0 || made > 16<<20 {
 		t.Errorf("%d bytes were made for a client that reads nothing", made)
 	}

@@ -72,8 +72,12 @@ func TestWebSocket_Conversations(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
+			initTimeout := time.Minute
+			if tc.name == "init timeout" {
+				initTimeout = 300 * time.Millisecond
+			}
 			f := newFixture(t, transport.Options{
-				InitTimeout:  300 * time.Millisecond,
+				InitTimeout:  initTimeout,
 				Limits:       transport.Limits{Operations: 2},
 				Authenticate: authenticate,
 			})
@@ -163,7 +167,7 @@ func TestWebSocket_ConnectionLimits(t *testing.T) {
 	second := f.dial()
 	second.send(`{"type":"connection_init","payload":{"key":"ann"}}`)
 	second.expect("close 1013 Too many connections of this principal")
-	within(t, 10*time.Second, "one connection", func() bool { return f.handler.Stats().Connections == 1 })
+	within(t, "one connection", func() bool { return f.handler.Stats().Connections == 1 })
 	f.dial()
 	f.dial()
 	_, response, err := websocket.DefaultDialer.Dial(f.wsURL(), nil)
@@ -174,7 +178,7 @@ func TestWebSocket_ConnectionLimits(t *testing.T) {
 		t.Errorf("body %s", b)
 	}
 	_ = first.ws.Close()
-	within(t, 10*time.Second, "ann gone", func() bool { return f.handler.Stats().Connections == 2 })
+	within(t, "ann gone", func() bool { return f.handler.Stats().Connections == 2 })
 	again := f.dial()
 	again.send(`{"type":"connection_init","payload":{"key":"ann"}}`)
 	again.expect(`{"type":"connection_ack"}`)
@@ -190,7 +194,7 @@ func TestWebSocket_StreamLimit(t *testing.T) {
 		t.Error(got)
 	}
 	c.send(`{"id":"1","type":"complete"}`)
-	within(t, 10*time.Second, "no stream", func() bool { return f.handler.Stats().Streams == 0 })
+	within(t, "no stream", func() bool { return f.handler.Stats().Streams == 0 })
 	c.send(subscribe("3", `subscription { nodeChanges(initial: false) { type } }`))
 	c.expect(`{"id":"3","type":"next"`)
 }
@@ -234,7 +238,7 @@ func TestWebSocket_PingsEndADeadConnection(t *testing.T) {
 	dead := f.connect()
 	dead.ws.SetPingHandler(func(string) error { return nil })
 	dead.expect("close 1001 No answer to pings")
-	within(t, 10*time.Second, "only the live connection", func() bool { return f.handler.Stats().Connections == 1 })
+	within(t, "only the live connection", func() bool { return f.handler.Stats().Connections == 1 })
 	live.send(`{"type":"ping"}`)
 	if got := <-done; got != `{"type":"pong"}` {
 		t.Error(got)

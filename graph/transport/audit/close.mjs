@@ -15,7 +15,7 @@ class WithoutSubprotocol extends WebSocket {
 
 // Each misbehaves on the first connection only; first() says whether that is now.
 const ways = {
-  1009: (first) => ({ on: { connected: (s) => first() && s.send('x'.repeat(2 << 20)) } }),
+  1009: (first) => ({ on: { connected: (s) => first() && s.send('x'.repeat(9 << 20)) } }),
   1013: () => ({}), // as many connections as one caller may have are taken
   4400: (first) => ({ on: { connected: (s) => first() && s.send('garbage') } }),
   4401: (first) => ({ on: { opened: (s) => first() && s.send(subscribe) }, connectionParams: () => (first() ? later(2000) : {}) }),

@@ -35,13 +35,15 @@ func newFront(t *testing.T) *front {
 // deploy deploys web services that say their names, each into a new instance, and waits until they are healthy.
 func (f *front) deploy(n *lightNode, names ...string) {
 	f.t.Helper()
-	id, size, drain := n.id(), model.Nano, 5*time.Second
+	id, size := n.id(), model.Nano
+	drain, err := time.ParseDuration(balancedDrain())
+	check(f.t, err)
 	for _, name := range names {
 		page := fmt.Sprintf("mkdir -p /tmp/w && echo %s >/tmp/w/index.html && echo muster_test_up 1 >/tmp/w/metrics && exec httpd -f -p 8080 -h /tmp/w", name)
 		s, err := f.api.DeployService(f.t.Context(), model.DeployServiceInput{
 			Type: &size, NodeID: &id, Name: name, Command: []string{"sh", "-c", page}, Port: 8080,
 			Publish: &model.Published{Protocol: model.TCP}, Restart: &model.RestartPolicy{When: model.RestartNever},
-			Checks: []model.Check{{Name: "web", Kind: model.HTTPCheck, Path: "/", Interval: time.Second}}, DrainFor: &drain,
+			Checks: []model.Check{{Name: "web", Kind: model.HTTPCheck, Path: "/", Interval: time.Second, FailAfter: 5}}, DrainFor: &drain,
 			RegisterWhenStable: []model.RegistrationSpec{
 				{Cluster: "prod", Protocol: "http", Service: "web", Annotations: model.Map{"prometheus.io/scrape": "true"}},
 			},

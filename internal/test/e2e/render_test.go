@@ -100,7 +100,7 @@ func (r *rendered) killAt(mayMount bool, check, reload, mark string) {
 	if err := c.Start(); err != nil {
 		r.t.Fatal(err)
 	}
-	deadline := time.Now().Add(20 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for {
 		if _, err := os.Stat(mark); err == nil {
 			break
@@ -226,7 +226,7 @@ func TestRender_ShowsTheNewTextToItsCheckAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	var found []byte
-	for deadline := time.Now().Add(20 * time.Second); found == nil; time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); found == nil; time.Sleep(5 * time.Millisecond) {
 		found, _ = os.ReadFile(seen)
 		if time.Now().After(deadline) {
 			t.Error("the check never ran")

@@ -88,7 +88,7 @@ func newWeather(t *testing.T) *weather {
 		"--heartbeat-interval", weatherBeat.String(), "--unhealthy-after", weatherUnhealthy.String(), "--prune-after", weatherPrune.String(),
 		"--brake-max", weatherBrakeMax.String(), "--sweep-interval", "100ms")
 	key := firstKey(t, w.dir)
-	api, err := client.New(client.Options{URL: "http://127.0.0.1:9000", Key: key, Transport: w.net.transport(hostServer), Timeout: 2 * time.Second})
+	api, err := client.New(client.Options{URL: "http://127.0.0.1:9000", Key: key, Transport: w.net.transport(hostServer), Timeout: 10 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -76,19 +76,25 @@ func setEnvironment(t tier) error {
 	return err
 }
 
-// runLanes runs the end-to-end tests, which mostly wait, beside all other packages.
+// runLanes runs the two packages that start many instances one after the other, beside all other packages. The kernel
+// gives each instance as much processor time as all test processes together, so both at once would starve the tests.
 func runLanes(r *report, flags []string) error {
 	events, err := os.Create("bin/test/events.json")
 	if err != nil {
 		return err
 	}
 	defer events.Close()
-	var lanes errgroup.Group
-	if args := r.plan.arguments(func(pkg string) bool { return pkg == e2e }); args != nil {
-		lanes.Go(func() error { return runGoTest(r, events, slices.Concat(flags, args)) })
+	run := func(includes func(pkg string) bool) error {
+		args := r.plan.arguments(includes)
+		if args == nil {
+			return nil
+		}
+		return runGoTest(r, events, slices.Concat([]string{"-parallel=8"}, flags, args))
 	}
-	args := r.plan.arguments(func(pkg string) bool { return pkg != e2e })
-	lanes.Go(func() error { return runGoTest(r, events, slices.Concat([]string{"-parallel=8"}, flags, args)) })
+	only := func(name string) error { return run(func(pkg string) bool { return pkg == name }) }
+	var lanes errgroup.Group
+	lanes.Go(func() error { return errors.Join(only(e2e), only(driver)) })
+	lanes.Go(func() error { return run(func(pkg string) bool { return pkg != e2e && pkg != driver }) })
 	return lanes.Wait()
 }
 

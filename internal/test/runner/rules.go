@@ -28,6 +28,7 @@ func newRule(t tier, what, tests string, needs ...string) rule {
 
 const (
 	e2e     = "internal/test/e2e"
+	driver  = "agent/nspawn"
 	browser = "chromium-headless-shell"
 )
 

@@ -59,7 +59,7 @@ func sweepMounts(name string) {
 // sweepGroups removes the cgroups of a host. It retries for 10 s, because killed processes take a moment to end.
 func sweepGroups(name string) error {
 	var left []string
-	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
 		killGroups(name)
 		for _, dir := range slices.Backward(groups(name)) {
 			_ = syscall.Rmdir(dir)

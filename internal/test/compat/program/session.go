@@ -70,7 +70,7 @@ func (b *Binary) inCluster(ctx context.Context, use func(*cluster) error) error 
 // repeat runs a step and compares its result with the promised one. A step that begins with ~ is retried for up to 20 s
 // until the results match.
 func (b *Binary) repeat(ctx context.Context, c *cluster, was Result) ([]promise.Broken, error) {
-	for deadline := time.Now().Add(20 * time.Second); ; {
+	for deadline := time.Now().Add(time.Minute); ; {
 		now, err := b.step(ctx, c, was.Step)
 		if err != nil {
 			return nil, err

@@ -244,18 +244,3 @@ func TestSeveral_AServerAtAnotherAddress(t *testing.T) {
 }
 
 // Two votes are worse than one, also while a third server has joined and is not there.
-func TestSeveral_TwoNeverKeepTheirVotes(t *testing.T) {
-	t.Parallel()
-	c := newSeveral(t, nil, "s2", "s3")
-	absent := c.options("s4")
-	absent.Several.Join = c.invitation(true)
-	s, err := server.Open(t.Context(), absent)
-	check(t, errors.Join(err, s.Close(), c.api.RemoveServer(t.Context(), "s3")))
-	says(t, c.all["s3"].end(t), "was removed")
-	eventually(t, "only the leader votes", func() bool {
-		all := c.list()
-		return len(all) == 3 && !all[1].Votes
-	})
-	c.stop("s2")
-	c.write("web", 1)
-}

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -162,42 +161,6 @@ func TestSeveral_SayThatTheLeadershipWanders(t *testing.T) {
 		c.restart(leader)
 	}
 	c.risks("the leader has changed at least 4 times")
-}
-
-func TestSeveral_FiveSurviveTwoLosses(t *testing.T) {
-	t.Parallel()
-	c := newSeveral(t, nil, "s2", "s3", "s4", "s5")
-	for lost := 1; lost <= 2; lost++ {
-		c.write("web", lost)
-		c.stop(c.settle())
-		c.has("web", lost)
-	}
-	c.write("web", 3)
-	c.risks("the loss of one more server")
-}
-
-// The first choice of a leader that stops may have become silent a moment ago.
-func TestSeveral_HandOverToAServerThatAnswers(t *testing.T) {
-	t.Parallel()
-	var frozen sync.RWMutex
-	c := newSeveral(t, func(o *server.Options) {
-		if o.Several.ElectionTimeout = 3 * time.Second; o.Several.Name == "s2" {
-			o.Now = func() time.Time { // each answer to a poll has the time
-				frozen.RLock()
-				defer frozen.RUnlock()
-				return time.Now()
-			}
-		}
-	}, "s2", "s3")
-	c.risks("")
-	frozen.Lock()
-	thaw := sync.OnceFunc(frozen.Unlock)
-	defer thaw()
-	c.stop("s1")
-	thaw()
-	if leader := c.settle(); leader != "s3" {
-		t.Errorf("%s has taken over", leader)
-	}
 }
 
 func TestSeveral_ClientsLearnThatTheMajorityIsLost(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -58,7 +59,12 @@ type Options struct {
 	MirrorEvery time.Duration // at which the members compare their files with the leader's
 	// KeptEntries replaces keptEntries unless it is 0.
 	KeptEntries uint64
+	// Dial connects to another member. The default is TCP.
+	Dial DialFunc
 }
+
+// DialFunc opens a connection, like net.Dialer.DialContext.
+type DialFunc func(ctx context.Context, network, address string) (net.Conn, error)
 
 // Group is one server's part of several. Its methods are safe for concurrent use.
 type Group struct {
@@ -126,7 +132,11 @@ func Open(m *Member, o Options) (_ *Group, err error) {
 			"recover on one with data", g.path(logFile), err, joinAgain), g.store.close())
 	}
 	g.removeCopies()
-	g.transport, g.streams = newTransport(g.config), newStreams(m.Peer, g.config, g.memberAt)
+	g.transport = newTransport(g.config)
+	if o.Dial != nil {
+		g.transport.DialContext = o.Dial
+	}
+	g.streams = newStreams(m.Peer, g.config, g.transport.DialContext, g.memberAt)
 	g.life, g.end = context.WithCancelCause(context.Background())
 	g.contact.Store(newContact(g.life, Peer{}))
 	if g.Database != nil {

@@ -20,6 +20,7 @@ type streams struct {
 	self     Peer
 	memberAt func(address string) ID
 	config   *tls.Config
+	dial     DialFunc
 	accepted chan net.Conn
 	life     context.Context
 	end      context.CancelFunc
@@ -29,8 +30,8 @@ type streams struct {
 	endCalls context.CancelFunc
 }
 
-func newStreams(self Peer, config *tls.Config, memberAt func(string) ID) *streams {
-	s := &streams{self: self, memberAt: memberAt, config: config, accepted: make(chan net.Conn)}
+func newStreams(self Peer, config *tls.Config, dial DialFunc, memberAt func(string) ID) *streams {
+	s := &streams{self: self, memberAt: memberAt, config: config, dial: dial, accepted: make(chan net.Conn)}
 	s.life, s.end = context.WithCancel(context.Background())
 	s.unmute()
 	return s
@@ -116,8 +117,13 @@ func (s *streams) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, 
 	s.mu.Unlock()
 	ctx, cancel := context.WithTimeout(calls, min(timeout, dialTimeout))
 	defer cancel()
-	conn, err := (&tls.Dialer{Config: s.config}).DialContext(ctx, "tcp", string(to))
+	plain, err := s.dial(ctx, "tcp", string(to))
 	if err != nil {
+		return nil, err
+	}
+	conn := tls.Client(plain, s.config)
+	if err := conn.HandshakeContext(ctx); err != nil {
+		_ = plain.Close()
 		return nil, err
 	}
 	from := bufio.NewReader(conn)

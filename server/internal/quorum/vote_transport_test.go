@@ -48,7 +48,7 @@ func TestVoteTransport_ReachesARestartedMember(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := &pipes{streams: newStreams(Peer{}, nil, nil)}
+			p := &pipes{streams: newStreams(Peer{}, nil, new(net.Dialer).DialContext, nil)}
 			v := voteTransport{raft.NewNetworkTransport(p, pooledStreams, time.Minute, io.Discard), time.Minute}
 			defer v.Close()
 			results := make(chan error, pooledStreams)
@@ -84,7 +84,7 @@ func TestVoteTransport_ReachesARestartedMember(t *testing.T) {
 
 // A pipeline that raft has stopped reading would keep a server from stopping.
 func TestRaftTransport_HasNoPipeline(t *testing.T) {
-	streams := newStreams(Peer{}, nil, func(string) ID { return "" })
+	streams := newStreams(Peer{}, nil, new(net.Dialer).DialContext, func(string) ID { return "" })
 	streams.mute()
 	transport := newRaftTransport(streams, time.Second, hclog.NewNullLogger())
 	defer transport.Close()

@@ -1,0 +1,238 @@
+package quorum
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"io"
+	"log"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/scrub"
+	"github.com/muster-cloud/muster/model"
+)
+
+// entryList is a Database in memory. The tests of package server use SQLite.
+type entryList struct {
+	mu      sync.Mutex
+	Index   uint64
+	Entries []string
+}
+
+func (l *entryList) Format() int64 { return 1 }
+
+func (l *entryList) Applied() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.Index
+}
+
+func (l *entryList) Apply(_ context.Context, index uint64, entry []byte) (bool, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.Index, l.Entries = index, append(l.Entries, string(entry))
+	return true, nil
+}
+
+func (l *entryList) Snapshot(_ context.Context, path string) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	text, err := json.Marshal(l)
+	return errors.Join(err, os.WriteFile(path, text, 0o600))
+}
+
+func (l *entryList) Install(_ context.Context, path string) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	text, err := os.ReadFile(path)
+	return errors.Join(err, json.Unmarshal(text, l))
+}
+
+// virtualMember is a member on a network in memory. It is its own listener.
+type virtualMember struct {
+	*Group
+	data     entryList
+	silent   atomic.Bool // all that it sends or should receive is lost
+	leads    atomic.Pointer[Leadership]
+	accepted chan net.Conn
+	closed   chan struct{}
+	stop     func()
+}
+
+func (m *virtualMember) Addr() net.Addr { return address("memory") }
+func (m *virtualMember) Close() error   { close(m.closed); return nil }
+
+func (m *virtualMember) Accept() (net.Conn, error) {
+	select {
+	case conn := <-m.accepted:
+		return conn, nil
+	case <-m.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+// virtualCluster runs members with the default timeouts, inside synctest.Test.
+type virtualCluster struct {
+	t       *testing.T
+	members map[string]*virtualMember
+	written []string
+}
+
+func newVirtualCluster(t *testing.T, names ...string) *virtualCluster {
+	c := &virtualCluster{t: t, members: map[string]*virtualMember{}}
+	for _, name := range names {
+		c.members[name] = &virtualMember{accepted: make(chan net.Conn), closed: make(chan struct{})}
+	}
+	t.Cleanup(func() { time.Sleep(time.Minute) }) // calls that are under way time out
+	first := Peer{ID: NewID(names[0], false), Address: names[0] + ":1", Votes: true}
+	c.start(&Member{Peer: first, Key: newKey(), Peers: []Peer{first}, Founder: true})
+	c.write("first")
+	for _, name := range names[1:] {
+		c.start(c.add(name))
+	}
+	c.await("all are current and vote", func() bool {
+		return !slices.ContainsFunc(c.leader().leads.Load().Servers(), func(s *model.Server) bool {
+			return !s.Votes || s.Status != model.ServerCurrent
+		})
+	})
+	return c
+}
+
+func (c *virtualCluster) check(err error) {
+	if c.t.Helper(); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *virtualCluster) add(name string) *Member {
+	added, err := c.leader().Add(Peer{ID: NewID(name, false), Address: name + ":1"})
+	c.check(err)
+	return added
+}
+
+func (c *virtualCluster) start(self *Member) {
+	m, dir := c.members[self.ID.Name()], c.t.TempDir()
+	c.check(self.Begin(dir))
+	var err error
+	m.Group, err = Open(self, Options{
+		DataDir: dir, Database: &m.data, Timeout: DefaultTimeout, Now: time.Now, MirrorEvery: time.Hour,
+		Logger: slog.New(slog.DiscardHandler),
+		Disk:   func() error { return nil },
+		Needs:  func() scrub.Needs { return nil },
+		Dial:   func(ctx context.Context, _, to string) (net.Conn, error) { return c.dial(ctx, m, to) },
+	})
+	c.check(err)
+	web := &http.Server{Handler: m.Handler(), ErrorLog: log.New(io.Discard, "", 0)}
+	life, end := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { _ = web.Serve(tls.NewListener(m, m.TLS())) })
+	running.Go(func() {
+		for r, err := m.Lead(life); err == nil; r, err = m.Lead(life) {
+			m.leads.Store(r)
+			select {
+			case <-r.Done():
+			case <-life.Done():
+			}
+		}
+	})
+	m.stop = sync.OnceFunc(func() {
+		end()
+		_ = web.Close()
+		running.Wait()
+		c.check(m.Group.Close())
+	})
+	c.t.Cleanup(m.stop)
+}
+
+func (c *virtualCluster) dial(ctx context.Context, from *virtualMember, address string) (net.Conn, error) {
+	name, _, _ := net.SplitHostPort(address)
+	to := c.members[name]
+	if to == nil {
+		return nil, errors.New("no such host")
+	}
+	caller, near := net.Pipe()
+	far, callee := net.Pipe()
+	select {
+	case to.accepted <- callee:
+	case <-to.closed:
+		return nil, errors.New("connection refused")
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	lost := func() bool { return from.silent.Load() || to.silent.Load() }
+	go relay(far, near, lost)
+	go relay(near, far, lost)
+	return caller, nil
+}
+
+// relay copies through a buffer, as a socket does. A blocked write would hold a mutex of TLS, and stop virtual time.
+func relay(to, from net.Conn, lost func() bool) {
+	buffer := make(chan []byte, 256)
+	defer close(buffer)
+	go func() {
+		defer to.Close()
+		for packet := range buffer {
+			_, _ = to.Write(packet)
+		}
+	}()
+	for packet := make([]byte, 4096); ; {
+		n, err := from.Read(packet)
+		if err != nil {
+			return
+		}
+		if !lost() {
+			buffer <- slices.Clone(packet[:n])
+		}
+	}
+}
+
+func (c *virtualCluster) await(what string, holds func() bool) {
+	c.t.Helper()
+	for end := time.Now().Add(2 * time.Minute); !holds(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(end) {
+			c.t.Fatal("never: " + what)
+		}
+	}
+}
+
+// leaseHolder returns the member that may answer clients, or nil. There must never be two.
+func (c *virtualCluster) leaseHolder() (holder *virtualMember) {
+	for _, m := range c.members {
+		if r := m.leads.Load(); r != nil && r.Holds() {
+			if holder = cmp.Or(holder, m); holder != m {
+				c.t.Fatalf("%s and %s both lead", holder.self.ID, m.self.ID)
+			}
+		}
+	}
+	return holder
+}
+
+// leader waits for a leader that is not silent.
+func (c *virtualCluster) leader() (m *virtualMember) {
+	c.t.Helper()
+	c.await("a member leads", func() bool { m = c.leaseHolder(); return m != nil && !m.silent.Load() })
+	return m
+}
+
+// write appends an entry, and checks that the leader has all earlier ones.
+func (c *virtualCluster) write(entry string) {
+	c.t.Helper()
+	m := c.leader()
+	c.check(m.Append(c.t.Context(), []byte(entry)))
+	c.written = append(c.written, entry)
+	m.data.mu.Lock()
+	defer m.data.mu.Unlock()
+	if !slices.Equal(m.data.Entries, c.written) {
+		c.t.Fatalf("the leader has %q, want %q", m.data.Entries, c.written)
+	}
+}

@@ -16,6 +16,8 @@ const (
 	FeatureSharedPorts    = "shared-ports"     // spreads a node port over the replicas of an app
 	FeatureUploads        = "uploads"          // downloads the files of a service from the server
 	FeatureVolumeTasks    = "volume-tasks"     // backs up, restores and renames volumes
+	// FeatureAppSessions covers commands with the variables of a service, one-off instances and forwarded connections.
+	FeatureAppSessions = "app-sessions"
 	// FeatureRestic is advertised while restic is installed on the node.
 	FeatureRestic = "restic"
 	// FeatureVolumeIDs is advertised by agents that store an id with each volume, and check it before each use.
@@ -30,7 +32,7 @@ const MaxFeatures = 256
 // Features lists the features of the agents of this version, sorted.
 func Features() []string {
 	features := append(runtimeFeatures(),
-		architectureFeature+runtime.GOARCH,
+		architectureFeature+runtime.GOARCH, FeatureAppSessions,
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts,
 	)

@@ -2496,6 +2496,36 @@ func (v *LaunchInstanceResponse) GetLaunchInstance() *LaunchInstanceLaunchInstan
 	return v.LaunchInstance
 }
 
+// LaunchOneOffLaunchOneOffLaunchOneOffPayload includes the requested fields of the GraphQL type LaunchOneOffPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `launchOneOff`.
+type LaunchOneOffLaunchOneOffLaunchOneOffPayload struct {
+	// The service, which is named APP-run.
+	Service *Service `json:"service"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// GetService returns LaunchOneOffLaunchOneOffLaunchOneOffPayload.Service, and is useful for accessing the field via an interface.
+func (v *LaunchOneOffLaunchOneOffLaunchOneOffPayload) GetService() *Service { return v.Service }
+
+// GetRevision returns LaunchOneOffLaunchOneOffLaunchOneOffPayload.Revision, and is useful for accessing the field via an interface.
+func (v *LaunchOneOffLaunchOneOffLaunchOneOffPayload) GetRevision() int64 { return v.Revision }
+
+// LaunchOneOffResponse is returned by LaunchOneOff on success.
+type LaunchOneOffResponse struct {
+	// Launches an instance for one-off commands, with the image, files, variables and volumes of an app's current release.
+	// Its service starts no process and gets no requests. When that is RUNNING, run commands with the WebSocket
+	// `GET /exec/services/ID`, and then call `removeService`. The server removes it after a minute without a command.
+	LaunchOneOff *LaunchOneOffLaunchOneOffLaunchOneOffPayload `json:"launchOneOff"`
+}
+
+// GetLaunchOneOff returns LaunchOneOffResponse.LaunchOneOff, and is useful for accessing the field via an interface.
+func (v *LaunchOneOffResponse) GetLaunchOneOff() *LaunchOneOffLaunchOneOffLaunchOneOffPayload {
+	return v.LaunchOneOff
+}
+
 // ListAccessKeysResponse is returned by ListAccessKeys on success.
 type ListAccessKeysResponse struct {
 	// Lists access keys, including revoked and expired ones, sorted by the number in their id.
@@ -8097,6 +8127,14 @@ func (v *__LaunchInstanceInput) __premarshalJSON() (*__premarshal__LaunchInstanc
 	return &retval, nil
 }
 
+// __LaunchOneOffInput is used internally by genqlient
+type __LaunchOneOffInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __LaunchOneOffInput.Id, and is useful for accessing the field via an interface.
+func (v *__LaunchOneOffInput) GetId() string { return v.Id }
+
 // __ListAccessKeysInput is used internally by genqlient
 type __ListAccessKeysInput struct {
 	First *int    `json:"first"`
@@ -9525,6 +9563,8 @@ subscription AgentRequests ($uid: ID!, $incarnation: Int64!) {
 			rows
 			columns
 			tools
+			process
+			port
 		}
 	}
 }
@@ -11795,6 +11835,189 @@ func LaunchInstance(
 	}
 
 	data_ = &LaunchInstanceResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by LaunchOneOff.
+const LaunchOneOff_Operation = `
+mutation LaunchOneOff ($id: ID!) {
+	launchOneOff(input: {id:$id}) {
+		service {
+			... Service
+		}
+		revision
+	}
+}
+fragment Service on Service {
+	id
+	name
+	instanceId
+	node {
+		id
+		uid
+		addr
+	}
+	ownsInstance
+	announced
+	deployUrl
+	sha256
+	command
+	envNames
+	user
+	dir
+	stopSignal
+	runtime {
+		... RuntimeFields
+	}
+	port
+	publish {
+		port
+		protocol
+		address
+	}
+	checks {
+		name
+		kind
+		command
+		port
+		path
+		tls
+		skipVerify
+		status
+		body
+		interval
+		timeout
+		tries
+		pause
+		initialDelay
+		startPeriod
+		failAfter
+		passAfter
+	}
+	checkResults {
+		name
+		status
+		since
+		output
+		at
+	}
+	restart {
+		when
+		backoff
+		longest
+		attempts
+		window
+		onCheck
+	}
+	registerWhenStable {
+		cluster
+		protocol
+		service
+		address
+		port
+		priority
+		annotations
+		ttl
+	}
+	stableFor
+	requireReachable
+	drainFor
+	drainUntil
+	notRegisteredBecause
+	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
+	status
+	statusReason
+	health
+	reportedHealth
+	healthReason
+	unhealthyBecause {
+		... Evidence
+	}
+	desired
+	generation
+	restarts
+	pid
+	exitCode
+	createdAt
+	startedAt
+	endedAt
+	removedAt
+	revision
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
+}
+fragment Evidence on Evidence {
+	reason
+	lastBeat
+	silence
+	missedBeats
+	clockSkew
+	exitCode
+}
+`
+
+func LaunchOneOff(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *LaunchOneOffResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "LaunchOneOff",
+		Query:  LaunchOneOff_Operation,
+		Variables: &__LaunchOneOffInput{
+			Id: id,
+		},
+	}
+
+	data_ = &LaunchOneOffResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(

@@ -455,6 +455,8 @@ type ComplexityRoot struct {
 		Dir      func(childComplexity int) int
 		Env      func(childComplexity int) int
 		Machine  func(childComplexity int) int
+		Port     func(childComplexity int) int
+		Process  func(childComplexity int) int
 		Rows     func(childComplexity int) int
 		Session  func(childComplexity int) int
 		Terminal func(childComplexity int) int
@@ -708,6 +710,11 @@ type ComplexityRoot struct {
 		Revision func(childComplexity int) int
 	}
 
+	LaunchOneOffPayload struct {
+		Revision func(childComplexity int) int
+		Service  func(childComplexity int) int
+	}
+
 	LogPiece struct {
 		End        func(childComplexity int) int
 		Generation func(childComplexity int) int
@@ -766,6 +773,7 @@ type ComplexityRoot struct {
 		LabelInstance              func(childComplexity int, input model.LabelInput) int
 		LabelNode                  func(childComplexity int, input model.LabelInput) int
 		LaunchInstance             func(childComplexity int, input model.LaunchInstanceInput) int
+		LaunchOneOff               func(childComplexity int, input LaunchOneOffInput) int
 		LoginRegistry              func(childComplexity int, input model.RegistryLogin) int
 		LogoutRegistry             func(childComplexity int, input LogoutRegistryInput) int
 		PauseRollout               func(childComplexity int, input PauseRolloutInput) int
@@ -1835,6 +1843,7 @@ type MutationResolver interface {
 	ScaleApp(ctx context.Context, input model.ScaleAppInput) (*ScaleAppPayload, error)
 	RollbackApp(ctx context.Context, input model.RollbackAppInput) (*RollbackAppPayload, error)
 	RestartApp(ctx context.Context, input model.RestartAppInput) (*RestartAppPayload, error)
+	LaunchOneOff(ctx context.Context, input LaunchOneOffInput) (*LaunchOneOffPayload, error)
 	StopApp(ctx context.Context, input StopAppInput) (*StopAppPayload, error)
 	StartApp(ctx context.Context, input StartAppInput) (*StartAppPayload, error)
 	RemoveApp(ctx context.Context, input RemoveAppInput) (*RemoveAppPayload, error)
@@ -3646,6 +3655,18 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ExecRequest.Machine(childComplexity), true
+	case "ExecRequest.port":
+		if e.ComplexityRoot.ExecRequest.Port == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ExecRequest.Port(childComplexity), true
+	case "ExecRequest.process":
+		if e.ComplexityRoot.ExecRequest.Process == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ExecRequest.Process(childComplexity), true
 	case "ExecRequest.rows":
 		if e.ComplexityRoot.ExecRequest.Rows == nil {
 			break
@@ -4704,6 +4725,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.LaunchInstancePayload.Revision(childComplexity), true
 
+	case "LaunchOneOffPayload.revision":
+		if e.ComplexityRoot.LaunchOneOffPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LaunchOneOffPayload.Revision(childComplexity), true
+	case "LaunchOneOffPayload.service":
+		if e.ComplexityRoot.LaunchOneOffPayload.Service == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LaunchOneOffPayload.Service(childComplexity), true
+
 	case "LogPiece.end":
 		if e.ComplexityRoot.LogPiece.End == nil {
 			break
@@ -5056,6 +5090,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.LaunchInstance(childComplexity, args["input"].(model.LaunchInstanceInput)), true
+	case "Mutation.launchOneOff":
+		if e.ComplexityRoot.Mutation.LaunchOneOff == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_launchOneOff_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.LaunchOneOff(childComplexity, args["input"].(LaunchOneOffInput)), true
 	case "Mutation.loginRegistry":
 		if e.ComplexityRoot.Mutation.LoginRegistry == nil {
 			break
@@ -9848,6 +9893,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("LabelInstanceInput", ec.unmarshalInputLabelInstanceInput),
 			graphql.NewInputUnmarshaler("LabelNodeInput", ec.unmarshalInputLabelNodeInput),
 			graphql.NewInputUnmarshaler("LaunchInstanceInput", ec.unmarshalInputLaunchInstanceInput),
+			graphql.NewInputUnmarshaler("LaunchOneOffInput", ec.unmarshalInputLaunchOneOffInput),
 			graphql.NewInputUnmarshaler("LoginRegistryInput", ec.unmarshalInputLoginRegistryInput),
 			graphql.NewInputUnmarshaler("LogoutRegistryInput", ec.unmarshalInputLogoutRegistryInput),
 			graphql.NewInputUnmarshaler("MachineUsageInput", ec.unmarshalInputMachineUsageInput),
@@ -10535,6 +10581,16 @@ type Mutation {
     "The app."
     input: RestartAppInput!
   ): RestartAppPayload @auth(requires: OPERATOR)
+
+  """
+  Launches an instance for one-off commands, with the image, files, variables and volumes of an app's current release.
+  Its service starts no process and gets no requests. When that is RUNNING, run commands with the WebSocket
+  ` + "`" + `GET /exec/services/ID` + "`" + `, and then call ` + "`" + `removeService` + "`" + `. The server removes it after a minute without a command.
+  """
+  launchOneOff(
+    "The app."
+    input: LaunchOneOffInput!
+  ): LaunchOneOffPayload @auth(requires: OPERATOR)
 
   "Removes all replicas. The app keeps its settings, releases and volumes."
   stopApp(
@@ -13384,6 +13440,20 @@ type RollbackAppPayload {
   warnings: [Warning!]!
 }
 
+"The input of ` + "`" + `launchOneOff` + "`" + `."
+input LaunchOneOffInput {
+  "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  id: ID!
+}
+
+"The result of ` + "`" + `launchOneOff` + "`" + `."
+type LaunchOneOffPayload {
+  "The service, which is named APP-run."
+  service: Service
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
 "The input of ` + "`" + `restartApp` + "`" + `."
 input RestartAppInput {
   "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
@@ -15544,6 +15614,10 @@ type ExecRequest {
   columns: Int!
   "Whether to add a busybox at the end of ` + "`" + `PATH` + "`" + `."
   tools: Boolean!
+  "The id of a service in the machine, whose variables, user and directory are the defaults; empty for none."
+  process: String!
+  "A TCP port in the machine to connect the streams to, in place of a command; 0 for none."
+  port: Int!
 }
 
 "A request to read a log."
@@ -16693,6 +16767,10 @@ func (ec *executionContext) childFields_ExecRequest(ctx context.Context, field g
 		return ec.fieldContext_ExecRequest_columns(ctx, field)
 	case "tools":
 		return ec.fieldContext_ExecRequest_tools(ctx, field)
+	case "process":
+		return ec.fieldContext_ExecRequest_process(ctx, field)
+	case "port":
+		return ec.fieldContext_ExecRequest_port(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ExecRequest", field.Name)
 }
@@ -17187,6 +17265,16 @@ func (ec *executionContext) childFields_LaunchInstancePayload(ctx context.Contex
 		return ec.fieldContext_LaunchInstancePayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type LaunchInstancePayload", field.Name)
+}
+
+func (ec *executionContext) childFields_LaunchOneOffPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "service":
+		return ec.fieldContext_LaunchOneOffPayload_service(ctx, field)
+	case "revision":
+		return ec.fieldContext_LaunchOneOffPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type LaunchOneOffPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_LogPiece(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -19487,6 +19575,20 @@ func (ec *executionContext) field_Mutation_launchInstance_args(ctx context.Conte
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (model.LaunchInstanceInput, error) {
 			return ec.unmarshalNLaunchInstanceInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLaunchInstanceInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_launchOneOff_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (LaunchOneOffInput, error) {
+			return ec.unmarshalNLaunchOneOffInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLaunchOneOffInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -28663,6 +28765,54 @@ func (ec *executionContext) fieldContext_ExecRequest_tools(_ context.Context, fi
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Boolean")
 }
 
+func (ec *executionContext) _ExecRequest_process(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ExecRequest_process(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Process, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ExecRequest_process(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
+}
+
+func (ec *executionContext) _ExecRequest_port(ctx context.Context, field graphql.CollectedField, obj *model.ExecRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ExecRequest_port(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Port, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ExecRequest_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Int")
+}
+
 func (ec *executionContext) _FeedFinding_subject(ctx context.Context, field graphql.CollectedField, obj *model.FeedFinding) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -32908,6 +33058,63 @@ func (ec *executionContext) fieldContext_LaunchInstancePayload_revision(_ contex
 	return graphql.NewScalarFieldContext("LaunchInstancePayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _LaunchOneOffPayload_service(ctx context.Context, field graphql.CollectedField, obj *LaunchOneOffPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LaunchOneOffPayload_service(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Service, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Service) graphql.Marshaler {
+			return ec.marshalOService2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐService(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_LaunchOneOffPayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "LaunchOneOffPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Service(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _LaunchOneOffPayload_revision(ctx context.Context, field graphql.CollectedField, obj *LaunchOneOffPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LaunchOneOffPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LaunchOneOffPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LaunchOneOffPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _LogPiece_text(ctx context.Context, field graphql.CollectedField, obj *model.LogPiece) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -35110,6 +35317,69 @@ func (ec *executionContext) fieldContext_Mutation_restartApp(ctx context.Context
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Mutation_restartApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_launchOneOff(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_launchOneOff(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().LaunchOneOff(ctx, fc.Args["input"].(LaunchOneOffInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *LaunchOneOffPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *LaunchOneOffPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *LaunchOneOffPayload) graphql.Marshaler {
+			return ec.marshalOLaunchOneOffPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLaunchOneOffPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_launchOneOff(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_LaunchOneOffPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_launchOneOff_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -60177,6 +60447,48 @@ func UnmarshalLaunchInstanceInput(ctx context.Context, raw any) (model.LaunchIns
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputLaunchOneOffInput(ctx context.Context, obj any) (LaunchOneOffInput, error) {
+	var it LaunchOneOffInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"id"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalNID2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalLaunchOneOffInput unmarshals raw into the LaunchOneOffInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalLaunchOneOffInput(ctx context.Context, raw any) (LaunchOneOffInput, error) {
+	var out LaunchOneOffInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "LaunchOneOffInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputLoginRegistryInput(ctx context.Context, obj any) (model.RegistryLogin, error) {
 	var it model.RegistryLogin
 	if obj == nil {
@@ -66858,6 +67170,16 @@ func (ec *executionContext) _ExecRequest(ctx context.Context, sel ast.SelectionS
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "process":
+			out.Values[i] = ec._ExecRequest_process(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "port":
+			out.Values[i] = ec._ExecRequest_port(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -68465,6 +68787,44 @@ func (ec *executionContext) _LaunchInstancePayload(ctx context.Context, sel ast.
 	return out
 }
 
+var launchOneOffPayloadImplementors = []string{"LaunchOneOffPayload"}
+
+func (ec *executionContext) _LaunchOneOffPayload(ctx context.Context, sel ast.SelectionSet, obj *LaunchOneOffPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, launchOneOffPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("LaunchOneOffPayload")
+		case "service":
+			out.Values[i] = ec._LaunchOneOffPayload_service(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._LaunchOneOffPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var logPieceImplementors = []string{"LogPiece"}
 
 func (ec *executionContext) _LogPiece(ctx context.Context, sel ast.SelectionSet, obj *model.LogPiece) graphql.Marshaler {
@@ -68917,6 +69277,13 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 		case "restartApp":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_restartApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "launchOneOff":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_launchOneOff(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
@@ -77012,6 +77379,11 @@ func (ec *executionContext) unmarshalNLaunchInstanceInput2githubᚗcomᚋmuster�
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNLaunchOneOffInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLaunchOneOffInput(ctx context.Context, v any) (LaunchOneOffInput, error) {
+	res, err := ec.unmarshalInputLaunchOneOffInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNLoginRegistryInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRegistryLogin(ctx context.Context, v any) (model.RegistryLogin, error) {
 	res, err := ec.unmarshalInputLoginRegistryInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -79574,6 +79946,13 @@ func (ec *executionContext) marshalOLaunchInstancePayload2ᚖgithubᚗcomᚋmust
 		return graphql.Null
 	}
 	return ec._LaunchInstancePayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOLaunchOneOffPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLaunchOneOffPayload(ctx context.Context, sel ast.SelectionSet, v *LaunchOneOffPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._LaunchOneOffPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOLogPiece2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogPiece(ctx context.Context, sel ast.SelectionSet, v *model.LogPiece) graphql.Marshaler {

@@ -199,6 +199,20 @@ type LaunchInstancePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The input of `launchOneOff`.
+type LaunchOneOffInput struct {
+	// The id of the app, its name in the project `main`, or `PROJECT/NAME`.
+	ID string `json:"id"`
+}
+
+// The result of `launchOneOff`.
+type LaunchOneOffPayload struct {
+	// The service, which is named APP-run.
+	Service *model.Service `json:"service,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The result of `loginRegistry`.
 type LoginRegistryPayload struct {
 	// The stored settings.

@@ -82,6 +82,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/textfile", nil, "it decodes text and knows no format"},
 	{"cli/internal/buildversion", nil, "it reads what the linker recorded"},
 	{"cli/internal/envfile", []string{"internal/textfile"}, "a file format knows no command"},
+	{"cli/internal/filecopy", nil, "it knows tar streams, and not where they go"},
 	{"cli/internal/yamlfile", []string{"internal/units"}, "callers describe their formats to it"},
 	{"internal/naming", []string{"model"}, "client and registry resolve names by the same rules"},
 	{"internal/phrase", []string{"model"}, "commands and explanations word the same things alike"},
@@ -112,12 +113,12 @@ func commandLayers() (rows []layer) {
 	below := []string{
 		"model", "archive", "keyfile", "local", "client", "client/operations", "registry/auth", "registration", "agent/...",
 		"cli/render", "cli/sim", "cli/doctor", "cli/machine",
-		"cli/internal/buildversion", "cli/internal/envfile", "cli/internal/yamlfile",
+		"cli/internal/buildversion", "cli/internal/envfile", "cli/internal/filecopy", "cli/internal/yamlfile",
 		"internal/backup", "internal/naming", "internal/phrase", "internal/textfile", "internal/units", "internal/upload",
 		"internal/imageref", "internal/distro", "internal/agentport",
 	}
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help spec access image discovery volume inspect
-		instance service app node cluster daemon`) {
+		session instance service app node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
 			below = append(below, "server", "agent")
 		}

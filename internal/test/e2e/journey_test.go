@@ -21,6 +21,7 @@ func TestJourney(t *testing.T) {
 	j.step("slips with volumes", j.misuseVolumes)
 	j.step("logs", j.readLogs)
 	j.step("exec", j.runCommands)
+	j.step("run, cp and forward", j.workInApps)
 	if testing.Short() {
 		return
 	}

@@ -37,6 +37,9 @@ func parseHelp(path, text string) help {
 		line = strings.TrimRight(line, "\n")
 		if m := helpSection.FindStringSubmatch(line); m != nil {
 			section = m[1]
+			if strings.HasPrefix(section, "Commands ") { // a group of them
+				section = "Commands"
+			}
 			continue
 		}
 		if !strings.HasPrefix(line, "  ") {

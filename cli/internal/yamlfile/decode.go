@@ -9,8 +9,11 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// maxValues limits the expansion of aliases.
-const maxValues = 100_000
+// The limits of the expansion of aliases.
+const (
+	maxValues  = 100_000
+	maxTextMiB = 16
+)
 
 type decoder struct {
 	*File
@@ -18,6 +21,7 @@ type decoder struct {
 	text    string
 	targets map[*ast.AliasNode]ast.Node
 	values  int  // number of values visited
+	bytes   int  // of their texts
 	legacy  bool // the file has bytes that are not UTF-8
 }
 
@@ -65,6 +69,11 @@ func (d *decoder) resolve(node ast.Node, at position) (ast.Node, error) {
 			return d.resolve(n.Value, at)
 		}
 		return nil, d.fail(at, "the tag is not supported; quote text that starts with !")
+	}
+	text, _ := scalarText(node)
+	d.bytes += len(text)
+	if d.bytes > maxTextMiB<<20 {
+		return nil, d.fail(at, "aliases expand to more than %d MiB", maxTextMiB)
 	}
 	return node, nil
 }

@@ -27,7 +27,7 @@ var innerTab = regexp.MustCompile(`\S *\t[ \t]*\S`)
 func (d *decoder) parse(text string) (body ast.Node, err error) {
 	d.text, d.legacy = text, !utf8.ValidString(text)
 	tokens := tokenize(text)
-	if err := d.checkTokens(tokens); err != nil {
+	if err := cmp.Or(d.checkTokens(tokens), d.checkParentKeys(tokens)); err != nil {
 		return nil, err
 	}
 	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())

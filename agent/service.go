@@ -2,13 +2,11 @@ package agent
 
 import (
 	"cmp"
-	"context"
 	"maps"
 
 	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
-	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -89,55 +87,4 @@ func (a *Agent) withServices(reports []model.InstanceReportInput) {
 			}
 		}
 	}
-}
-
-// run connects to the session of a command, and runs the command in its machine.
-func (a *Agent) run(ctx context.Context, request model.ExecRequest) {
-	sessions, ok := a.o.Registry.(Sessions)
-	runner, able := a.o.Driver.(driver.Exec)
-	if !ok || !able {
-		return
-	}
-	err := sessions.ServeExec(ctx, request.Session, func(ctx context.Context, streams client.ExecStreams) model.ExecExited {
-		spec := driver.ExecSpec{Machine: request.Machine, Command: request.Command, Env: request.Env, User: request.User, Dir: request.Dir}
-		spec.Tools = request.Tools
-		if spec.User == "" {
-			spec.User = "0"
-		}
-		if request.Terminal {
-			spec.Window = &driver.Window{Rows: uint16(request.Rows), Columns: uint16(request.Columns)}
-		}
-		resize, stop := windows(streams.Resize)
-		defer stop()
-		exit, err := runner.Exec(ctx, spec,
-			driver.Streams{Stdin: streams.Stdin, Stdout: streams.Stdout, Stderr: streams.Stderr, Resize: resize})
-		if err != nil {
-			return model.ExecExited{Code: 126, Failure: model.Storable(err.Error(), model.MaxReasonBytes)}
-		}
-		return model.ExecExited{Code: exit.Code, Failure: exit.Failure}
-	})
-	if err != nil && ctx.Err() == nil {
-		a.o.Logger.Debug("the session of a command was lost", "node", a.o.ID, "machine", request.Machine, "err", err)
-	}
-}
-
-// windows forwards the sizes of a terminal until stop is called.
-func windows(sizes <-chan model.ExecSize) (out <-chan driver.Window, stop func()) {
-	passed, quit, done := make(chan driver.Window), make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(done)
-		for {
-			select {
-			case <-quit:
-				return
-			case size := <-sizes:
-				select {
-				case passed <- driver.Window{Rows: uint16(size.Rows), Columns: uint16(size.Columns)}:
-				case <-quit:
-					return
-				}
-			}
-		}
-	}()
-	return passed, func() { close(quit); <-done }
 }

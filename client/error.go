@@ -189,8 +189,15 @@ func (c *Client) fromStatus(status int, reason string) error {
 	case http.StatusInternalServerError:
 		code, next = model.Internal, "see the log of the server, or of a proxy in front of it"
 	}
-	return &model.Error{Code: code, Message: fmt.Sprintf("%s answered %d (%s): %s", c.address(), status, reason, next)}
+	err := &model.Error{Code: code, Message: fmt.Sprintf("%s answered %d (%s): %s", c.address(), status, reason, next)}
+	if status == http.StatusNotFound {
+		err.Err = errUnknownPath
+	}
+	return err
 }
+
+// errUnknownPath is the cause of the error for a 404 without a code.
+var errUnknownPath = errors.New("the server does not know the path")
 
 // firstLine returns the first line of a text, shortened, or other if it is empty.
 func firstLine(s, other string) string {

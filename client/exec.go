@@ -27,10 +27,17 @@ type ExecStreams struct {
 // the instance does not run, UNAVAILABLE if its node is away or the connection was lost, and FORBIDDEN if the key is
 // not allowed to run commands or has ended meanwhile.
 func (c *Client) Exec(ctx context.Context, id model.InstanceID, request model.ExecRequest, streams ExecStreams) (model.ExecExited, error) {
-	ws, err := c.dialExec(ctx, "/exec/"+url.PathEscape(string(id)))
+	ws, err := c.dialExec(ctx, "/exec/", string(id))
 	if err != nil {
 		return model.ExecExited{}, err
 	}
+	return c.runSession(ctx, ws, request, streams)
+}
+
+// runSession sends a request, relays its streams and closes the WebSocket.
+func (c *Client) runSession(
+	ctx context.Context, ws *websocket.Conn, request model.ExecRequest, streams ExecStreams,
+) (model.ExecExited, error) {
 	conn := newExecConn(ws, func([]byte) {})
 	defer conn.close()
 	hangUp := context.AfterFunc(ctx, func() { _ = ws.Close() })
@@ -57,14 +64,16 @@ func (c *Client) Exec(ctx context.Context, id model.InstanceID, request model.Ex
 }
 
 // dialExec opens the WebSocket of a session.
-func (c *Client) dialExec(ctx context.Context, path string) (*websocket.Conn, error) {
+func (c *Client) dialExec(ctx context.Context, route, id string) (*websocket.Conn, error) {
 	c.findServer(ctx) // a command is never sent twice
 	api, err := c.locate(ctx)
 	if err != nil {
 		return nil, err
 	}
 	address := *api
-	address.Path = strings.TrimSuffix(address.Path, apiPath) + path
+	address.Path = strings.TrimSuffix(address.Path, apiPath) + route
+	address.RawPath = address.EscapedPath() + url.PathEscape(id) // it may be PROJECT/NAME
+	address.Path += id
 	conn, err := c.dialAt(ctx, address, model.ExecFlowProtocol, model.ExecProtocol)
 	if err != nil {
 		if loss, ok := errors.AsType[*lostError](err); ok {
@@ -95,6 +104,10 @@ func (s *execCaller) receive() (exited model.ExecExited, err error) {
 			err = put(s.streams.Stdout, part.payload)
 		case model.ExecStderr:
 			err = put(s.streams.Stderr, part.payload)
+		case model.ExecEOF:
+			if half, ok := s.streams.Stdout.(interface{ CloseWrite() error }); ok {
+				_ = half.CloseWrite() // its peer may have left already
+			}
 		case model.ExecExit:
 			return exited, json.Unmarshal(part.payload, &exited)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"net/url"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -16,7 +15,7 @@ import (
 // when this is done or the caller has disconnected, which cancels run's context. The reader of Stdin ends with the
 // input.
 func (c *Client) ServeExec(ctx context.Context, session string, run func(context.Context, ExecStreams) model.ExecExited) error {
-	ws, err := c.dialExec(ctx, "/exec/sessions/"+url.PathEscape(session))
+	ws, err := c.dialExec(ctx, "/exec/sessions/", session)
 	if err != nil {
 		return err
 	}
@@ -101,3 +100,6 @@ type execOutput struct {
 }
 
 func (o execOutput) Write(b []byte) (written int, err error) { return o.conn.send(o.kind, b) }
+
+// CloseWrite tells the caller that a forwarded port has ended its output.
+func (o execOutput) CloseWrite() error { return o.conn.write(model.ExecEOF, nil) }

@@ -17,7 +17,18 @@ type ExecRequest struct {
 	Rows     int      `json:"rows"`
 	Columns  int      `json:"columns"`
 	Tools    bool     `json:"tools,omitempty"` // add a busybox at the end of PATH
+	// Process is a service in the machine, whose variables, user and directory are the defaults. The server sets it.
+	Process string `json:"process,omitempty"`
+	// Port is a TCP port in the machine to connect the streams to, in place of a command. It is for GET /forward only.
+	Port int `json:"port,omitempty"`
 }
+
+// ExecToolsDir is the directory of the programs that ExecRequest.Tools adds. It ends with the machine.
+const ExecToolsDir = "/run/muster-tools"
+
+// OneOff reports whether the service only holds the settings for one-off commands of an app. No other service owns its
+// instance and has no process.
+func (s *Service) OneOff() bool { return s.Announced && s.OwnsInstance }
 
 // maxTerminal is the maximum number of lines or columns of a terminal.
 const maxTerminal = 4096
@@ -48,7 +59,7 @@ const (
 	ExecStderr byte = 2
 	ExecResize byte = 3 // to the command: {"rows": 24, "columns": 80}
 	ExecExit   byte = 4 // from the command, as the last message: ExecExited as JSON
-	ExecEOF    byte = 5 // to the command: end of its input
+	ExecEOF    byte = 5 // to the command: end of its input; from a forwarded port: end of its output
 	ExecCredit byte = 6 // number of additional bytes that the sender accepts: {"bytes": 65536}
 )
 

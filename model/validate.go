@@ -69,7 +69,11 @@ func CheckID(field, s string) error {
 	if s == "" {
 		return InvalidField(field, "it is empty; use an id from the list")
 	}
-	return first(CheckText(field, s, MaxNameBytes), checkNoSecret(field, s))
+	most := MaxNameBytes
+	if strings.Contains(s, "/") { // PROJECT/NAME
+		most += 1 + MaxNameBytes
+	}
+	return first(CheckText(field, s, most), checkNoSecret(field, s))
 }
 
 // CheckMap refuses a map with too many entries or with invalid keys or values.

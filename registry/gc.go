@@ -36,6 +36,10 @@ func (r *Registry) expireObjects(ctx context.Context) {
 		r.access.CollectGarbage(v, w, now)
 		return nil
 	})
+	r.core.CommitIfChanged(ctx, func(v View, w *Writes) error { // the first commit may change the same instance
+		r.apps.CollectGarbage(v, w, now)
+		return nil
+	})
 }
 
 // flushAndCompact does the regular work that causes no entries in the change log.

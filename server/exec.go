@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -18,12 +19,22 @@ import (
 
 // The limits of commands in instances.
 const (
-	maxExecs   = 64               // concurrent sessions
-	execAsk    = 10 * time.Second // for the caller to send its request, and for the agent to connect
-	maxExecAsk = 64 << 10         // size of the request in bytes
+	maxExecs    = 64               // concurrent commands
+	maxForwards = 256              // concurrent forwarded connections
+	execAsk     = 10 * time.Second // for the caller to send its request, and for the agent to connect
+	maxExecAsk  = 64 << 10         // size of the request in bytes
 	// execSuspended is the maximum time for which the caller's process may be suspended while its machine still
 	// responds.
 	execSuspended = time.Hour
+)
+
+// sessionKind says what a session connects its caller with.
+type sessionKind int
+
+const (
+	inInstance sessionKind = iota // a command
+	inService                     // a command with the settings of a service
+	toPort                        // a TCP port of an instance
 )
 
 // execs tracks the sessions of commands. A session connects a caller with an agent.
@@ -36,6 +47,7 @@ type execs struct {
 // execSession is the session of one command. An agent joins it once, with the session's id and the access key of the
 // node. The session ends when the key of either side becomes invalid.
 type execSession struct {
+	kind  sessionKind
 	by    model.Principal // the caller
 	agent model.Principal // the agent; zero until it has joined
 	node  model.NodeUID
@@ -59,15 +71,14 @@ var (
 		"the key of the instance's node was revoked, has expired or has a new secret")
 )
 
-// exec runs a command in an instance: GET /exec/{instance} as a WebSocket. The first message has the command, all
-// others are its streams.
-func (t *term) exec() http.Handler {
+// exec serves the caller of a session as a WebSocket. The first message has the request, all others are its streams.
+func (t *term) exec(kind sessionKind) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.Context()))
 		defer cancel(nil)
 		p := model.PrincipalOf(r.Context())
 		defer atExpiry(p, func() { cancel(errCallerExpelled) })()
-		id, session, err := t.execs.begin(p, cancel)
+		id, session, err := t.execs.begin(kind, p, cancel)
 		if err != nil {
 			refuseCaller(w, err)
 			return
@@ -79,7 +90,8 @@ func (t *term) exec() http.Handler {
 		}
 		defer func() { _ = caller.Close() }()
 		session.flow.Store(caller.Subprotocol() == model.ExecFlowProtocol)
-		if err := t.execOver(ctx, r.PathValue("instance"), id, session, caller); err != nil {
+		target := cmp.Or(r.PathValue("instance"), r.PathValue("service"))
+		if err := t.execOver(ctx, target, id, session, caller); err != nil {
 			t.registry.AuditRefused(p, err)
 			farewell(caller, err)
 		}
@@ -104,7 +116,7 @@ func atExpiry(p model.Principal, f func()) (stop func()) {
 }
 
 // execOver requests a connection from the agent and relays messages between it and the caller.
-func (t *term) execOver(ctx context.Context, instance, id string, session *execSession, caller *websocket.Conn) error {
+func (t *term) execOver(ctx context.Context, target, id string, session *execSession, caller *websocket.Conn) error {
 	request, err := readExecRequest(caller)
 	if err != nil {
 		return err
@@ -112,7 +124,10 @@ func (t *term) execOver(ctx context.Context, instance, id string, session *execS
 	request.Session = id
 	asked, cancel := context.WithTimeout(ctx, execAsk)
 	defer cancel()
-	node, err := t.registry.Exec(asked, model.InstanceID(instance), request)
+	node, release, err := t.askAgent(asked, session.kind, target, request)
+	if release != nil {
+		defer release()
+	}
 	if ended := endedByKey(ctx); ended != nil {
 		return ended
 	}
@@ -136,6 +151,21 @@ func (t *term) execOver(ctx context.Context, instance, id string, session *execS
 	}
 }
 
+// askAgent asks the agent of an instance or service to join a session. release, unless nil, is for the session's end.
+func (t *term) askAgent(
+	ctx context.Context, kind sessionKind, target string, request model.ExecRequest,
+) (node model.NodeUID, release func(), err error) {
+	switch kind {
+	case inService:
+		return t.registry.ExecInService(ctx, model.ServiceID(target), request)
+	case toPort:
+		node, err = t.registry.Forward(ctx, model.InstanceID(target), request.Session, request.Port)
+	default:
+		node, err = t.registry.Exec(ctx, model.InstanceID(target), request)
+	}
+	return node, nil, err
+}
+
 func readExecRequest(caller *websocket.Conn) (request model.ExecRequest, err error) {
 	caller.SetReadLimit(maxExecAsk)
 	_ = caller.SetReadDeadline(time.Now().Add(execAsk))
@@ -143,7 +173,7 @@ func readExecRequest(caller *websocket.Conn) (request model.ExecRequest, err err
 		return request, model.Errorf(model.Invalid,
 			"the first message must be the request as JSON, with the command to run")
 	}
-	return request, request.Validate()
+	return request, nil
 }
 
 // execAgent accepts the connection of an agent for the streams of a command: GET /exec/sessions/{session}.
@@ -178,21 +208,39 @@ func (t *term) upgradeExec(w http.ResponseWriter, r *http.Request, suspended tim
 	return upgrader.Upgrade(&keepalive.Hijacker{ResponseWriter: w, Options: alive}, r, http.Header{})
 }
 
+// checkLimit returns LIMIT if there is no room for a session. Connections count separately, so that a pool of them
+// does not keep anybody from a shell. The caller holds the lock.
+func (e *execs) checkLimit(kind sessionKind) error {
+	name, most, what := "execs", maxExecs, "commands in instances"
+	if kind == toPort {
+		name, most, what = "forwards", maxForwards, "forwarded connections"
+	}
+	count := 0
+	for _, s := range e.sessions {
+		if (s.kind == toPort) == (kind == toPort) {
+			count++
+		}
+	}
+	if count < most {
+		return nil
+	}
+	err := model.Errorf(model.Limit, "the limit of %d concurrent %s is reached: end some, or retry later", most, what)
+	err.Details = map[string]any{"limit": name}
+	return err
+}
+
 // begin creates a session. It returns LIMIT if there are too many.
-func (e *execs) begin(by model.Principal, end context.CancelCauseFunc) (string, *execSession, error) {
+func (e *execs) begin(kind sessionKind, by model.Principal, end context.CancelCauseFunc) (string, *execSession, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(e.sessions) >= maxExecs {
-		err := model.Errorf(model.Limit,
-			"the limit of %d concurrent commands in instances is reached: end some, or retry later", maxExecs)
-		err.Details = map[string]any{"limit": "execs"}
+	if err := e.checkLimit(kind); err != nil {
 		return "", nil, err
 	}
 	if e.sessions == nil {
 		e.sessions = map[string]*execSession{}
 	}
 	id := rand.Text()
-	s := &execSession{by: by, came: make(chan execAgent, 1), end: end}
+	s := &execSession{kind: kind, by: by, came: make(chan execAgent, 1), end: end}
 	e.sessions[id] = s
 	e.running.Add(1)
 	return id, s, nil

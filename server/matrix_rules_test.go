@@ -194,6 +194,7 @@ func mutations() map[string]rule {
 		"deployApp":             only(admin+operator, plain(`deployApp(input: {name: "idle", replicas: 0, command: ["x"]}) { revision }`)),
 		"scaleApp":              none(admin+operator, plain(`scaleApp(input: {id: "none", replicas: 1}) { revision }`)),
 		"rollbackApp":           none(admin+operator, plain(`rollbackApp(input: {id: "none"}) { revision }`)),
+		"launchOneOff":          none(admin+operator, plain(`launchOneOff(input: {id: "none"}) { revision }`)),
 		"restartApp":            none(admin+operator, plain(`restartApp(input: {id: "none"}) { revision }`)),
 		"stopApp":               none(admin+operator, plain(`stopApp(input: {id: "none"}) { revision }`)),
 		"startApp":              none(admin+operator, plain(`startApp(input: {id: "none"}) { revision }`)),

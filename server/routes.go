@@ -31,7 +31,9 @@ func (t *term) routes() []route {
 		{"GET /uploads/{sha256}", model.ForNode, t.getUpload()},
 		{"/volume-backups/{job}/{name}/{path...}", model.ForNode, t.volumeBackups()},
 		{"GET /backup", model.ForAdmin, t.getBackup()},
-		{"GET /exec/{instance}", model.ForOperator, t.exec()},
+		{"GET /exec/{instance}", model.ForOperator, t.exec(inInstance)},
+		{"GET /exec/services/{service}", model.ForOperator, t.exec(inService)},
+		{"GET /forward/{instance}", model.ForOperator, t.exec(toPort)},
 		{"GET /exec/sessions/{session}", model.ForNode, t.execAgent()},
 		{"POST " + joinPath, model.ForJoining, t.admitServer()},
 		{"GET /healthz", public, healthz()},
@@ -56,7 +58,9 @@ func (r route) action() string {
 		return "joinServer"
 	case "GET /backup":
 		return "createBackup"
-	case "GET /exec/{instance}":
+	case "GET /forward/{instance}":
+		return "forward"
+	case "GET /exec/{instance}", "GET /exec/services/{service}":
 		return "exec"
 	}
 	return r.pattern

@@ -41,6 +41,8 @@ func ways() map[string]way {
 		"/volume-backups/{job}/{name}/{path...}": {open: admin + node, method: "GET", path: "/volume-backups/job-1/none/config"},
 		"GET /backup":                            {open: admin, method: "GET", path: "/backup"},
 		"GET /exec/{instance}":                   {open: admin + operator + scopedOperator, method: "GET", path: "/exec/i-1"},
+		"GET /exec/services/{service}":           {open: admin + operator + scopedOperator, method: "GET", path: "/exec/services/svc-1"},
+		"GET /forward/{instance}":                {open: admin + operator + scopedOperator, method: "GET", path: "/forward/i-1"},
 		"GET /exec/sessions/{session}":           {open: admin + node, method: "GET", path: "/exec/sessions/none"},
 		"POST /servers/join":                     {open: joining, method: "POST", path: "/servers/join", body: "none"},
 		"GET /healthz":                           {public: true, method: "GET", path: "/healthz", wantsItsStart: true},

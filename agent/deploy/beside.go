@@ -1,9 +1,12 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"strings"
 
 	"github.com/muster-cloud/muster/agent/driver"
@@ -20,20 +23,9 @@ func (m *Manager) RunBeside(ctx context.Context, id model.ServiceID, command []s
 	if !ok {
 		return errors.New("this node cannot run commands in instances")
 	}
-	select {
-	case <-m.settled:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	m.mu.Lock()
-	u := m.units[id]
-	m.mu.Unlock()
-	var w wanted
-	if u != nil {
-		w = u.wanted()
-	}
-	if w.service == nil {
-		return fmt.Errorf("%w: the service %s is no longer on this node", ErrNotRun, id)
+	_, w, err := m.findUnit(ctx, id)
+	if err != nil {
+		return err
 	}
 	out := &lastBytes{}
 	exit, err := w.runsCheck(runner, w.service.Env)(ctx, command, out)
@@ -50,6 +42,73 @@ func (m *Manager) RunBeside(ctx context.Context, id model.ServiceID, command []s
 		}
 	}
 	return errors.New(strings.TrimSuffix(exit.String()+": "+strings.TrimSpace(model.Storable(text, 300)), ": "))
+}
+
+// findUnit returns the unit of a service with its desired state. It waits until the manager knows its services.
+func (m *Manager) findUnit(ctx context.Context, id model.ServiceID) (u *unit, w wanted, err error) {
+	select {
+	case <-m.settled:
+	case <-ctx.Done():
+		return nil, w, ctx.Err()
+	}
+	m.mu.Lock()
+	u = m.units[id]
+	m.mu.Unlock()
+	if u != nil {
+		w = u.wanted()
+	}
+	if w.service == nil {
+		return nil, w, fmt.Errorf("%w: the service %s is no longer on this node", ErrNotRun, id)
+	}
+	return u, w, nil
+}
+
+// prepareOneOff installs the files and grants the volumes of a service that starts no process.
+func (u *unit) prepareOneOff(ctx context.Context, w wanted, notes io.Writer) error {
+	u.mu.Lock()
+	installed := u.made != ""
+	u.mu.Unlock()
+	if w.service.DeployURL != "" && !installed {
+		if err := u.install(ctx, w); err != nil {
+			return err
+		}
+	}
+	if volumes, ok := u.m.o.Driver.(driver.VolumeGrants); ok {
+		return volumes.GrantVolumes(ctx, w.ref(), w.service.User, notes)
+	}
+	return nil
+}
+
+// PrepareCommand gives a command the user, directory and variables of a service as defaults. For a one-off service, it
+// also prepares files and volumes, and writes remarks on these to notes.
+func (m *Manager) PrepareCommand(
+	ctx context.Context, id model.ServiceID, spec *driver.ExecSpec, notes io.Writer,
+) error {
+	u, w, err := m.findUnit(ctx, id)
+	if err != nil {
+		return err
+	}
+	s := w.service
+	if len(s.MissingEnv) > 0 && len(s.Env) == 0 {
+		return errLostEnv
+	}
+	if s.Announced && (s.DeployURL != "" || len(s.Command) > 0) { // a registered process has neither
+		if err := u.prepareOneOff(ctx, w, notes); err != nil {
+			return err
+		}
+	}
+	if _, set := spec.Env["PORT"]; !set {
+		spec.TreeOnly = w.treeOnly()
+	}
+	dir, given := w.given()
+	env := map[string]string{}
+	maps.Copy(env, s.Env)
+	maps.Copy(env, given)
+	maps.Copy(env, spec.Env)
+	spec.Env = env
+	spec.User = cmp.Or(spec.User, s.User, Nobody)
+	spec.Dir = cmp.Or(spec.Dir, dir)
+	return nil
 }
 
 // lastBytes retains the last 64 KiB that were written to it.

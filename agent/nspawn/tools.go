@@ -6,10 +6,12 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+
+	"github.com/muster-cloud/muster/model"
 )
 
-// toolsDir is the directory of busybox and its applets in a machine. It is in memory, and ends with the machine.
-const toolsDir = "/run/muster-tools"
+// toolsDir is the directory of busybox and its applets in a machine.
+const toolsDir = model.ExecToolsDir
 
 // tools is a static busybox of the host.
 type tools struct {

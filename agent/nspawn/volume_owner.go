@@ -1,6 +1,7 @@
 package nspawn
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -61,6 +62,15 @@ func (d *Driver) volumeGrants(r record, ref driver.ProcessRef) ([]volumeGrant, e
 		grants = append(grants, volumeGrant{r.Binds[n], rootfs(r.Root), points, shared, r.Lower})
 	}
 	return grants, nil
+}
+
+// GrantVolumes implements driver.VolumeGrants.
+func (d *Driver) GrantVolumes(ctx context.Context, ref driver.ProcessRef, user string, notes io.Writer) error {
+	r, _, err := d.planService(ctx, driver.ProcessSpec{ProcessRef: ref, User: user})
+	if err == nil {
+		r.grantVolumes(notes)
+	}
+	return err
 }
 
 // grantVolumes makes the user of a process the owner of its volumes. Where it does not, it writes the reason to the

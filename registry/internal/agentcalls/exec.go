@@ -1,8 +1,11 @@
 package agentcalls
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"math"
+	"strconv"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -12,39 +15,87 @@ import (
 // the request names. It returns the node after the agent has accepted. The audit records the command. CONFLICT: the
 // instance does not run; UNAVAILABLE: the agent is not connected or does not answer.
 func (r *Area) Exec(ctx context.Context, id model.InstanceID, request model.ExecRequest) (model.NodeUID, error) {
-	if err := model.CheckID("id", string(id)); err != nil {
+	if err := cmp.Or(model.CheckID("id", string(id)), request.Validate()); err != nil {
 		return "", err
 	}
+	request.Process = ""
+	request.Port = 0
+	return r.openSession(ctx, id, request, request.Line())
+}
+
+// ExecInService is Exec in the instance of a service, with the service's variables, user and directory as defaults.
+func (r *Area) ExecInService(ctx context.Context, s *model.Service, request model.ExecRequest) (model.NodeUID, error) {
 	if err := request.Validate(); err != nil {
 		return "", err
 	}
-	v := r.ViewFor(ctx)
+	if s.Status == model.ServiceUnknown {
+		return "", model.Errorf(model.Conflict,
+			"service %s is UNKNOWN: run muster instance adopt %s first", s.ID, s.InstanceID)
+	}
+	request.Process = string(s.ProcessID())
+	request.Port = 0
+	return r.openSession(ctx, s.InstanceID, request, request.Line())
+}
+
+// Forward is Exec for a connection to a TCP port of the instance, in place of a command.
+func (r *Area) Forward(ctx context.Context, id model.InstanceID, session string, port int) (model.NodeUID, error) {
+	if err := model.CheckID("id", string(id)); err != nil {
+		return "", err
+	}
+	if port < 1 || port > math.MaxUint16 {
+		return "", model.InvalidField("port", "%d is not between 1 and 65535", port)
+	}
+	request := model.ExecRequest{Session: session, Command: []string{}, Port: port}
+	return r.openSession(ctx, id, request, "port "+strconv.Itoa(port))
+}
+
+// sessionInstance returns an instance that can serve a request.
+func sessionInstance(v View, id model.InstanceID, request model.ExecRequest) (*model.Instance, error) {
 	id, err := core.ResolveInstanceID(v, id)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	i := v.Instance(id)
 	switch {
 	case i == nil:
-		return "", core.InstanceNotFound(id)
+		return nil, core.InstanceNotFound(id)
 	case i.Status == model.Stopped, i.Status == model.Failed:
-		return "", model.Errorf(model.Conflict, "instance %s is %s: start it first, with muster instance start %s", id,
+		return nil, model.Errorf(model.Conflict, "instance %s is %s: start it first, with muster instance start %s", id,
 			i.Status, id)
 	case i.Status != model.Running:
-		return "", model.Errorf(model.Conflict, "instance %s is %s: commands can only run in a RUNNING instance", id,
+		return nil, model.Errorf(model.Conflict, "instance %s is %s: commands can only run in a RUNNING instance", id,
 			i.Status)
 	}
-	if n := v.NodeByUID(i.NodeUID); request.Tools && n != nil {
-		if reason := core.MissingFeature(n, []string{model.FeatureOCIImages}); reason != "" {
-			return "", model.Errorf(model.Conflict, "instance %s is on node %s, and %s", id, n.ID, reason)
+	var features []string
+	if request.Tools {
+		features = append(features, model.FeatureOCIImages)
+	}
+	if request.Process != "" || request.Port != 0 {
+		features = append(features, model.FeatureAppSessions)
+	}
+	if n := v.NodeByUID(i.NodeUID); n != nil {
+		if reason := core.MissingFeature(n, features); reason != "" {
+			return nil, model.Errorf(model.Conflict, "instance %s is on node %s, and %s", id, n.ID, reason)
 		}
 	}
+	return i, nil
+}
+
+// openSession records a text in the audit, and passes a request to the agent of an instance.
+func (r *Area) openSession(
+	ctx context.Context, id model.InstanceID, request model.ExecRequest, audited string,
+) (model.NodeUID, error) {
+	i, err := sessionInstance(r.ViewFor(ctx), id, request)
+	if err != nil {
+		return "", err
+	}
+	id = i.ID
 	request.Machine, request.Env = i.Machine, core.OrEmpty(request.Env)
 	p := model.PrincipalOf(ctx)
 	_, err = r.Commits.Submit(ctx, p.Actor(), r.WithKeyCheck(p, func(_ View, w *Writes) error {
 		e := r.NewAuditEntry(p)
 		e.Target, e.Outcome, e.Reason = string(id), model.AuditDone,
-			model.Printable(model.Redacted(request.Line()), model.MaxReasonBytes)
+			model.Printable(model.Redacted(audited), model.MaxReasonBytes)
 		w.Audit(e)
 		return nil
 	}))

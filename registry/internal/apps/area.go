@@ -27,6 +27,7 @@ type Area struct {
 
 	Stopwatches core.Stopwatches
 	unsettled   controller.Queue[model.AppID] // apps that are not as they should be
+	oneOffs     oneOffUses
 }
 
 // Areas are the other areas that this one calls.

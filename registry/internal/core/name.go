@@ -76,21 +76,43 @@ func ResolveLoggedID(v View, given string) (string, error) {
 	if v.LiveNode(given) != nil || naming.IsInstanceID(given) || naming.IsServiceID(given) {
 		return changed(v, given), nil
 	}
+	app := FindApp(v, model.AppID(given))
+	if app != nil && strings.Contains(given, "/") { // the app shop/web-1 wins over a replica of shop/web
+		return string(app.ID), nil
+	}
 	var choice naming.Choice
 	serviceCandidates(&choice, v, given)
 	instanceCandidates(&choice, v, given)
 	if id, err := choice.ID(given); id != given {
 		return id, err
 	}
-	if a := FindApp(v, model.AppID(given)); a != nil {
-		return string(a.ID), nil
+	if app != nil {
+		return string(app.ID), nil
 	}
 	return changed(v, given), nil
 }
 
-func instanceCandidates(choice *naming.Choice, v View, name string) {
+// splitProject splits PROJECT/NAME. The project of a bare name is empty.
+func splitProject(given string) (project, name string) {
+	if project, name, ok := strings.Cut(given, "/"); ok && project != "" {
+		return project, name
+	}
+	return "", given
+}
+
+// isReplicaIn reports whether a service, which may be nil, is a replica of an app in a project.
+func isReplicaIn(v View, s *model.Service, project string) bool {
+	if s == nil || s.Replica == nil {
+		return false
+	}
+	a := v.App(s.Replica.AppID)
+	return a != nil && a.Project == project
+}
+
+func instanceCandidates(choice *naming.Choice, v View, given string) {
+	project, name := splitProject(given)
 	for i := range v.InstancesNamed(name) {
-		if i.Status == model.Terminated {
+		if i.Status == model.Terminated || project != "" && !isReplicaIn(v, ReplicaIn(v, i), project) {
 			continue
 		}
 		var node model.NodeID
@@ -105,9 +127,13 @@ func instanceCandidates(choice *naming.Choice, v View, name string) {
 	}
 }
 
-func serviceCandidates(choice *naming.Choice, v View, name string) {
+func serviceCandidates(choice *naming.Choice, v View, given string) {
+	project, name := splitProject(given)
 	for s := range v.ServicesNamed(name) {
-		if !s.Gone() && !choice.Add(naming.Service(s.ID, s.Status, s.InstanceID, s.OwnsInstance)) {
+		if s.Gone() || project != "" && !isReplicaIn(v, s, project) {
+			continue
+		}
+		if !choice.Add(naming.Service(s.ID, s.Status, s.InstanceID, s.OwnsInstance)) {
 			return
 		}
 	}
@@ -124,7 +150,7 @@ func WithInstanceID(v View, f *model.ServiceFilter) (*model.ServiceFilter, error
 	return &resolved, err
 }
 
-// targetIDs returns the ids of the service, the instance and the access key of a name; none for an id.
+// targetIDs returns the ids of the service, the instance, the access key and the app of a name; none for an id.
 func (r *Core) targetIDs(name string) ([]string, error) {
 	v := r.View()
 	if v.LiveNode(name) != nil || naming.IsInstanceID(name) || naming.IsServiceID(name) || naming.IsKeyID(name) {
@@ -137,6 +163,9 @@ func (r *Core) targetIDs(name string) ([]string, error) {
 		return nil, err
 	}
 	ids := []string{string(service), string(instance), string(key)}
+	if a := FindApp(v, model.AppID(name)); a != nil {
+		ids = append(ids, string(a.ID))
+	}
 	return slices.DeleteFunc(ids, func(id string) bool { return id == name }), nil
 }
 

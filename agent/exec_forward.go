@@ -1,0 +1,93 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strconv"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+// forwardDialTime limits the time to connect to a port of a machine.
+const forwardDialTime = 10 * time.Second
+
+// forwardPort relays between a session and a port of a machine, until both directions have ended.
+func (a *Agent) forwardPort(ctx context.Context, request model.ExecRequest, s client.ExecStreams) error {
+	conn, err := a.dialPort(ctx, request.Machine, request.Port)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	hangUp := func() {
+		_ = conn.Close()
+		if input, ok := s.Stdin.(io.Closer); ok {
+			_ = input.Close()
+		}
+	}
+	defer context.AfterFunc(ctx, hangUp)()
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	sending.Go(func() {
+		_, _ = io.Copy(conn, s.Stdin) // a program that reads no more may still have answered
+		closeWrite(conn)
+	})
+	if _, err := io.Copy(s.Stdout, conn); err != nil {
+		hangUp()
+		return err
+	}
+	closeWrite(s.Stdout)
+	return nil
+}
+
+// closeWrite ends one direction of a connection.
+func closeWrite(w io.Writer) {
+	if half, ok := w.(interface{ CloseWrite() error }); ok {
+		_ = half.CloseWrite() // the other direction notices a lost connection
+	}
+}
+
+// dialPort connects to a port at the first address of a machine on which a program listens.
+func (a *Agent) dialPort(ctx context.Context, machine string, port int) (net.Conn, error) {
+	dialer, ok := a.o.Driver.(driver.Dialer)
+	if !ok {
+		return nil, errors.New("this node cannot connect to ports of instances")
+	}
+	ctx, cancel := context.WithTimeout(ctx, forwardDialTime)
+	defer cancel()
+	var failures []error
+	for _, host := range a.addressesOf(machine) {
+		conn, err := dialer.DialMachine(ctx, machine, "tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+		if err == nil {
+			return conn, nil
+		}
+		failures = append(failures, err)
+	}
+	if errors.Is(failures[0], syscall.ECONNREFUSED) {
+		return nil, fmt.Errorf("no program listens on port %d", port)
+	}
+	return nil, failures[0]
+}
+
+// addressesOf returns the addresses that a machine has in its own network.
+func (a *Agent) addressesOf(machine string) []string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	hosts := []string{"127.0.0.1", "::1"}
+	if a.state.desired == nil {
+		return hosts
+	}
+	for _, w := range a.state.desired.Instances {
+		if w.Machine == machine && w.Addr != "" {
+			hosts = append(hosts, w.Addr)
+		}
+	}
+	return hosts
+}

@@ -1,0 +1,120 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// oneOffIdle is the time without a command after which a one-off service is removed.
+const oneOffIdle = time.Minute
+
+// LaunchOneOff launches an instance for one-off commands of an app, and returns its service, which starts no process.
+// It uses the current release, or the latest one if none has ever been current. NO_CAPACITY: no node fits.
+func (r *Area) LaunchOneOff(ctx context.Context, id model.AppID) (s *model.Service, revision int64, err error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return nil, 0, err
+	}
+	revision, err = r.Mutate(ctx, func(v View, w *Writes) error {
+		a, err := ChangeableApp(v, id)
+		if err == nil {
+			s, err = r.placeOneOff(v, w, a)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return s, revision, nil
+}
+
+func (r *Area) placeOneOff(v View, w *Writes, a *model.App) (*model.Service, error) {
+	release := v.Release(a.ID, cmp.Or(a.CurrentRelease, a.TargetRelease, a.LatestRelease))
+	if release == nil {
+		return nil, noRelease(a)
+	}
+	s, i, err := r.NewReplica(v, release, 0) // like beforeDeploy, it has no ports, checks or entries
+	if err != nil {
+		return nil, err
+	}
+	s.Name = a.Name + "-run"
+	i.Name = s.Name
+	s.Replica = nil // rollouts leave it alone
+	s.Announced = true
+	s.StopSignal = ""
+	s.Command = append([]string{}, release.Spec.Command...)
+	if reason := volumes.WhyAwaited(v, a, i); reason != "" {
+		return nil, model.Errorf(model.Conflict, "%s cannot run a command: %s", core.AppPath(a), reason)
+	}
+	need := fleet.NeedOf(v, i, s)
+	refuse := need.Refuse
+	need.Refuse = func(n *model.Node) string {
+		return cmp.Or(core.MissingFeature(n, []string{model.FeatureAppSessions}), refuse(n))
+	}
+	if verdict := r.fleet.ApplyVerdict(v, i, r.fleet.ChooseNode(v, need)); verdict.Node == nil {
+		return nil, model.Errorf(model.NoCapacity, "no node fits another instance of %s (%s): make room, or use "+
+			"muster exec", core.AppPath(a), RefusalText(verdict, v.NodeByUID(need.Pinned)))
+	}
+	if err := r.fleet.AttachService(v, s, i); err != nil {
+		return nil, err
+	}
+	reason := fmt.Sprintf("launched for a command in release %d of %s", release.Number, core.AppPath(a))
+	w.Assign(i, reason)
+	w.AssignService(s, reason)
+	return s, nil
+}
+
+// oneOffUses knows which one-off services are in use. It stores nothing, because sessions end with the server.
+type oneOffUses struct {
+	mu        sync.Mutex
+	sessions  map[model.ServiceID]int
+	idleSince map[model.ServiceID]time.Time
+}
+
+func (u *oneOffUses) countSessions(id model.ServiceID, change int) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.sessions == nil {
+		u.sessions = map[model.ServiceID]int{}
+	}
+	u.sessions[id] += change
+	if u.sessions[id] == 0 {
+		delete(u.sessions, id)
+	}
+	delete(u.idleSince, id)
+}
+
+// HoldService keeps a one-off service from being removed as idle, until release is called.
+func (r *Area) HoldService(id model.ServiceID) (release func()) {
+	r.oneOffs.countSessions(id, 1)
+	return func() { r.oneOffs.countSessions(id, -1) }
+}
+
+// CollectGarbage removes the one-off services whose callers have not removed them. The time in which an instance is
+// provisioned does not count as idle.
+func (r *Area) CollectGarbage(v View, w *Writes, now time.Time) {
+	u := &r.oneOffs
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	idle := map[model.ServiceID]time.Time{}
+	for s := range v.Services() {
+		if !s.OneOff() || s.Status == model.ServiceUnknown || u.sessions[s.ID] > 0 {
+			continue
+		}
+		if i := v.AnyInstance(s.InstanceID); core.IsEnding(s, i) || i.Status == model.Provisioning {
+			continue
+		}
+		idle[s.ID] = cmp.Or(u.idleSince[s.ID], now)
+		if now.Sub(idle[s.ID]) >= oneOffIdle {
+			r.fleet.BeginRemoval(v, w, s, "no command has run in it for a minute")
+		}
+	}
+	u.idleSince = idle
+}

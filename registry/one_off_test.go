@@ -1,0 +1,98 @@
+package registry_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
+)
+
+func (f *farm) launchOneOff() *model.Service {
+	f.t.Helper()
+	s, _, err := f.LaunchOneOff(ctx, "web")
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	return s
+}
+
+// acceptRequests lets the agent of a node accept all requests, until stop is called.
+func (f *farm) acceptRequests(n *model.Node) (stop func()) {
+	there, leave := context.WithCancel(ctx)
+	go func() {
+		_ = f.AgentRequests(there, n.UID, n.Incarnation, func(r *model.AgentRequest) error {
+			_, err := f.AnswerAgentRequest(ctx, model.AgentAnswerInput{UID: n.UID, Incarnation: n.Incarnation, ID: r.ID})
+			return err
+		})
+	}()
+	return leave
+}
+
+func TestOneOff_LastsAsLongAsItsCommand(t *testing.T) {
+	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
+		defer f.acceptRequests(f.nodes[0])()
+		f.deployApp(webApp(1))
+		f.pass(5 * time.Second)
+		f.deployApp(model.DeployAppInput{Env: model.Map{"A": "next"}})
+		used, abandoned := f.launchOneOff(), f.launchOneOff()
+		same(t, "the variable during a rollout", "first", used.Env["A"])
+		same(t, "port, checks and entries", "0 [] []", fmt.Sprint(used.Port, used.Checks, used.RegisterWhenStable))
+		f.pass(2 * time.Second)
+		_, release, err := f.ExecInService(ctx, used.ID, model.ExecRequest{Session: "s", Command: []string{"x"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		statuses := func() string {
+			return fmt.Sprint(f.Instance(used.InstanceID).Status, " ", f.Instance(abandoned.InstanceID).Status)
+		}
+		f.pass(80 * time.Second)
+		f.is(model.AppRunning, "")
+		same(t, "during the command", "RUNNING TERMINATED", statuses())
+		release()
+		f.pass(80 * time.Second)
+		same(t, "after the command", "TERMINATED TERMINATED", statuses())
+	})
+}
+
+func TestOneOff_NeedsRoom(t *testing.T) {
+	f := newFarm(t, 300)
+	f.deployApp(webApp(0))
+	f.launchOneOff()
+	_, _, err := f.LaunchOneOff(ctx, "web")
+	wantCode(t, err, model.NoCapacity)
+}
+
+func TestForward_NeedsANewAgent(t *testing.T) {
+	w, _, i, _ := logged(t, registry.Options{})
+	_, err := w.Forward(ctx, i.ID, "s", 80)
+	wantText(t, err, "lacks the feature app-sessions")
+}
+
+func TestNames_AProjectSelectsAmongReplicas(t *testing.T) {
+	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
+		in := webApp(1)
+		in.Name = strings.Repeat("w", model.MaxAppNameBytes)
+		for _, in.Project = range []string{"main", strings.Repeat("p", 20)} {
+			d, err := f.DeployApp(ctx, in)
+			if err != nil {
+				t.Fatal(err)
+			}
+			f.pass(3 * time.Second)
+			name, want := in.Project+"/"+in.Name+"-1", f.ReplicasOf(d.App)[0]
+			s, _, err := f.StartService(ctx, model.ServiceID(name))
+			if err != nil || s.ID != want.ID {
+				t.Errorf("the service %s is %+v: %v", name, s, err)
+			}
+			i, _, err := f.StartInstance(ctx, model.InstanceID(name))
+			if err != nil || i.ID != want.InstanceID {
+				t.Errorf("the instance %s is %+v: %v", name, i, err)
+			}
+		}
+		_, _, err := f.StartService(ctx, model.ServiceID("other/"+in.Name+"-1"))
+		wantCode(t, err, model.NotFound)
+	})
+}

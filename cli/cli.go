@@ -6,26 +6,16 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/cli/internal/access"
-	"github.com/muster-cloud/muster/cli/internal/app"
 	"github.com/muster-cloud/muster/cli/internal/buildversion"
-	"github.com/muster-cloud/muster/cli/internal/cluster"
-	"github.com/muster-cloud/muster/cli/internal/daemon"
-	"github.com/muster-cloud/muster/cli/internal/discovery"
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
 	"github.com/muster-cloud/muster/cli/internal/help"
-	"github.com/muster-cloud/muster/cli/internal/image"
-	"github.com/muster-cloud/muster/cli/internal/inspect"
-	"github.com/muster-cloud/muster/cli/internal/instance"
 	"github.com/muster-cloud/muster/cli/internal/kit"
-	"github.com/muster-cloud/muster/cli/internal/node"
-	"github.com/muster-cloud/muster/cli/internal/service"
-	"github.com/muster-cloud/muster/cli/internal/volume"
+	"github.com/muster-cloud/muster/cli/internal/session"
 )
 
 // Std is the environment of a process: its streams and variables.
@@ -46,7 +36,7 @@ func OS() Std {
 func Main(ctx context.Context, args []string, std Std) int {
 	cli := kit.New(kit.Std(std))
 	root := newRootCommand(cli)
-	root.SetArgs(access.RewriteServerFlag(hideSecretArguments(args)))
+	root.SetArgs(access.RewriteServerFlag(session.SeparateCommand(root, hideSecretArguments(args))))
 	command, err := root.ExecuteContextC(ctx)
 	err = cli.ExplainError(err)
 	if status, ok := errors.AsType[exit.Status](err); ok {
@@ -59,7 +49,7 @@ func Main(ctx context.Context, args []string, std Std) int {
 	if err != nil {
 		_, _ = fmt.Fprint(std.Err, exit.FormatError(err))
 	}
-	if err != nil && command.CommandPath() == "muster exec" { // other codes come from the command that was run
+	if err != nil && session.RunsCommand(command) { // other codes come from the command that was run
 		return exit.ExecFailed
 	}
 	return exit.CodeOf(err)
@@ -67,68 +57,40 @@ func Main(ctx context.Context, args []string, std Std) int {
 
 // interruption returns the message for a command that was interrupted.
 func interruption(c *cobra.Command) string {
-	if slices.Contains([]string{"muster server", "muster agent", "muster dev"}, c.CommandPath()) {
+	switch c.CommandPath() {
+	case "muster server", "muster agent", "muster dev", "muster forward":
 		return "interrupted before it was ready"
-	}
-	if c.CommandPath() == "muster machine add" {
+	case "muster machine add":
 		return "interrupted; run the command again for machines that were not added"
+	case "muster exec", "muster run":
+		return "interrupted; the command was not run"
+	case "muster cp":
+		return "interrupted; the copy is incomplete"
 	}
 	return "interrupted; the server continues with the request"
 }
 
-const rootLong = `muster manages a small cloud. The server keeps track of machines and the instances on
-them, launches new instances as systemd-nspawn containers, deploys services into them,
-updates apps without an outage, and publishes healthy services in a discovery feed.
-Clients can watch every change.
+const rootLong = `muster manages a small cloud. It runs your apps in containers on your machines, updates
+them without an outage, and restarts what fails.
 
-Every setting is both a flag and an environment variable; the flag takes precedence.`
+To begin, start a cluster on this machine as root, and deploy an app in a second terminal:
+
+  muster dev
+  muster deploy web --image nginx --publish 8080 --wait
+
+For an existing cluster, begin with muster login URL. Every setting is both a flag and an
+environment variable; the flag takes precedence.`
 
 // newRootCommand returns the root command.
 func newRootCommand(cli *kit.CLI) *cobra.Command {
-	root := kit.NewGroup("muster", "Manage a small cloud of systemd-nspawn containers",
-		daemon.DevCommand(cli),
-		daemon.ServerCommand(cli),
-		daemon.AgentCommand(cli),
-		image.Command(cli),
-		volume.Command(cli),
-		cluster.SimCommand(cli),
-		node.MachineCommand(cli),
-		node.Command(cli),
-		instance.Command(cli),
-		service.Command(cli),
-		app.DeployCommand(cli),
-		app.Command(cli),
-		cluster.Command(cli),
-		cluster.BrakeCommand(cli),
-		inspect.WatchCommand(cli),
-		inspect.LogsCommand(cli, "INSTANCE|SERVICE|APP"),
-		inspect.ExecCommand(cli),
-		inspect.WhyCommand(cli),
-		discovery.RegistrationCommand(cli),
-		discovery.RenderCommand(cli),
-		access.KeyCommand(cli),
-		access.TokenCommand(cli),
-		access.CACommand(cli),
-		cluster.BackupCommand(cli),
-		access.AuditCommand(cli),
-		access.WhoamiCommand(cli),
-		access.ConsoleCommand(cli),
-		access.PlaygroundCommand(cli),
-		access.LoginCommand(cli),
-		access.LogoutCommand(cli),
-		access.ContextCommand(cli),
-		daemon.DoctorCommand(cli),
-		help.CompletionCommand(cli),
-		help.ManCommand(),
-		help.VersionCommand(cli),
-		help.ExitCodesTopic(),
-		daemon.ShimCommand(),
-	)
+	root := kit.NewGroup("muster", "Manage a small cloud of systemd-nspawn containers")
+	addCommands(cli, root)
+	addSynonyms(root)
 	root.Long = rootLong
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.Version = buildversion.ReadInfo().String()
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.Flags().Bool("version", false, "print the version")
+	root.Flags().BoolP("version", "v", false, "print the version")
 	root.SetIn(cli.Std.In)
 	root.SetOut(cli.Std.Out)
 	root.SetErr(cli.Std.Err)

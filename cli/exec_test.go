@@ -185,10 +185,10 @@ func TestExec_EndsWith125WhenMusterFails(t *testing.T) {
 	}{
 		"refused":               {refused, "i-1 -- x", "muster: instance i-1 is STOPPED: start it\n"},
 		"a lost connection":     {lost, "i-1 -- x", "muster: "},
-		"no instance":           {nil, "", "muster: the instance is missing; write for example muster exec i-1 -- sh\n"},
-		"no instance before --": {nil, "-- x", "muster: the instance is missing; write for example muster exec i-1 -- sh\n"},
+		"no instance":           {nil, "", "muster: the name is missing; write for example muster exec web -- sh\n"},
+		"no instance before --": {nil, "-- x", "muster: the name is missing; write for example muster exec web -- sh\n"},
 		"no command":            {nil, "i-1", "muster: the command is missing; write for example muster exec i-1 -- sh\n"},
-		"no --":                 {nil, "i-1 ls", "muster: unexpected argument \"ls\" after the instance \"i-1\"; put the command after --\n"},
+		"a word before --":      {nil, "i-1 ls -- x", "muster: unexpected argument \"ls\" after the name \"i-1\"; put the command after --\n"},
 		"another flag":          {nil, "i-1 --nothing -- x", "muster: unknown flag: --nothing; see muster exec --help\n"},
 		"no directory":          {nil, "i-1 -w srv -- x", "muster: dir: \"srv\" is not an absolute path\n"},
 		"no variable":           {nil, "i-1 -e NOBODYS -- x", "muster: --env \"NOBODYS\": the variable NOBODYS is not set in this shell; set it, or give KEY=VALUE\n"},

@@ -21,8 +21,9 @@ import (
 )
 
 const loginLong = `Save a server and an access key for it as a context, which later commands use. The key
-is read from the terminal without echo, or from standard input. It is tried first and
-then saved in ~/.config/muster/config.yaml, which only you can read.
+is read from --key-file, else from the terminal without echo, or from standard input;
+MUSTER_KEY and MUSTER_KEY_FILE are ignored. It is tried first and then saved in
+~/.config/muster/config.yaml, which only you can read.
 
 A server whose certificate comes from its own cluster is unknown to this machine. Pass
 the certificates of its authority with --ca, or the pin that muster ca show prints on
@@ -30,7 +31,7 @@ the server with --ca-pin. On a terminal, you can also compare the pin when asked
 
 const loginExamples = `  muster login https://ops.example:9000
   muster login https://ops.example/muster   # behind a reverse proxy
-  muster login https://10.0.0.1:9000 --name prod --ca ca.crt <key`
+  muster login https://10.0.0.1:9000 --name prod --ca ca.crt --key-file admin.key`
 
 // loginFlags are the flags of `login`. Certificates come from the shared flag --ca.
 type loginFlags struct{ name, pin string }
@@ -44,7 +45,7 @@ func LoginCommand(cli *kit.CLI) *cobra.Command {
 		Long:        loginLong,
 		Example:     loginExamples,
 		Args:        kit.ExactArgs(1, "the URL of a server"),
-		Annotations: kit.UsesOnly("ca", "timeout", "output"),
+		Annotations: kit.UsesOnly("ca", "key-file", "timeout", "output"),
 		RunE:        func(c *cobra.Command, args []string) error { return logIn(c.Context(), cli, args[0], flags) },
 	}
 	c.Flags().StringVar(&flags.name, "name", "", "`NAME` of the context; if unset, the server's host name")
@@ -112,8 +113,11 @@ func chooseContextName(s *kit.Config, server, wish string) (string, error) {
 	return name, nil
 }
 
-// askForKey reads a key from the terminal without echo, or from standard input.
+// askForKey reads a key from --key-file, from the terminal without echo, or from standard input.
 func askForKey(ctx context.Context, cli *kit.CLI, server string) (string, error) {
+	if key, err := cli.ReadGivenKeyFile(); key != "" || err != nil {
+		return key, err
+	}
 	var text string
 	var err error
 	if file, ok := cli.Std.In.(*os.File); ok && output.IsTerminal(file) {

@@ -3,6 +3,7 @@ package help
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,12 +19,17 @@ func PrintUsage(cli *kit.CLI, c *cobra.Command) error {
 		most = output.TerminalWidth(cli.Std.Out)
 	}
 	_, _ = fmt.Fprintf(w, "Usage:\n  %s\n", usageLine(c))
-	section(w, "Commands", describeCommands(c, "", (*cobra.Command).IsAvailableCommand, most))
+	for _, group := range slices.Concat(c.Groups(), []*cobra.Group{{Title: "Commands"}}) {
+		inGroup := func(sub *cobra.Command) bool { return sub.IsAvailableCommand() && sub.GroupID == group.ID }
+		section(w, group.Title, describeCommands(c, "", inGroup, most))
+	}
 	if len(c.Aliases) > 0 {
 		section(w, "Aliases", "  "+strings.Join(c.Aliases, ", "))
 	}
 	section(w, "Examples", c.Example)
-	section(w, "Flags", describeFlags(c.LocalNonPersistentFlags(), most))
+	for _, group := range groupFlags(c) {
+		section(w, group.title, describeFlags(group.flags, most))
+	}
 	section(w, "Flags shared with other commands", describeFlags(kit.SharedFlags(c), most))
 	section(w, "Further help",
 		describeCommands(c, c.CommandPath()+" help ", (*cobra.Command).IsAdditionalHelpTopicCommand, most))

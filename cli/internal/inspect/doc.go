@@ -1,2 +1,2 @@
-// Package inspect has the commands that look into several kinds of object: logs, exec, top, watch and why.
+// Package inspect has the commands that look into several kinds of object: logs, top, watch and why.
 package inspect

@@ -29,6 +29,7 @@ type CLI struct {
 	noColor     bool
 
 	ServerGiven, contextGiven bool                           // by a flag, not by a variable
+	keyFileGiven              bool                           // likewise
 	Endpoint                  *Endpoint                      // nil: not resolved yet
 	sources                   map[sourceKey]CompletionSource // of completion
 }

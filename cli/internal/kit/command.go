@@ -44,6 +44,19 @@ func NewGroup(use, short string, commands ...*cobra.Command) *cobra.Command {
 	return c
 }
 
+// Shortcut takes a command with its completions out of a spare copy of its group, to be added elsewhere under a name.
+func (cli *CLI) Shortcut(name string, group *cobra.Command, verb string) *cobra.Command {
+	c, _, _ := group.Find([]string{verb})
+	c.Use = name + strings.TrimPrefix(c.Use, verb)
+	c.Short += " (" + group.Name() + " " + verb + ")"
+	for key, source := range cli.sources {
+		if key.scope == group {
+			cli.SetCompletionIn(c, key.name, source)
+		}
+	}
+	return c
+}
+
 // ExactArgs requires n arguments; what describes them in the error.
 func ExactArgs(n int, what string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
@@ -119,7 +132,7 @@ func suggestions(c *cobra.Command, word string) []string {
 
 // rank orders suggestions by how likely the object is meant.
 func rank(path string) int {
-	likely := []string{"muster cluster", "muster instance", "muster service", "muster node"}
+	likely := []string{"muster cluster", "muster app", "muster instance", "muster service", "muster node"}
 	at := slices.IndexFunc(likely, func(group string) bool { return strings.HasPrefix(path, group+" ") })
 	if at < 0 {
 		return len(likely)
@@ -130,9 +143,9 @@ func rank(path string) int {
 // AddSuggestions maps words of other programs to muster's commands.
 func AddSuggestions(root *cobra.Command) {
 	others := map[string][]string{
-		"list": {"ls", "get", "ps"}, "show": {"describe", "inspect", "get", "status"},
+		"list": {"get"}, "show": {"describe", "inspect", "get", "status"},
 		"query":  {"list", "ls", "show", "get"},
-		"launch": {"run", "create"}, "terminate": {"rm", "delete", "kill", "destroy"}, "remove": {"rm", "delete"},
+		"launch": {"run", "create"}, "terminate": {"delete", "kill", "destroy"}, "remove": {"delete"},
 		"health": {"status"}, "completion": {"completions"},
 	}
 	for c := range WalkCommands(root) {

@@ -68,7 +68,7 @@ func (cli *CLI) RegisterCompletions(root *cobra.Command) {
 	cli.SetCompletion("LEVEL", CompleteWords("DEBUG", "INFO", "WARN", "ERROR"))
 	cli.SetCompletion("--log-format", CompleteWords("text", "json"))
 	for _, placeholder := range []string{"DIRECTORY", "PATH", "FILE", "TARBALL"} {
-		cli.SetCompletion(placeholder, completeFiles)
+		cli.SetCompletion(placeholder, CompleteFiles)
 	}
 	for c := range WalkCommands(root) {
 		if placeholders := arguments(c); len(placeholders) > 0 {
@@ -123,8 +123,8 @@ func CompleteWords[S ~string](list ...S) CompletionSource {
 	}
 }
 
-// completeFiles leaves the completion of file names to the shell.
-func completeFiles(context.Context, *CLI, *cobra.Command, string) ([]cobra.Completion, cobra.ShellCompDirective) {
+// CompleteFiles leaves the completion of file names to the shell.
+func CompleteFiles(context.Context, *CLI, *cobra.Command, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	return nil, cobra.ShellCompDirectiveDefault
 }
 

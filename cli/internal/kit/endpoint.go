@@ -52,6 +52,18 @@ type Endpoint struct {
 // variable, even of another setting.
 func (cli *CLI) RecordGivenFlags(c *cobra.Command) {
 	cli.ServerGiven, cli.contextGiven = c.Flags().Changed("server"), c.Flags().Changed("context")
+	cli.keyFileGiven = c.Flags().Changed("key-file")
+}
+
+// ReadGivenKeyFile returns the key in the file of --key-file, or "" without that flag. It ignores the variable, whose
+// key may be for another server.
+func (cli *CLI) ReadGivenKeyFile() (string, error) {
+	if !cli.keyFileGiven || cli.keyFile == "" {
+		return "", nil
+	}
+	var t Endpoint
+	err := t.useKeyFile(cli.keyFile)
+	return t.Key, err
 }
 
 // ResolveEndpoint returns the server and its credentials. The result is cached.

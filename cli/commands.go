@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/muster-cloud/muster/cli/internal/access"
+	"github.com/muster-cloud/muster/cli/internal/app"
+	"github.com/muster-cloud/muster/cli/internal/cluster"
+	"github.com/muster-cloud/muster/cli/internal/daemon"
+	"github.com/muster-cloud/muster/cli/internal/discovery"
+	"github.com/muster-cloud/muster/cli/internal/help"
+	"github.com/muster-cloud/muster/cli/internal/image"
+	"github.com/muster-cloud/muster/cli/internal/inspect"
+	"github.com/muster-cloud/muster/cli/internal/instance"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/node"
+	"github.com/muster-cloud/muster/cli/internal/service"
+	"github.com/muster-cloud/muster/cli/internal/session"
+	"github.com/muster-cloud/muster/cli/internal/volume"
+)
+
+// addCommands adds all commands to the root, in the groups of its help.
+func addCommands(cli *kit.CLI, root *cobra.Command) {
+	group := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title})
+		for _, c := range commands {
+			c.GroupID = title
+		}
+		root.AddCommand(commands...)
+	}
+	ps := cli.Shortcut("ps", app.Command(cli), "list")
+	ps.Aliases = []string{"ls"}
+	machine := node.MachineCommand(cli)
+	machine.AddCommand(cli.Shortcut("list", node.Command(cli), "list"))
+
+	group("Commands to deploy apps",
+		app.DeployCommand(cli), app.Command(cli), ps, cli.Shortcut("rm", app.Command(cli), "remove"),
+		image.Command(cli), volume.Command(cli))
+	group("Commands to work with running apps",
+		inspect.LogsCommand(cli, "INSTANCE|SERVICE|APP"), inspect.WhyCommand(cli),
+		session.ExecCommand(cli), session.RunCommand(cli), session.CopyCommand(cli), session.ForwardCommand(cli),
+		access.ConsoleCommand(cli))
+	group("Commands to run a cluster",
+		daemon.DevCommand(cli), daemon.ServerCommand(cli), daemon.AgentCommand(cli), daemon.DoctorCommand(cli),
+		machine, node.Command(cli), cluster.Command(cli), cluster.BrakeCommand(cli), cluster.BackupCommand(cli))
+	group("Commands for access",
+		access.LoginCommand(cli), access.LogoutCommand(cli), access.ContextCommand(cli), access.WhoamiCommand(cli),
+		access.KeyCommand(cli), access.TokenCommand(cli), access.CACommand(cli), access.AuditCommand(cli))
+	group("Commands for instances and discovery",
+		instance.Command(cli), service.Command(cli), inspect.WatchCommand(cli), access.PlaygroundCommand(cli),
+		discovery.RegistrationCommand(cli), discovery.RenderCommand(cli), cluster.SimCommand(cli))
+	group("Commands about this program", help.CompletionCommand(cli), help.ManCommand(), help.VersionCommand(cli))
+	root.AddCommand(help.ExitCodesTopic(), daemon.ShimCommand())
+}
+
+// addSynonyms makes the words work that users know from other programs.
+func addSynonyms(root *cobra.Command) {
+	synonyms := map[string][]string{"list": {"ls", "ps"}, "remove": {"rm"}, "terminate": {"rm"}}
+	for c := range kit.WalkCommands(root) {
+		c.Aliases = slices.Concat(c.Aliases, synonyms[c.Name()])
+		addFlagSynonym(c.Flags(), "plan", "dry-run")
+	}
+}
+
+func addFlagSynonym(flags *pflag.FlagSet, name, synonym string) {
+	f := flags.Lookup(name)
+	if f == nil || flags.Lookup(synonym) != nil {
+		return
+	}
+	f.Usage += "; also --" + synonym
+	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, given string) pflag.NormalizedName {
+		if given == synonym {
+			given = name
+		}
+		return pflag.NormalizedName(given)
+	})
+}

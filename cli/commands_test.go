@@ -1,0 +1,61 @@
+package cli_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+func TestHelp_HasNoLongList(t *testing.T) {
+	for c := range cli.Commands() {
+		_, out, _ := run(nil, append(strings.Fields(c.CommandPath())[1:], "--help")...)
+		for section := range strings.SplitSeq(out, "\n\n") {
+			title, _, _ := strings.Cut(section, "\n")
+			isList := strings.HasPrefix(title, "Flags") || strings.HasPrefix(title, "Commands")
+			if lines := strings.Count(section, "\n"); isList && lines > 20 {
+				t.Errorf("%s has %d lines under %q; divide them by subject", c.CommandPath(), lines, title)
+			}
+		}
+	}
+}
+
+func TestExec_NeedsNoDashes(t *testing.T) {
+	for line, want := range map[string]string{
+		"exec i-1 sh":                         ": sh",
+		"exec i-1 ls -u x --help":             ": ls -u x --help",
+		"--timeout 1m exec -iu www i-1 id -u": "www: id -u",
+		"exec i-1 --user exec --tools exec":   "exec: exec",
+		"exec i-1 -u www -- ls -- -u":         "www: ls -- -u",
+	} {
+		t.Run(line, func(t *testing.T) {
+			lookup := execServer(t, func(s *session) {
+				s.send(model.ExecStdout, s.request.User+": "+s.request.Line())
+				for kind := model.ExecStdin; kind == model.ExecStdin; {
+					kind, _ = s.next()
+				}
+				s.exit(model.ExecExited{})
+			})
+			server, _ := lookup("MUSTER_SERVER")
+			if _, out, said := run(map[string]string{"MUSTER_SERVER": server}, strings.Fields(line)...); out != want {
+				t.Errorf("it ran %q, want %q: %s", out, want, said)
+			}
+		})
+	}
+}
+
+func TestForward_SaysThatTheServerIsTooOld(t *testing.T) {
+	s := httptest.NewServer(http.NotFoundHandler())
+	defer s.Close()
+	api, err := client.New(client.Options{URL: s.URL})
+	if err == nil {
+		err = api.Forward(t.Context(), "i-1", 80, nil)
+	}
+	if err == nil || !strings.Contains(err.Error(), "too old") {
+		t.Error(err)
+	}
+}

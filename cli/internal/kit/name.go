@@ -1,0 +1,92 @@
+package kit
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/model"
+)
+
+// ResolveName returns the id for the argument of a command that takes apps, services and instances. A service or an
+// instance wins a bare name. PROJECT/NAME is an app, or else a replica. NOT_FOUND: nothing has the name; CONFLICT:
+// several objects have it.
+func ResolveName(ctx context.Context, api *client.Client, given string) (string, error) {
+	if naming.IsServiceID(given) || naming.IsInstanceID(given) {
+		return given, nil
+	}
+	inProject := strings.Contains(given, "/")
+	if !inProject {
+		if id, err := findServiceOrInstance(ctx, api, given); id != "" || err != nil {
+			return id, err
+		}
+	}
+	o, err := api.App(ctx, model.AppID(given))
+	if err == nil {
+		return string(o.ID), nil
+	}
+	if code := model.CodeOf(err); code != model.NotFound && code != model.Invalid && code != model.Forbidden {
+		return "", err // the other codes also come from a server without apps, and for a key that sees none
+	}
+	if inProject {
+		s, err := api.Service(ctx, model.ServiceID(given))
+		if err == nil {
+			return string(s.ID), nil
+		}
+		if model.CodeOf(err) != model.NotFound {
+			return "", err
+		}
+	}
+	return "", unknownName(ctx, api, given)
+}
+
+// findServiceOrInstance returns the id of the service or instance with a name, or "".
+func findServiceOrInstance(ctx context.Context, api *client.Client, given string) (string, error) {
+	if err := model.CheckID("id", given); err != nil {
+		return "", err
+	}
+	var choice naming.Choice
+	for s, err := range api.AllServices(ctx, &model.ServiceFilter{Name: &given}) {
+		if err != nil {
+			return "", err
+		}
+		if !choice.Add(naming.Service(s.ID, s.Status, s.InstanceID, s.OwnsInstance)) {
+			break
+		}
+	}
+	statuses := slices.DeleteFunc(model.InstanceStatuses(),
+		func(s model.InstanceStatus) bool { return s == model.Terminated })
+	for i, err := range api.AllInstances(ctx, &model.InstanceFilter{Name: &given, Status: statuses}) {
+		if err != nil {
+			return "", err
+		}
+		if !choice.Add(naming.Instance(i.ID, i.Status, model.NodeID(output.NodeOf(i)))) {
+			break
+		}
+	}
+	if id, err := choice.ID(given); id != given {
+		return id, err
+	}
+	return "", nil
+}
+
+// unknownName returns NOT_FOUND, with the apps that have the name in other projects.
+func unknownName(ctx context.Context, api *client.Client, given string) error {
+	const most = 5
+	var similar []string
+	name := given[strings.LastIndexByte(given, '/')+1:]
+	for o, err := range api.AllApps(ctx, &model.AppFilter{Name: &name}) {
+		if err != nil || len(similar) == most {
+			break
+		}
+		similar = append(similar, output.AppPath(o))
+	}
+	next := "see muster app list, muster service list and muster instance list"
+	if len(similar) > 0 {
+		next = "did you mean " + output.JoinWords(similar, "or") + "?"
+	}
+	return model.Errorf(model.NotFound, "there is no app, service or instance %s: %s", output.Quote(given), next)
+}

@@ -146,6 +146,9 @@ func FeedName(name string) string {
 
 // checkAppName accepts names that cannot be taken for ids. A dot separates project and app in the names of volumes.
 func checkAppName(field, name string) error {
+	if field == "name" && strings.Contains(name, "/") {
+		return InvalidField(field, "%.80q has a slash; give the project separately, in the field project", name)
+	}
 	if err := CheckName(field, name); err != nil {
 		return err
 	}

@@ -17,6 +17,8 @@ type Warning struct {
 
 // The codes of warnings.
 const (
+	// WarnFileUnmounted: a new list of mounted files lacks a path of the former one.
+	WarnFileUnmounted = "FILE_UNMOUNTED"
 	// WarnPortTarget: a node port leads to the image's default port, although the image exposes its number too.
 	WarnPortTarget = "PORT_TARGET"
 	// WarnVolumeShared: a volume has more than one writer, or has the data of another app.
@@ -36,7 +38,7 @@ const (
 // WarningCodes returns the codes that DeployAppInput.Acknowledge accepts.
 func WarningCodes() []string {
 	return []string{
-		WarnPortTarget,
+		WarnFileUnmounted, WarnPortTarget,
 		WarnVolumeAtTmp, WarnVolumeHidden, WarnVolumeLeftBehind, WarnVolumeNotBackedUp, WarnVolumeNotMigrated,
 		WarnVolumeShared,
 	}

@@ -39,6 +39,7 @@ func TestPlanApp_WithSubpathsAndFiles(t *testing.T) {
 		"files over data":      {"db data", "db data file:/data", "db-1-data:/data LEFT_BEHIND, VOLUME_LEFT_BEHIND"},
 		"a file in data":       {"db data", "db data file:/data/f", "db-1-data:/data KEPT, VOLUME_HIDDEN"},
 		"the file again":       {"db data file:/data/f", "db data file:/data/f", "db-1-data:/data KEPT"},
+		"a file is left out":   {"db plain file:/a file:/b", "db plain file:/a", "FILE_UNMOUNTED"},
 		"a path twice":         {"x plain", "db plain v:/a file:/a", "INVALID"},
 		"a file in /proc":      {"x plain", "db plain file:/proc/f", "INVALID"},
 	} {

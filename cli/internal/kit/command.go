@@ -22,7 +22,26 @@ func ExplainFlagError(c *cobra.Command, err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		return badValue("--"+invalid.GetFlag().Name, invalid.GetFlag(), invalid.GetValue(), err)
 	}
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		if own := dockerEquivalents()[unknown.GetSpecifiedName()]; c.Flags().Lookup(own) != nil {
+			return exit.UsageError("%s; see --%s in %s --help", err.Error(), own, c.CommandPath())
+		}
+	}
 	return exit.UsageError("%s; see %s --help", err.Error(), c.CommandPath())
+}
+
+// dockerEquivalents maps flags of docker run to those that muster has for the same purpose.
+func dockerEquivalents() map[string]string {
+	return map[string]string{
+		"cap-add":      "capability",
+		"expose":       "port",
+		"health-cmd":   "check",
+		"mount":        "volume",
+		"privileged":   "capability",
+		"security-opt": "no-new-privileges",
+		"stop-timeout": "stop-grace",
+		"workdir":      "dir",
+	}
 }
 
 // NewGroup returns a command that only has subcommands.

@@ -53,7 +53,9 @@ func findServiceOrInstance(ctx context.Context, api *client.Client, given string
 		if err != nil {
 			return "", err
 		}
-		if !choice.Add(naming.Service(s.ID, s.Status, s.InstanceID, s.OwnsInstance)) {
+		candidate := naming.Service(s.ID, s.Status, s.InstanceID, s.OwnsInstance)
+		candidate.Replica = s.Replica != nil
+		if !choice.Add(candidate) {
 			break
 		}
 	}

@@ -21,6 +21,10 @@ func ParseMounts(list []string) ([]model.VolumeMount, error) {
 			return nil, exit.UsageError("--volume %s is not NAME:/PATH or /HOST/PATH:/PATH, optionally followed by "+
 				":ro or :shared or :subpath=DIR; separate several by commas", output.Quote(entry))
 		}
+		if strings.HasPrefix(source, ".") || strings.HasPrefix(source, "~") {
+			return nil, exit.UsageError("--volume %s names a local path: send it with --mount-file, or give the "+
+				"absolute path of a directory on the node", output.Quote(entry))
+		}
 		if path.IsAbs(source) {
 			m.HostPath = source
 		} else {

@@ -69,6 +69,12 @@ func releaseChanges(before, after *model.Release) []model.FieldChange {
 		was = releaseSettings(before)
 	}
 	changes := differences(was, releaseSettings(after))
+	for i, change := range changes {
+		if change.Field == "ports" { // a single port is stored outside of the list
+			changes[i].From = core.JoinFunc(before.Spec.Ports(), "; ", model.PortMapping.String)
+			changes[i].To = core.JoinFunc(after.Spec.Ports(), "; ", model.PortMapping.String)
+		}
+	}
 	names := slices.Concat(before.EnvNames, after.EnvNames)
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {

@@ -133,7 +133,9 @@ func serviceCandidates(choice *naming.Choice, v View, given string) {
 		if s.Gone() || project != "" && !isReplicaIn(v, s, project) {
 			continue
 		}
-		if !choice.Add(naming.Service(s.ID, s.Status, s.InstanceID, s.OwnsInstance)) {
+		candidate := naming.Service(s.ID, s.Status, s.InstanceID, s.OwnsInstance)
+		candidate.Replica = s.Replica != nil
+		if !choice.Add(candidate) {
 			return
 		}
 	}

@@ -85,6 +85,7 @@ func ReviewChange(v View, before, a *model.App, release *model.Release) *Review 
 	if before == nil {
 		c.warnOfPredecessor()
 	}
+	c.warnOfUnmountedFiles()
 	c.warnOfEndedBackups()
 	c.warnOfMigration()
 	c.warnOfTmp()

@@ -46,8 +46,9 @@ func (c *Review) separateAdvice(m replicaMount) string {
 				core.AppPath(c.app), own.FlagValue())
 		}
 	}
-	return fmt.Sprintf("give the app its own volume with muster deploy %s --volume %s:%s",
-		core.AppPath(c.app), model.ImageVolume(strings.ReplaceAll(core.AppPath(c.app), "/", "."), m.Path), m.Path)
+	m.Name = model.ImageVolume(strings.ReplaceAll(core.AppPath(c.app), "/", "."), m.Path)
+	return fmt.Sprintf("give the app its own volume with muster deploy %s --volume %s",
+		core.AppPath(c.app), m.FlagValue())
 }
 
 // describe names the source of a mount.
@@ -164,6 +165,24 @@ func (c *Review) warnOfHidingFile(m model.FileMount) {
 		Message: fmt.Sprintf("the mounted file %s hides anything that %s has there", m.Path, below.describe()),
 		Avoid:   "mount it outside of " + below.Path,
 	})
+}
+
+// warnOfUnmountedFiles warns a user who has passed only the files that changed. An empty list is deliberate.
+func (c *Review) warnOfUnmountedFiles() {
+	files := c.release.Spec.Runtime.MountFiles
+	var paths []string
+	for _, m := range c.filesBefore {
+		if len(files) > 0 && !hasFileAt(files, m.Path) {
+			paths = append(paths, m.Path)
+		}
+	}
+	if len(paths) > 0 {
+		c.warn(model.Warning{
+			Code:    model.WarnFileUnmounted,
+			Message: "the new release no longer mounts " + core.JoinFirst(paths, ", "),
+			Avoid:   "deploy with all files, because --mount-file replaces the whole list",
+		})
+	}
 }
 
 // warnOfPredecessor warns a new app that starts with an empty volume, while a removed app of its name has left others.

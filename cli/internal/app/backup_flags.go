@@ -19,17 +19,20 @@ type appBackupFlags struct {
 }
 
 func (b *appBackupFlags) declare(f *pflag.FlagSet) {
-	f.DurationVar(&b.every, "backup-every", 0, "interval between backups of the volumes; at first 0s, which is none")
+	f.DurationVar(&b.every, "backup-every", 0, "interval between backups of the volumes; "+
+		"default for a new app: 0s, which is none")
 	f.Var(flagvalue.Amount{To: &b.keep, Kind: "int", Parse: flagvalue.ParseInteger}, "backup-keep",
-		"`NUMBER` of the newest backups to keep; at first 24")
+		"`NUMBER` of the newest backups to keep; default for a new app: 24")
 	f.Var(flagvalue.Amount{To: &b.keepDays, Kind: "int", Parse: flagvalue.ParseInteger}, "backup-keep-days",
-		"`NUMBER` of days whose last backup is kept too; at first 7")
+		"`NUMBER` of days whose last backup is kept too; default for a new app: 7")
 	f.DurationVar(&b.pause, "backup-pause", 0,
-		"longest time for which a backup pauses the replicas; 0s: it copies files while they change; at first 30s")
+		"longest time for which a backup pauses the replicas; 0s: it copies files while they change; "+
+			"default for a new app: 30s")
 	f.StringVar(&b.before, "before-backup", "",
 		"`COMMAND` that must succeed in a replica before each backup, such as a dump; '': none")
 	f.StringVar(&b.after, "after-backup", "", "`COMMAND` that runs in that replica after each backup; '': none")
-	f.DurationVar(&b.verifyEvery, "verify-every", 0, "interval between test restores; 0s: none; at first 24h")
+	f.DurationVar(&b.verifyEvery, "verify-every", 0, "interval between test restores; 0s: none; "+
+		"default for a new app: 24h")
 }
 
 func (b *appBackupFlags) onto(f *pflag.FlagSet, s *model.BackupSettings) error {

@@ -38,21 +38,24 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 	shared := pflag.NewFlagSet("", pflag.ContinueOnError)
 	d.service.Declare(shared)
 	usages := map[string]string{
-		"type":  "`TYPE` of a replica, which sets CPU and memory: NANO, MICRO, SMALL, MEDIUM or LARGE; at first SMALL",
-		"image": "`IMAGE` to run: a name, or a reference such as nginx:1.27; at first minimal",
+		"type": "`TYPE` of a replica, which sets CPU and memory: NANO, MICRO, SMALL, MEDIUM or LARGE; " +
+			"default for a new app: SMALL",
+		"image": "`IMAGE` to run: a name, or a reference such as nginx:1.27; default for a new app: minimal",
 		"node":  "the only `NODE` for the replicas, by id or uid",
 		"volume": "volume that all replicas mount, as `NAME:/PATH` or /HOST/PATH:/PATH; append :ro for read-only, " +
 			"or :shared if several writers are intended",
-		"check":            "health check, `KEY=VALUE,…` or none; may be repeated",
-		"register":         "entry in the discovery feed, `KEY=VALUE,…` or none; may be repeated",
-		"stable-for":       "time that a replica has to be healthy before it gets requests; at first 5s",
-		"drain-for":        "time that a replica continues to run after it was withdrawn; at first 5s",
-		"restart":          "`WHEN` to restart a replica after it exits: always, on-failure or never; at first always",
-		"restart-attempts": "maximum `NUMBER` of restarts in --restart-window; -1: no limit, as at first",
+		"check":      "health check, `KEY=VALUE,…` or none; may be repeated",
+		"register":   "entry in the discovery feed, `KEY=VALUE,…` or none; may be repeated",
+		"stable-for": "time that a replica has to be healthy before it gets requests; default for a new app: 5s",
+		"drain-for":  "time that a replica continues to run after it was withdrawn; default for a new app: 5s",
+		"restart": "`WHEN` to restart a replica after it exits: always, on-failure or never; " +
+			"default for a new app: always",
+		"restart-attempts": "maximum `NUMBER` of restarts in --restart-window; -1 for no limit (default for a new app)",
 		"file":             "`FILE` with the whole specification, as YAML; -: standard input",
 		"request-id":       "idempotency `KEY`: a repeated request with the same key returns the same release",
 	}
-	general := strings.NewReplacer("the new instance", "a replica", "the service", "a replica", "if unset,", "at first")
+	general := strings.NewReplacer("the new instance", "a replica", "the service", "a replica",
+		"if unset,", "default for a new app:")
 	shared.VisitAll(func(flag *pflag.Flag) {
 		if !slices.Contains([]string{"instance", "queue", "wait", "wait-timeout"}, flag.Name) {
 			flag.Usage = cmp.Or(usages[flag.Name], general.Replace(flag.Usage))
@@ -61,12 +64,15 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 	})
 	declareAppWait(f, &d.service.Wait)
 	count := func(to *int) pflag.Value { return flagvalue.Amount{To: to, Kind: "int", Parse: flagvalue.ParseInteger} }
-	f.Var(count(&d.replicas), "replicas", "`NUMBER` of replicas; at first 1")
+	f.Var(count(&d.replicas), "replicas", "`NUMBER` of replicas; default for a new app: 1")
 	f.Var(count(&d.surge), "surge",
-		"`NUMBER` of new replicas that may start before the old ones have ended; at first 1, or 0 with a volume")
+		"`NUMBER` of new replicas that may start before the old ones have ended; "+
+			"default for a new app: 1, or 0 with a volume")
 	f.Var(count(&d.unavailable), "unavailable",
-		"`NUMBER` of old replicas that may stop before the new ones are ready; at first 0, or 1 without surge")
-	f.DurationVar(&d.deadline, "deadline", 0, "time without progress after which a release fails; at first 5m")
+		"`NUMBER` of old replicas that may stop before the new ones are ready; "+
+			"default for a new app: 0, or 1 without surge")
+	f.DurationVar(&d.deadline, "deadline", 0, "time without progress after which a release fails; "+
+		"default for a new app: 5m")
 	f.StringVar(&d.beforeDeploy, "before-deploy", "",
 		"`COMMAND` that must succeed in an instance of each new release first, such as a migration; '': none")
 	f.BoolVar(&d.exclusive, "exclusive", false,
@@ -74,7 +80,7 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 	f.BoolVar(&d.onePerNode, "one-per-node", false, "let replicas wait rather than put two on a node")
 	f.StringArrayVar(&d.temporary, "temporary-volume", nil,
 		"`PATH` of an image's VOLUME whose files may end with each replica, or none; may be repeated; "+
-			"/tmp for a new app")
+			"default for a new app: /tmp")
 	f.StringSliceVar(&d.acknowledge, "acknowledge", nil, "`CODE` of a warning to omit; may be repeated")
 	d.backup.declare(f)
 	f.StringSliceVar(&d.removeEnv, "remove-env", nil, "`NAME` of a variable to remove; may be repeated")

@@ -35,7 +35,7 @@ func (n *InstanceFlags) Declare(f *pflag.FlagSet) {
 		"memory limit of the new instance, a `SIZE` such as 3G, or MiB without a unit; if unset, that of --type")
 	f.Var(flagvalue.Amount{To: &n.Disk, Kind: "size", Parse: flagvalue.ParseMiB}, "disk",
 		"disk limit of the new instance, a `SIZE` such as 10G, or MiB without a unit; 0: no limit")
-	f.StringArrayVar(&n.Volumes, "volume", nil,
+	f.StringArrayVarP(&n.Volumes, "volume", "v", nil,
 		"volume to mount, as `NAME:/PATH` or /HOST/PATH:/PATH; append :ro for read-only, :subpath=DIR for a part "+
 			"of it; may be repeated")
 	f.StringToStringVar(&n.Labels, "label", nil, "label `KEY=VALUE` of the new instance; may be repeated")

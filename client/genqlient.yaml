@@ -171,6 +171,8 @@ bindings:
     type: github.com/muster-cloud/muster/model.AppPlan
   FieldChange:
     type: github.com/muster-cloud/muster/model.FieldChange
+  Reservation:
+    type: github.com/muster-cloud/muster/model.Reservation
   Replica:
     type: github.com/muster-cloud/muster/model.Replica
   ScaleAppInput:

@@ -19,6 +19,8 @@ type Warning struct {
 const (
 	// WarnPortTarget: a node port leads to the image's default port, although the image exposes its number too.
 	WarnPortTarget = "PORT_TARGET"
+	// WarnReplicaMayReturn: a recovery gives up a replica that its node can run without the server.
+	WarnReplicaMayReturn = "REPLICA_MAY_RETURN"
 	// WarnVolumeShared: a volume has more than one writer, or has the data of another app.
 	WarnVolumeShared = "VOLUME_SHARED"
 	// WarnVolumeLeftBehind: a path no longer has the volume or host directory that it had.

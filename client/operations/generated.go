@@ -227,6 +227,10 @@ type App struct {
 	WaitingReplicas int `json:"waitingReplicas"`
 	// The observed status.
 	Status model.AppStatus `json:"status"`
+	// The status and the present health of its replicas in one word, such as DOWN. It is the `state` of `why`.
+	State string `json:"state"`
+	// How much attention the app needs. It is the `severity` of `why`.
+	Severity model.Severity `json:"severity"`
 	// What the app waits for, or what has gone wrong; empty if there is nothing to say.
 	StatusReason string `json:"statusReason"`
 	// The requested status.
@@ -272,6 +276,12 @@ func (v *App) GetWaitingReplicas() int { return v.WaitingReplicas }
 
 // GetStatus returns App.Status, and is useful for accessing the field via an interface.
 func (v *App) GetStatus() model.AppStatus { return v.Status }
+
+// GetState returns App.State, and is useful for accessing the field via an interface.
+func (v *App) GetState() string { return v.State }
+
+// GetSeverity returns App.Severity, and is useful for accessing the field via an interface.
+func (v *App) GetSeverity() model.Severity { return v.Severity }
 
 // GetStatusReason returns App.StatusReason, and is useful for accessing the field via an interface.
 func (v *App) GetStatusReason() string { return v.StatusReason }
@@ -1973,6 +1983,8 @@ type Instance struct {
 	CPULimit int `json:"cpuLimit"`
 	// The memory limit in MiB.
 	MemLimitMB int `json:"memLimitMb"`
+	// What the instance reserves on its node. Only a replica can reserve less than its limits.
+	Reservation model.Reservation `json:"reservation"`
 	// The name of the image that the instance was created from.
 	BaseImage string `json:"baseImage"`
 	// The digest of the server's image at the time of placement; empty for a local image of the node.
@@ -2048,6 +2060,9 @@ func (v *Instance) GetCPULimit() int { return v.CPULimit }
 
 // GetMemLimitMB returns Instance.MemLimitMB, and is useful for accessing the field via an interface.
 func (v *Instance) GetMemLimitMB() int { return v.MemLimitMB }
+
+// GetReservation returns Instance.Reservation, and is useful for accessing the field via an interface.
+func (v *Instance) GetReservation() model.Reservation { return v.Reservation }
 
 // GetBaseImage returns Instance.BaseImage, and is useful for accessing the field via an interface.
 func (v *Instance) GetBaseImage() string { return v.BaseImage }
@@ -3656,6 +3671,8 @@ type Recovery struct {
 	App *App `json:"app"`
 	// The restores for which the replicas wait.
 	Jobs []model.VolumeJob `json:"-"`
+	// The effects that the caller may not expect.
+	Warnings []model.Warning `json:"warnings"`
 }
 
 // GetApp returns Recovery.App, and is useful for accessing the field via an interface.
@@ -3663,6 +3680,9 @@ func (v *Recovery) GetApp() *App { return v.App }
 
 // GetJobs returns Recovery.Jobs, and is useful for accessing the field via an interface.
 func (v *Recovery) GetJobs() []model.VolumeJob { return v.Jobs }
+
+// GetWarnings returns Recovery.Warnings, and is useful for accessing the field via an interface.
+func (v *Recovery) GetWarnings() []model.Warning { return v.Warnings }
 
 func (v *Recovery) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -3706,6 +3726,8 @@ type __premarshalRecovery struct {
 	App *App `json:"app"`
 
 	Jobs []json.RawMessage `json:"jobs"`
+
+	Warnings []model.Warning `json:"warnings"`
 }
 
 func (v *Recovery) MarshalJSON() ([]byte, error) {
@@ -3738,6 +3760,7 @@ func (v *Recovery) __premarshalJSON() (*__premarshalRecovery, error) {
 			}
 		}
 	}
+	retval.Warnings = v.Warnings
 	return &retval, nil
 }
 
@@ -3881,6 +3904,8 @@ type Release struct {
 	ImageDigest string `json:"imageDigest"`
 	// The service of each replica, with all defaults.
 	Spec ReleaseSpec `json:"spec"`
+	// What each replica reserves on its node.
+	Reservation model.Reservation `json:"reservation"`
 	// The names of the environment variables. Their values are sent only to nodes.
 	EnvNames []string `json:"envNames"`
 	// The command that must succeed before its first replica starts; empty for none.
@@ -3919,6 +3944,9 @@ func (v *Release) GetImageDigest() string { return v.ImageDigest }
 
 // GetSpec returns Release.Spec, and is useful for accessing the field via an interface.
 func (v *Release) GetSpec() ReleaseSpec { return v.Spec }
+
+// GetReservation returns Release.Reservation, and is useful for accessing the field via an interface.
+func (v *Release) GetReservation() model.Reservation { return v.Reservation }
 
 // GetEnvNames returns Release.EnvNames, and is useful for accessing the field via an interface.
 func (v *Release) GetEnvNames() []string { return v.EnvNames }
@@ -3974,9 +4002,9 @@ func (v *ReleaseBrakeResponse) GetReleaseBrake() *ReleaseBrakeReleaseBrakeReleas
 type ReleaseSpec struct {
 	// The name of the image.
 	Image string `json:"image"`
-	// The CPU limit in percent of one core.
+	// The CPU limit in percent of one core; -1 for none.
 	CPULimit int `json:"cpuLimit"`
-	// The memory limit in MiB.
+	// The memory limit in MiB; -1 for none.
 	MemLimitMB int `json:"memLimitMb"`
 	// The disk limit in MiB; 0 for none.
 	DiskLimitMB int `json:"diskLimitMb"`
@@ -9424,6 +9452,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -9627,6 +9659,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -9756,6 +9790,10 @@ fragment Release on Release {
 		requireReachable
 		stableFor
 		drainFor
+	}
+	reservation {
+		cpuPercent
+		memoryMb
 	}
 	envNames
 	beforeDeploy
@@ -10415,6 +10453,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -10508,6 +10548,10 @@ fragment Release on Release {
 		requireReachable
 		stableFor
 		drainFor
+	}
+	reservation {
+		cpuPercent
+		memoryMb
 	}
 	envNames
 	beforeDeploy
@@ -11307,6 +11351,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -11541,6 +11589,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -11735,6 +11787,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -11902,6 +11958,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -12362,6 +12420,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -13562,6 +13624,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -13908,6 +13972,7 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 			desired
 			ended
 			lease
+			startsOffline
 			name
 			baseImage
 			imageDigest
@@ -14352,6 +14417,12 @@ mutation RecoverApp ($input: RecoverAppInput!) {
 		jobs {
 			... VolumeJobFields
 		}
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
 	}
 }
 fragment App on App {
@@ -14363,6 +14434,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -14830,6 +14903,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -15614,6 +15689,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -15708,6 +15785,10 @@ fragment Release on Release {
 		stableFor
 		drainFor
 	}
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	envNames
 	beforeDeploy
 	exclusive
@@ -15799,6 +15880,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -16128,6 +16213,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -16454,6 +16541,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -16547,6 +16636,10 @@ fragment Release on Release {
 		requireReachable
 		stableFor
 		drainFor
+	}
+	reservation {
+		cpuPercent
+		memoryMb
 	}
 	envNames
 	beforeDeploy
@@ -16739,6 +16832,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -16812,6 +16907,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -17279,6 +17376,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -17340,6 +17439,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -17612,6 +17715,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -17673,6 +17778,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -17978,6 +18087,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -18394,6 +18507,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -18562,6 +18677,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -18709,6 +18828,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -18855,6 +18976,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint

@@ -118,6 +118,8 @@ type ComplexityRoot struct {
 		Revision        func(childComplexity int) int
 		Rollout         func(childComplexity int) int
 		Services        func(childComplexity int) int
+		Severity        func(childComplexity int) int
+		State           func(childComplexity int) int
 		Status          func(childComplexity int) int
 		StatusReason    func(childComplexity int) int
 		TargetRelease   func(childComplexity int) int
@@ -164,28 +166,29 @@ type ComplexityRoot struct {
 	}
 
 	Assignment struct {
-		Addr         func(childComplexity int) int
-		BaseImage    func(childComplexity int) int
-		CPULimit     func(childComplexity int) int
-		Capabilities func(childComplexity int) int
-		Command      func(childComplexity int) int
-		Desired      func(childComplexity int) int
-		DiskLimitMB  func(childComplexity int) int
-		Drain        func(childComplexity int) int
-		Ended        func(childComplexity int) int
-		Entrypoint   func(childComplexity int) int
-		Env          func(childComplexity int) int
-		Generation   func(childComplexity int) int
-		ID           func(childComplexity int) int
-		Idle         func(childComplexity int) int
-		ImageDigest  func(childComplexity int) int
-		Lease        func(childComplexity int) int
-		Machine      func(childComplexity int) int
-		MemLimitMB   func(childComplexity int) int
-		Name         func(childComplexity int) int
-		Runtime      func(childComplexity int) int
-		Services     func(childComplexity int) int
-		Volumes      func(childComplexity int) int
+		Addr          func(childComplexity int) int
+		BaseImage     func(childComplexity int) int
+		CPULimit      func(childComplexity int) int
+		Capabilities  func(childComplexity int) int
+		Command       func(childComplexity int) int
+		Desired       func(childComplexity int) int
+		DiskLimitMB   func(childComplexity int) int
+		Drain         func(childComplexity int) int
+		Ended         func(childComplexity int) int
+		Entrypoint    func(childComplexity int) int
+		Env           func(childComplexity int) int
+		Generation    func(childComplexity int) int
+		ID            func(childComplexity int) int
+		Idle          func(childComplexity int) int
+		ImageDigest   func(childComplexity int) int
+		Lease         func(childComplexity int) int
+		Machine       func(childComplexity int) int
+		MemLimitMB    func(childComplexity int) int
+		Name          func(childComplexity int) int
+		Runtime       func(childComplexity int) int
+		Services      func(childComplexity int) int
+		StartsOffline func(childComplexity int) int
+		Volumes       func(childComplexity int) int
 	}
 
 	Assignments struct {
@@ -606,6 +609,7 @@ type ComplexityRoot struct {
 		PID              func(childComplexity int) int
 		PendingBecause   func(childComplexity int, first *int) int
 		QueueDeadline    func(childComplexity int) int
+		Reservation      func(childComplexity int) int
 		Revision         func(childComplexity int) int
 		StartedAt        func(childComplexity int) int
 		Status           func(childComplexity int) int
@@ -1021,6 +1025,7 @@ type ComplexityRoot struct {
 		App      func(childComplexity int) int
 		Jobs     func(childComplexity int) int
 		Revision func(childComplexity int) int
+		Warnings func(childComplexity int) int
 	}
 
 	Refusal struct {
@@ -1119,6 +1124,7 @@ type ComplexityRoot struct {
 		Number           func(childComplexity int) int
 		OnePerNode       func(childComplexity int) int
 		Output           func(childComplexity int) int
+		Reservation      func(childComplexity int) int
 		RestartOf        func(childComplexity int) int
 		SharedVolumes    func(childComplexity int) int
 		Spec             func(childComplexity int) int
@@ -1220,6 +1226,11 @@ type ComplexityRoot struct {
 	ReportInstancesPayload struct {
 		Remove   func(childComplexity int) int
 		Revision func(childComplexity int) int
+	}
+
+	Reservation struct {
+		CPUPercent func(childComplexity int) int
+		MemoryMB   func(childComplexity int) int
 	}
 
 	RestartAppPayload struct {
@@ -1780,6 +1791,9 @@ type AccessKeyResolver interface {
 	LastUsedAt(ctx context.Context, obj *model.AccessKey) (*time.Time, error)
 }
 type AppResolver interface {
+	State(ctx context.Context, obj *model.App) (string, error)
+	Severity(ctx context.Context, obj *model.App) (model.Severity, error)
+
 	BackupPolicy(ctx context.Context, obj *model.App) (*model.BackupPolicy, error)
 	VolumeRecords(ctx context.Context, obj *model.App) ([]*model.VolumeRecord, error)
 	Releases(ctx context.Context, obj *model.App) ([]*model.Release, error)
@@ -2287,6 +2301,18 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.App.Services(childComplexity), true
+	case "App.severity":
+		if e.ComplexityRoot.App.Severity == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Severity(childComplexity), true
+	case "App.state":
+		if e.ComplexityRoot.App.State == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.State(childComplexity), true
 	case "App.status":
 		if e.ComplexityRoot.App.Status == nil {
 			break
@@ -2604,6 +2630,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Assignment.Services(childComplexity), true
+	case "Assignment.startsOffline":
+		if e.ComplexityRoot.Assignment.StartsOffline == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Assignment.StartsOffline(childComplexity), true
 	case "Assignment.volumes":
 		if e.ComplexityRoot.Assignment.Volumes == nil {
 			break
@@ -4307,6 +4339,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Instance.QueueDeadline(childComplexity), true
+	case "Instance.reservation":
+		if e.ComplexityRoot.Instance.Reservation == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Instance.Reservation(childComplexity), true
 	case "Instance.revision":
 		if e.ComplexityRoot.Instance.Revision == nil {
 			break
@@ -6644,6 +6682,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.RecoverAppPayload.Revision(childComplexity), true
+	case "RecoverAppPayload.warnings":
+		if e.ComplexityRoot.RecoverAppPayload.Warnings == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RecoverAppPayload.Warnings(childComplexity), true
 
 	case "Refusal.have":
 		if e.ComplexityRoot.Refusal.Have == nil {
@@ -7062,6 +7106,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Release.Output(childComplexity), true
+	case "Release.reservation":
+		if e.ComplexityRoot.Release.Reservation == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.Reservation(childComplexity), true
 	case "Release.restartOf":
 		if e.ComplexityRoot.Release.RestartOf == nil {
 			break
@@ -7447,6 +7497,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ReportInstancesPayload.Revision(childComplexity), true
+
+	case "Reservation.cpuPercent":
+		if e.ComplexityRoot.Reservation.CPUPercent == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Reservation.CPUPercent(childComplexity), true
+	case "Reservation.memoryMb":
+		if e.ComplexityRoot.Reservation.MemoryMB == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Reservation.MemoryMB(childComplexity), true
 
 	case "RestartAppPayload.app":
 		if e.ComplexityRoot.RestartAppPayload.App == nil {
@@ -11267,6 +11330,8 @@ input MachineUsageInput {
   cpuPercent: Float!
   "Memory usage in MiB, including the page cache."
   memoryMb: Int!
+  "The part of ` + "`" + `memoryMb` + "`" + ` that is page cache, which the kernel can reclaim."
+  cacheMb: Int
   "The highest memory usage since the start of the machine, in MiB."
   memoryPeakMb: Int
   "The size of the machine's own disk without volumes, in MiB."
@@ -11497,6 +11562,8 @@ type Instance {
   cpuLimit: Int!
   "The memory limit in MiB."
   memLimitMb: Int!
+  "What the instance reserves on its node. Only a replica can reserve less than its limits."
+  reservation: Reservation!
   "The name of the image that the instance was created from."
   baseImage: String!
   "The digest of the server's image at the time of placement; empty for a local image of the node."
@@ -12864,6 +12931,10 @@ type App {
   waitingReplicas: Int!
   "The observed status."
   status: AppStatus!
+  "The status and the present health of its replicas in one word, such as DOWN. It is the ` + "`" + `state` + "`" + ` of ` + "`" + `why` + "`" + `."
+  state: String!
+  "How much attention the app needs. It is the ` + "`" + `severity` + "`" + ` of ` + "`" + `why` + "`" + `."
+  severity: Severity!
   "What the app waits for, or what has gone wrong; empty if there is nothing to say."
   statusReason: String!
   "The requested status."
@@ -12958,6 +13029,8 @@ type Release {
   imageDigest: String!
   "The service of each replica, with all defaults."
   spec: ReleaseSpec!
+  "What each replica reserves on its node."
+  reservation: Reservation!
   "The names of the environment variables. Their values are sent only to nodes."
   envNames: [String!]!
   "The command that must succeed before its first replica starts; empty for none."
@@ -12976,13 +13049,21 @@ type Release {
   sharedVolumes: [String!]!
 }
 
+"The CPU and memory that placement counts for an instance. If it has recently used more memory, that amount counts."
+type Reservation {
+  "CPU in percent of one core."
+  cpuPercent: Int!
+  "Memory in MiB."
+  memoryMb: Int!
+}
+
 "What the replicas of a release run. The fields mean the same as in ` + "`" + `DeployServiceInput` + "`" + `."
 type ReleaseSpec {
   "The name of the image."
   image: String!
-  "The CPU limit in percent of one core."
+  "The CPU limit in percent of one core; -1 for none."
   cpuLimit: Int!
-  "The memory limit in MiB."
+  "The memory limit in MiB; -1 for none."
   memLimitMb: Int!
   "The disk limit in MiB; 0 for none."
   diskLimitMb: Int!
@@ -13107,10 +13188,14 @@ input DeployAppInput {
   image: String
   "The size of a replica, which replaces earlier limits; default SMALL."
   type: InstanceType
-  "The CPU limit in percent of one core; default that of ` + "`" + `type` + "`" + `."
+  "The CPU limit in percent of one core, or -1 for none; default that of ` + "`" + `type` + "`" + `."
   cpuLimit: Int
-  "The memory limit in MiB; default that of ` + "`" + `type` + "`" + `."
+  "The memory limit in MiB, or -1 for none; default that of ` + "`" + `type` + "`" + `."
   memLimitMb: Int
+  "The CPU that a replica reserves, in percent of one core. Default: the limit of a given ` + "`" + `type` + "`" + ` or ` + "`" + `cpuLimit` + "`" + `, else 5."
+  cpuReservation: Int
+  "The memory that a replica reserves, in MiB. Default: the limit of a given ` + "`" + `type` + "`" + ` or ` + "`" + `memLimitMb` + "`" + `, else 64."
+  memReservationMb: Int
   "The disk limit in MiB; default none."
   diskLimitMb: Int
   "The volumes and host directories that all replicas mount. A volume ties them to its node."
@@ -14093,6 +14178,8 @@ type RecoverAppPayload {
   app: App
   "The restores for which the replicas wait."
   jobs: [VolumeJob!]!
+  "The effects that the caller may not expect."
+  warnings: [Warning!]!
   "The revision at which the change was committed."
   revision: Int64!
 }
@@ -15693,6 +15780,8 @@ type Assignment {
   capabilities: [String!]
   "How long the instance may run, counted from the request for these assignments; 0s for no limit."
   lease: Duration!
+  "Whether a node that boots and reaches no server may start the instance again."
+  startsOffline: Boolean!
   "The runtime settings of the service for which the instance was launched."
   runtime: Runtime!
 }
@@ -15993,6 +16082,10 @@ func (ec *executionContext) childFields_App(ctx context.Context, field graphql.C
 		return ec.fieldContext_App_waitingReplicas(ctx, field)
 	case "status":
 		return ec.fieldContext_App_status(ctx, field)
+	case "state":
+		return ec.fieldContext_App_state(ctx, field)
+	case "severity":
+		return ec.fieldContext_App_severity(ctx, field)
 	case "statusReason":
 		return ec.fieldContext_App_statusReason(ctx, field)
 	case "desired":
@@ -16143,6 +16236,8 @@ func (ec *executionContext) childFields_Assignment(ctx context.Context, field gr
 		return ec.fieldContext_Assignment_capabilities(ctx, field)
 	case "lease":
 		return ec.fieldContext_Assignment_lease(ctx, field)
+	case "startsOffline":
+		return ec.fieldContext_Assignment_startsOffline(ctx, field)
 	case "runtime":
 		return ec.fieldContext_Assignment_runtime(ctx, field)
 	}
@@ -16943,6 +17038,8 @@ func (ec *executionContext) childFields_Instance(ctx context.Context, field grap
 		return ec.fieldContext_Instance_cpuLimit(ctx, field)
 	case "memLimitMb":
 		return ec.fieldContext_Instance_memLimitMb(ctx, field)
+	case "reservation":
+		return ec.fieldContext_Instance_reservation(ctx, field)
 	case "baseImage":
 		return ec.fieldContext_Instance_baseImage(ctx, field)
 	case "imageDigest":
@@ -17599,6 +17696,8 @@ func (ec *executionContext) childFields_RecoverAppPayload(ctx context.Context, f
 		return ec.fieldContext_RecoverAppPayload_app(ctx, field)
 	case "jobs":
 		return ec.fieldContext_RecoverAppPayload_jobs(ctx, field)
+	case "warnings":
+		return ec.fieldContext_RecoverAppPayload_warnings(ctx, field)
 	case "revision":
 		return ec.fieldContext_RecoverAppPayload_revision(ctx, field)
 	}
@@ -17793,6 +17892,8 @@ func (ec *executionContext) childFields_Release(ctx context.Context, field graph
 		return ec.fieldContext_Release_imageDigest(ctx, field)
 	case "spec":
 		return ec.fieldContext_Release_spec(ctx, field)
+	case "reservation":
+		return ec.fieldContext_Release_reservation(ctx, field)
 	case "envNames":
 		return ec.fieldContext_Release_envNames(ctx, field)
 	case "beforeDeploy":
@@ -18001,6 +18102,16 @@ func (ec *executionContext) childFields_ReportInstancesPayload(ctx context.Conte
 		return ec.fieldContext_ReportInstancesPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ReportInstancesPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_Reservation(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "cpuPercent":
+		return ec.fieldContext_Reservation_cpuPercent(ctx, field)
+	case "memoryMb":
+		return ec.fieldContext_Reservation_memoryMb(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Reservation", field.Name)
 }
 
 func (ec *executionContext) childFields_RestartAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -22522,6 +22633,54 @@ func (ec *executionContext) fieldContext_App_status(_ context.Context, field gra
 	return graphql.NewScalarFieldContext("App", field, false, false, "AppStatus")
 }
 
+func (ec *executionContext) _App_state(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_state(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.App().State(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, true, true, "String")
+}
+
+func (ec *executionContext) _App_severity(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_severity(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.App().Severity(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.Severity) graphql.Marshaler {
+			return ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, true, true, "Severity")
+}
+
 func (ec *executionContext) _App_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -24104,6 +24263,30 @@ func (ec *executionContext) _Assignment_lease(ctx context.Context, field graphql
 
 func (ec *executionContext) fieldContext_Assignment_lease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _Assignment_startsOffline(ctx context.Context, field graphql.CollectedField, obj *model.Assignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Assignment_startsOffline(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StartsOffline, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Assignment_startsOffline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Boolean")
 }
 
 func (ec *executionContext) _Assignment_runtime(ctx context.Context, field graphql.CollectedField, obj *model.Assignment) (ret graphql.Marshaler) {
@@ -30707,6 +30890,39 @@ func (ec *executionContext) _Instance_memLimitMb(ctx context.Context, field grap
 
 func (ec *executionContext) fieldContext_Instance_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Instance_reservation(ctx context.Context, field graphql.CollectedField, obj *model.Instance) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Instance_reservation(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reservation(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.Reservation) graphql.Marshaler {
+			return ec.marshalNReservation2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReservation(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Instance_reservation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Instance",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Reservation(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _Instance_baseImage(ctx context.Context, field graphql.CollectedField, obj *model.Instance) (ret graphql.Marshaler) {
@@ -42841,6 +43057,39 @@ func (ec *executionContext) fieldContext_RecoverAppPayload_jobs(_ context.Contex
 	return fc, nil
 }
 
+func (ec *executionContext) _RecoverAppPayload_warnings(ctx context.Context, field graphql.CollectedField, obj *RecoverAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RecoverAppPayload_warnings(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Warnings, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
+			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RecoverAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RecoverAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Warning(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _RecoverAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RecoverAppPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -44512,6 +44761,39 @@ func (ec *executionContext) fieldContext_Release_spec(_ context.Context, field g
 	return fc, nil
 }
 
+func (ec *executionContext) _Release_reservation(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_reservation(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reservation(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.Reservation) graphql.Marshaler {
+			return ec.marshalNReservation2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReservation(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_reservation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Release",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Reservation(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Release_envNames(ctx context.Context, field graphql.CollectedField, obj *model.Release) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -46172,6 +46454,54 @@ func (ec *executionContext) _ReportInstancesPayload_revision(ctx context.Context
 
 func (ec *executionContext) fieldContext_ReportInstancesPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReportInstancesPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _Reservation_cpuPercent(ctx context.Context, field graphql.CollectedField, obj *model.Reservation) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Reservation_cpuPercent(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CPUPercent, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Reservation_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Reservation", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Reservation_memoryMb(ctx context.Context, field graphql.CollectedField, obj *model.Reservation) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Reservation_memoryMb(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.MemoryMB, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Reservation_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Reservation", field, false, false, "Int")
 }
 
 func (ec *executionContext) _RestartAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *RestartAppPayload) (ret graphql.Marshaler) {
@@ -58413,7 +58743,7 @@ func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, ob
 		asMap["requestId"] = ""
 	}
 
-	fieldsInOrder := [...]string{"name", "project", "replicas", "image", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "capabilities", "nodeId", "nodeSelector", "deployUrl", "sha256", "entrypoint", "command", "user", "dir", "stopSignal", "port", "publish", "checks", "skipImageCheck", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "beforeDeploy", "exclusive", "onePerNode", "surge", "unavailable", "deadline", "backupEvery", "backupKeep", "backupKeepDays", "backupPause", "beforeBackup", "afterBackup", "verifyEvery", "env", "removeEnv", "reset", "replace", "requestId", "temporaryVolumes", "acknowledge", "runtime"}
+	fieldsInOrder := [...]string{"name", "project", "replicas", "image", "type", "cpuLimit", "memLimitMb", "cpuReservation", "memReservationMb", "diskLimitMb", "volumes", "labels", "capabilities", "nodeId", "nodeSelector", "deployUrl", "sha256", "entrypoint", "command", "user", "dir", "stopSignal", "port", "publish", "checks", "skipImageCheck", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "beforeDeploy", "exclusive", "onePerNode", "surge", "unavailable", "deadline", "backupEvery", "backupKeep", "backupKeepDays", "backupPause", "beforeBackup", "afterBackup", "verifyEvery", "env", "removeEnv", "reset", "replace", "requestId", "temporaryVolumes", "acknowledge", "runtime"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -58469,6 +58799,20 @@ func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, ob
 				return it, err
 			}
 			it.MemLimitMB = data
+		case "cpuReservation":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("cpuReservation"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.CPUReservation = data
+		case "memReservationMb":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("memReservationMb"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.MemReservationMB = data
 		case "diskLimitMb":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("diskLimitMb"))
 			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
@@ -60323,7 +60667,7 @@ func (ec *executionContext) unmarshalInputMachineUsageInput(ctx context.Context,
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"machine", "cpuPercent", "memoryMb", "memoryPeakMb", "diskMb", "diskAt"}
+	fieldsInOrder := [...]string{"machine", "cpuPercent", "memoryMb", "cacheMb", "memoryPeakMb", "diskMb", "diskAt"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -60351,6 +60695,13 @@ func (ec *executionContext) unmarshalInputMachineUsageInput(ctx context.Context,
 				return it, err
 			}
 			it.MemoryMB = data
+		case "cacheMb":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("cacheMb"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.CacheMB = data
 		case "memoryPeakMb":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("memoryPeakMb"))
 			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
@@ -64595,6 +64946,18 @@ func (ec *executionContext) _App(ctx context.Context, sel ast.SelectionSet, obj 
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
+		case "state":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._App_state(ctx, field, obj)
+				})
+		case "severity":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._App_severity(ctx, field, obj)
+				})
 		case "statusReason":
 			out.Values[i] = ec._App_statusReason(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
@@ -65037,6 +65400,11 @@ func (ec *executionContext) _Assignment(ctx context.Context, sel ast.SelectionSe
 			}
 		case "lease":
 			out.Values[i] = ec._Assignment_lease(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "startsOffline":
+			out.Values[i] = ec._Assignment_startsOffline(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -67677,6 +68045,11 @@ func (ec *executionContext) _Instance(ctx context.Context, sel ast.SelectionSet,
 			}
 		case "memLimitMb":
 			out.Values[i] = ec._Instance_memLimitMb(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "reservation":
+			out.Values[i] = ec._Instance_reservation(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
@@ -70546,6 +70919,11 @@ func (ec *executionContext) _RecoverAppPayload(ctx context.Context, sel ast.Sele
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "warnings":
+			out.Values[i] = ec._RecoverAppPayload_warnings(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		case "revision":
 			out.Values[i] = ec._RecoverAppPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
@@ -71160,6 +71538,11 @@ func (ec *executionContext) _Release(ctx context.Context, sel ast.SelectionSet, 
 			}
 		case "spec":
 			out.Values[i] = ec._Release_spec(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "reservation":
+			out.Values[i] = ec._Release_reservation(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -71844,6 +72227,44 @@ func (ec *executionContext) _ReportInstancesPayload(ctx context.Context, sel ast
 			}
 		case "revision":
 			out.Values[i] = ec._ReportInstancesPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var reservationImplementors = []string{"Reservation"}
+
+func (ec *executionContext) _Reservation(ctx context.Context, sel ast.SelectionSet, obj *model.Reservation) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, reservationImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Reservation")
+		case "cpuPercent":
+			out.Values[i] = ec._Reservation_cpuPercent(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "memoryMb":
+			out.Values[i] = ec._Reservation_memoryMb(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -77535,6 +77956,10 @@ func (ec *executionContext) unmarshalNReportCheckInput2githubᚗcomᚋmusterᚑc
 func (ec *executionContext) unmarshalNReportInstancesInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReportInstancesInput(ctx context.Context, v any) (model.ReportInstancesInput, error) {
 	res, err := ec.unmarshalInputReportInstancesInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNReservation2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReservation(ctx context.Context, sel ast.SelectionSet, v model.Reservation) graphql.Marshaler {
+	return ec._Reservation(ctx, sel, &v)
 }
 
 func (ec *executionContext) unmarshalNRestartAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRestartAppInput(ctx context.Context, v any) (model.RestartAppInput, error) {

@@ -255,6 +255,8 @@ type RecoverAppPayload struct {
 	App *model.App `json:"app,omitempty"`
 	// The restores for which the replicas wait.
 	Jobs []*model.VolumeJob `json:"jobs"`
+	// The effects that the caller may not expect.
+	Warnings []*model.Warning `json:"warnings"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }

@@ -65,6 +65,9 @@ type Options struct {
 	// AlternatePort is the port to which the agent moves when a service is to be published at the port on which it
 	// listens. Later starts with this option listen there too. Default none: the service is refused.
 	AlternatePort int
+	// StartOfflineAfter is how long the agent waits for assignments after a boot of its host, before it starts what the
+	// node ran. For that it stores them in StateDir, with the values of variables. Default: it stores and starts nothing.
+	StartOfflineAfter time.Duration
 
 	hostname string
 }
@@ -73,7 +76,7 @@ type Options struct {
 type Agent struct {
 	o Options
 
-	fetchDue, passDue, reportDue, registerDue, attendDue, routeDue, tasksDue signal
+	fetchDue, passDue, reportDue, registerDue, attendDue, routeDue, tasksDue, storeDue signal
 
 	services *deploy.Manager
 	sessions sync.WaitGroup // running commands
@@ -120,6 +123,7 @@ type state struct {
 	conditions map[string][]model.NodeConditionInput
 	results    map[taskID]model.VolumeTaskResult // of the assigned tasks that have ended
 	records    serviceRecords                    // from the last assignments, or from an earlier agent
+	offline    *offlinePlan                      // what the agent has started without a server; nil: nothing
 }
 
 // New returns an agent. Run starts its work. INVALID: a required option is missing.
@@ -161,6 +165,7 @@ func New(o Options) (*Agent, error) {
 		o: o, ports: make(chan port, 1),
 		fetchDue: newSignal(), passDue: newSignal(), reportDue: newSignal(),
 		registerDue: newSignal(), attendDue: newSignal(), routeDue: newSignal(), tasksDue: newSignal(),
+		storeDue: newSignal(),
 		state: state{
 			interval: o.Interval,
 			busy:     map[string]step{}, failed: map[string]string{},
@@ -194,11 +199,13 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	defer func() { _ = a.port.listener.Close() }()
 
+	a.limitTotalMemory(ctx)
 	whole := ctx
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return a.serve(ctx) })
 	group.Go(func() error { return a.beat(ctx) })
 	group.Go(func() error { return a.fetch(ctx) })
+	group.Go(func() error { return a.keepOfflinePlan(ctx) })
 	group.Go(func() error { return a.report(ctx) })
 	group.Go(func() error { return a.watch(ctx) })
 	group.Go(func() error { return a.attend(ctx) })

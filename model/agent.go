@@ -122,6 +122,8 @@ type Assignment struct {
 	Capabilities []string
 	// Lease limits the time that the instance runs, counted from the request for these assignments; 0: no limit.
 	Lease time.Duration
+	// StartsOffline allows a node that boots and reaches no server to start the instance again.
+	StartsOffline bool
 	// Runtime is that of the service for which the instance was launched.
 	Runtime Runtime
 }
@@ -145,6 +147,8 @@ type MachineUsageInput struct {
 	DiskMB       *int    `json:"diskMb,omitempty"`
 	// DiskAt is the time of the measurement of DiskMB, by the clock of the node.
 	DiskAt *time.Time `json:"diskAt,omitempty"`
+	// CacheMB is the part of MemoryMB that the kernel can reclaim.
+	CacheMB *int `json:"cacheMb,omitempty"`
 }
 
 // ReportInstancesInput reports everything on a node.

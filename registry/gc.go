@@ -21,6 +21,7 @@ func (r *Registry) collectGarbage(ctx context.Context) error {
 			return nil
 		case <-sweep.C:
 			r.expireObjects(ctx)
+			r.fleet.PlaceOnFreedMemory(ctx)
 		case <-flush.C:
 			r.flushAndCompact(ctx)
 		}

@@ -46,6 +46,7 @@ type Driver struct {
 	slots   chan struct{}
 	space   diskSpace
 	kills   memoryKills
+	pool    memoryPool
 
 	mu       sync.Mutex             // held while machines, disks or volumes are added or removed
 	swept    bool                   // leftovers of crashes were removed

@@ -207,7 +207,10 @@ func (m machine) judgeService(r serviceRecord, end serviceEnd) serviceEnding {
 	case end.failure != nil:
 		e.Code, e.Reason = nil, model.Printable(couldNotStart+end.failure.Error(), model.MaxReasonBytes)
 	case e.OOM && (e.Code == nil || *e.Code != 0):
-		e.Reason = "out of memory"
+		e.Reason = model.ReasonOutOfMemory
+		if r.Group.Machine().StayedBelowLimit() {
+			e.Reason = model.ReasonNodeOutOfMemory
+		}
 	case end.status == nil:
 		e.Reason = "ended while its supervisor was gone: exit status unknown"
 	case end.status.Signaled():

@@ -51,7 +51,7 @@ type agentFlags struct {
 	advertisePort, cpus, memory                   int
 	labels                                        map[string]string
 	images                                        archive.Limits
-	imageKeep, grace                              time.Duration
+	imageKeep, grace, offlineAfter                time.Duration
 	artifactLimit, artifactKeep                   int64 // bytes
 	nodeRoutes, masquerade                        bool
 	publishAt                                     string   // default address of node ports; empty: all addresses
@@ -134,6 +134,8 @@ func nodeFlags(f *pflag.FlagSet, flags *agentFlags) {
 		"Linux capability that no instance started from now on gets, a `NAME` such as SYS_ADMIN; may be repeated")
 	f.StringSliceVar(&flags.hostPaths, "allow-host-path", nil,
 		"`PATH` on this machine that instances may use as a volume, subdirectories included; may be repeated")
+	f.DurationVar(&flags.offlineAfter, "start-offline-after", 30*time.Second,
+		"time without a server, after a boot, until the node starts what it ran; 0: never")
 	f.DurationVar(&flags.grace, "stop-grace", 10*time.Second,
 		"time that a stopping instance or service gets before it is killed, unless the service sets its own")
 	f.BoolVar(&flags.nodeRoutes, "node-routes", true,
@@ -211,7 +213,7 @@ func (f *agentFlags) run(ctx context.Context, api *client.Client, log *slog.Logg
 			Images: f.puller(api, log), StateDir: f.stateDir, ID: model.NodeID(f.id),
 			Listen: f.listen, Advertise: f.advertise, AdvertisePort: f.advertisePort, CPUs: f.cpus, MemoryMB: f.memory,
 			Role: model.NodeRole(strings.ToUpper(f.role)), Labels: f.labels, Version: buildversion.Current(),
-			Ready: ready, Logger: log,
+			Ready: ready, Logger: log, StartOfflineAfter: f.offlineAfter,
 			OtherServer: f.otherServer, Grace: f.grace, Reached: failpoint.FromEnvironment(),
 			Deploy: deploy.Options{Fetch: f.artifacts(log), Ports: nodePorts{publisher, f.publishAt}},
 		}

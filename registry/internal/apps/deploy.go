@@ -237,6 +237,7 @@ func (r *Area) checkRelease(v View, release *model.Release) error {
 		return err
 	}
 	i := r.fleet.NewInstance(v, &launch)
+	i.CPUReservation, i.MemReservationMB = release.CPUReservation, release.MemReservationMB
 	if verdict := r.fleet.ChooseNode(v, fleet.RequestedSize(i)); verdict.Never {
 		return fleet.NoCapacityError(i, verdict)
 	}

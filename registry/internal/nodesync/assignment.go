@@ -70,8 +70,26 @@ func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
 		Entrypoint: i.Entrypoint, Capabilities: i.AddedCapabilities, Lease: i.Lease,
 		Idle:  slices.ContainsFunc(services, func(s *model.Service) bool { return s.OwnsInstance }),
 		Drain: fleet.DrainTimeLeft(i.DrainUntil, longest, now), Services: serviceAssignments(v, services, now),
-		Runtime: runtime,
+		Runtime: runtime, StartsOffline: startsOffline(v, i, services),
 	}
+}
+
+// startsOffline reports whether a node may start an instance after a boot without asking the server. That excludes
+// replicas which must never run twice, and commands that run once.
+func startsOffline(v View, i *model.Instance, services []*model.Service) bool {
+	for _, s := range services {
+		if s.Announced && s.OwnsInstance { // its instance exists for one session
+			return false
+		}
+		if s.Replica == nil {
+			continue
+		}
+		release := v.Release(s.Replica.AppID, s.Replica.Release)
+		if release == nil || release.Exclusive || s.Replica.Number == 0 {
+			return false
+		}
+	}
+	return i.Lease == 0 && !i.Isolated
 }
 
 // serviceAssignments returns the assignments for the services of an instance.

@@ -55,11 +55,24 @@ func (c *Client) Heartbeat(ctx context.Context, input model.HeartbeatInput) (*mo
 		}
 	}
 	beat, err := c.heartbeat(ctx, input)
+	if input.Usage != nil && lacksField(err) {
+		input.Usage = withoutCache(*input.Usage)
+		beat, err = c.heartbeat(ctx, input)
+	}
 	if input.Conditions != nil && lacksField(err) {
 		input.Conditions = nil
 		return c.heartbeat(ctx, input)
 	}
 	return beat, err
+}
+
+// withoutCache returns usage without the sizes of page caches, which older servers refuse.
+func withoutCache(usage model.UsageInput) *model.UsageInput {
+	usage.Machines = slices.Clone(usage.Machines)
+	for k := range usage.Machines {
+		usage.Machines[k].CacheMB = nil
+	}
+	return &usage
 }
 
 // advertising prepares for sending features. A server that was just upgraded accepts them and can assign work that

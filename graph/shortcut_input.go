@@ -68,6 +68,7 @@ type machineJSON struct {
 	CPUPercent   *float64 `json:"cpuPercent"`
 	MemoryMB     *int     `json:"memoryMb"`
 	MemoryPeakMB *int     `json:"memoryPeakMb"`
+	CacheMB      *int     `json:"cacheMb"`
 	DiskMB       *int     `json:"diskMb"`
 	DiskAt       *string  `json:"diskAt"`
 }
@@ -86,6 +87,7 @@ func readHeartbeat(variables []byte) (in model.HeartbeatInput, ok bool) {
 			in.Usage.Machines[k] = model.MachineUsageInput{
 				Machine: need(r, m.Machine), CPUPercent: need(r, m.CPUPercent), MemoryMB: need(r, m.MemoryMB),
 				MemoryPeakMB: m.MemoryPeakMB, DiskMB: m.DiskMB, DiskAt: parsed(r, m.DiskAt, scalar.UnmarshalTime),
+				CacheMB: m.CacheMB,
 			}
 		}
 	}

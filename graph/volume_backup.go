@@ -130,5 +130,10 @@ func (r *mutationResolver) RecoverApp(
 	if err != nil {
 		return nil, err
 	}
-	return &generated.RecoverAppPayload{App: out.App, Jobs: out.Jobs, Revision: out.Revision}, nil
+	return &generated.RecoverAppPayload{
+		App:      out.App,
+		Jobs:     out.Jobs,
+		Warnings: pointers(out.Warnings),
+		Revision: out.Revision,
+	}, nil
 }

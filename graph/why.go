@@ -48,6 +48,14 @@ func (r *appResolver) Why(ctx context.Context, a *model.App) (*model.Why, error)
 	return r.at(ctx).WhyApp(ctx, a), nil
 }
 
+func (r *appResolver) State(ctx context.Context, a *model.App) (string, error) {
+	return r.at(ctx).AppVerdict(ctx, a).State, nil
+}
+
+func (r *appResolver) Severity(ctx context.Context, a *model.App) (model.Severity, error) {
+	return r.at(ctx).AppVerdict(ctx, a).Severity, nil
+}
+
 func (r *whyResolver) Cause(ctx context.Context, w *model.Why) (*model.Change, error) {
 	changes, err := r.changesIn(ctx, w, w.CauseID, new(registry.CauseDepth))
 	return registry.Cause(changes), err

@@ -33,8 +33,10 @@ const (
 const (
 	// VolumeDefaults makes an image's VOLUME /tmp temporary, and gives beforeDeploy the volumes of a single replica.
 	VolumeDefaults = 1
+	// SizeDefaults lets replicas reserve less than a limit that was not given.
+	SizeDefaults = 2
 	// CurrentDefaults is the version of new apps.
-	CurrentDefaults = VolumeDefaults
+	CurrentDefaults = SizeDefaults
 )
 
 // App is a number of equal replicas. Each is a service in a separate instance.
@@ -140,6 +142,8 @@ type Replica struct {
 	Flapped string `json:"flapped,omitempty"`
 	// Abandoned reports that an operator has recovered the app elsewhere, although the replica may still run.
 	Abandoned bool `json:"abandoned,omitempty"`
+	// StartFailed reports that the replica was removed because its node could not start it.
+	StartFailed bool `json:"startFailed,omitempty"`
 }
 
 // ReplicaName returns the name of a replica's service and instance.

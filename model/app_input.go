@@ -11,7 +11,7 @@ import (
 )
 
 // AppSettings describe what the replicas of an app run. A nil field is not set; an empty list or map is. The fields
-// mean the same as in DeployServiceInput.
+// mean the same as in DeployServiceInput, but CPULimit and MemLimitMB may be NoLimit.
 type AppSettings struct {
 	Image        *string       `json:"image,omitzero"`
 	Type         *InstanceType `json:"type,omitzero"`
@@ -48,6 +48,9 @@ type AppSettings struct {
 	OnePerNode *bool `json:"onePerNode,omitzero"`
 	// TemporaryVolumes lists the VOLUME paths of the image that get no volume. The default of new apps is /tmp.
 	TemporaryVolumes []string `json:"temporaryVolumes,omitzero"`
+	// CPUReservation and MemReservationMB decide where replicas fit. A limit that is given is reserved by default.
+	CPUReservation   *int `json:"cpuReservation,omitzero"`
+	MemReservationMB *int `json:"memReservationMb,omitzero"`
 	// Runtime has all further settings. Its fields are merged and reset one by one.
 	Runtime Runtime `json:"runtime,omitzero"`
 }
@@ -123,6 +126,7 @@ func (in *DeployAppInput) Validate() error {
 		checkAppName("name", in.Name),
 		checkAppName("project", cmp.Or(in.Project, DefaultProject)),
 		CheckReplicas(valueOr(in.Replicas, 1)),
+		in.validateReservation(),
 		in.RolloutSettings.validate(),
 		in.BackupSettings.validate(),
 		in.Runtime.validate(),

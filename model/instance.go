@@ -62,6 +62,9 @@ type Instance struct {
 	DrainUntil *time.Time `gorm:"column:drain_until" json:"drainUntil"`
 	// Reserved reports whether the instance reserves CPU and memory on its node.
 	Reserved bool `gorm:"column:reserved" json:"reserved"`
+	// CPUReservation and MemReservationMB are 0 where the limit is reserved. See Reservation.
+	CPUReservation   int `gorm:"column:cpu_reservation" json:"cpuReservation,omitempty"`
+	MemReservationMB int `gorm:"column:mem_reservation_mb" json:"memReservationMb,omitempty"`
 	// DesiredRevision is the last revision at which its assignment changed.
 	DesiredRevision int64 `gorm:"column:desired_revision" json:"desiredRevision"`
 	// Revision is the revision of the last change.

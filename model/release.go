@@ -22,6 +22,9 @@ type Release struct {
 	OnePerNode   bool               `gorm:"column:one_per_node" json:"onePerNode"`
 	// TemporaryVolumes lists the VOLUME paths of the image that stay on the disk of each replica.
 	TemporaryVolumes []string `gorm:"column:temporary_volumes;serializer:json" json:"temporaryVolumes,omitempty"`
+	// CPUReservation and MemReservationMB are 0 where the limit is reserved. See Reservation.
+	CPUReservation   int `gorm:"column:cpu_reservation" json:"cpuReservation,omitempty"`
+	MemReservationMB int `gorm:"column:mem_reservation_mb" json:"memReservationMb,omitempty"`
 	// ImageDigest pins the image; empty for a local image of the nodes.
 	ImageDigest string `gorm:"column:image_digest" json:"imageDigest"`
 	// OCI describes the pinned image without its layers; nil for a file tree.

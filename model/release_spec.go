@@ -48,6 +48,9 @@ func NewRelease(app *App, s AppSettings, env Map, image *Image) (*Release, error
 		return nil, err
 	}
 	r.Spec = spec.withDefaults()
+	if err := r.applySize(app); err != nil {
+		return nil, err
+	}
 	r.TemporaryVolumes = s.temporaryOf(app, r.OwnVolumes())
 	return r, nil
 }
@@ -71,8 +74,9 @@ func (s AppSettings) service(name string) DeployServiceInput {
 	restart := valueOr(s.Restart, RestartPolicy{When: RestartAlways, Attempts: -1})
 	return DeployServiceInput{
 		Name: name, Image: valueOr(s.Image, DefaultImage), Type: new(valueOr(s.Type, Small)),
-		CPULimit: valueOr(s.CPULimit, 0), MemLimitMB: valueOr(s.MemLimitMB, 0), DiskLimitMB: valueOr(s.DiskLimitMB, 0),
-		Volumes: s.Volumes, Labels: s.Labels, Capabilities: s.Capabilities,
+		CPULimit: finiteLimit(s.CPULimit), MemLimitMB: finiteLimit(s.MemLimitMB),
+		DiskLimitMB: valueOr(s.DiskLimitMB, 0),
+		Volumes:     s.Volumes, Labels: s.Labels, Capabilities: s.Capabilities,
 		NodeID: s.NodeID, NodeSelector: s.NodeSelector,
 		DeployURL: valueOr(s.DeployURL, ""), SHA256: strings.ToLower(valueOr(s.SHA256, "")),
 		Entrypoint: s.Entrypoint, Command: s.Command, User: valueOr(s.User, ""), Dir: valueOr(s.Dir, ""),

@@ -25,6 +25,7 @@ type farm struct {
 	silent   map[model.NodeUID]bool
 	disks    disks
 	dir      string
+	alter    func(*model.Node, *model.InstanceReportInput) // changes a report; may be nil
 }
 
 // newFarm joins one node for each amount of memory.
@@ -79,6 +80,9 @@ func (f *farm) reportAll() {
 				}
 			}
 			if i.Desired == model.WantRunning {
+				if f.alter != nil {
+					f.alter(n, &m)
+				}
 				in.Instances = append(in.Instances, m)
 			}
 		}

@@ -126,6 +126,14 @@ func (r *Registry) WhyApp(ctx context.Context, a *model.App) *model.Why {
 	return r.insight.WhyApp(ctx, a)
 }
 
+// AppVerdict returns the state of an app in one word, as WhyApp does.
+func (r *Registry) AppVerdict(ctx context.Context, a *model.App) model.Verdict {
+	return r.insight.AppVerdict(ctx, a)
+}
+
+// AppStats returns the figures of the apps that the caller may see.
+func (r *Registry) AppStats(ctx context.Context) []model.AppStats { return r.insight.AppStats(ctx) }
+
 // WhyCluster lists the problems of the cluster.
 func (r *Registry) WhyCluster(ctx context.Context) *model.Why { return r.insight.WhyCluster(ctx) }
 

@@ -69,6 +69,11 @@ func releaseChanges(before, after *model.Release) []model.FieldChange {
 		was = releaseSettings(before)
 	}
 	changes := differences(was, releaseSettings(after))
+	for k, c := range changes {
+		if was != nil && (c.Field == "cpuReservation" || c.Field == "memReservationMb") {
+			changes[k].From, changes[k].To = cmp.Or(c.From, "(the limit)"), cmp.Or(c.To, "(the limit)")
+		}
+	}
 	names := slices.Concat(before.EnvNames, after.EnvNames)
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
@@ -105,8 +110,10 @@ func releaseSettings(r *model.Release) []setting {
 		{"user", s.User},
 		{"dir", s.Dir},
 		{"stopSignal", s.StopSignal},
-		{"cpuLimit", keyValues(s.CPULimit)},
-		{"memLimitMb", keyValues(s.MemLimitMB)},
+		{"cpuLimit", limitText(s.CPULimit)},
+		{"memLimitMb", limitText(s.MemLimitMB)},
+		{"cpuReservation", keyValues(r.CPUReservation)},
+		{"memReservationMb", keyValues(r.MemReservationMB)},
 		{"diskLimitMb", keyValues(s.DiskLimitMB)},
 		{"volumes", core.JoinFunc(s.Volumes, "; ", keyValues)},
 		{"temporaryVolumes", core.JoinFunc(r.TemporaryVolumes, " ", core.QuoteWord)},
@@ -129,6 +136,13 @@ func releaseSettings(r *model.Release) []setting {
 		settings = append(settings, setting{core.InputName(field), runtimeText(value)})
 	}
 	return settings
+}
+
+func limitText(limit int) string {
+	if limit == model.NoLimit {
+		return "none"
+	}
+	return keyValues(limit)
 }
 
 // runtimeText returns a field of model.Runtime as text. Only the default is "".

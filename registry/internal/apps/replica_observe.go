@@ -64,11 +64,16 @@ func (r *Area) observeApp(v View, a *model.App) *observedApp {
 			}
 			if why := ReplicaFailure(s, i); why != "" && !replica.Ending {
 				replica.Failed, o.failures[replica.ID] = true, why
+				if i.StatusReason == model.ReasonOutOfMemory { // its program was process 1
+					advice, _ := v.MemoryAdvice(i, i.StatusReason)
+					o.failures[replica.ID] += " (" + advice + ")"
+				}
 			}
 			o.services[replica.ID], o.state.Have = s, append(o.state.Have, replica)
 		}
 		o.due = l.Next
 	})
+	r.observeFailedStarts(v, o)
 	return o
 }
 

@@ -23,7 +23,7 @@ const namedRefusals = 5
 const notRoom = "not yet: "
 
 // Placer starts the replicas of an app within one commit. A replica goes to a node with the fewest replicas of the app,
-// and among those to the node of its predecessor.
+// and among those to the node of its predecessor. Nodes that could not start its release come last.
 type Placer struct {
 	r       *Area
 	app     *model.App
@@ -32,6 +32,8 @@ type Placer struct {
 	numbers map[model.NodeUID][]int // of all replicas on each node, also outgoing ones
 	// refused has the reasons why replicas did not fit, by the node to which they were bound.
 	refused map[model.NodeUID]string
+	live    map[int]*model.Instance // of the last replica with each number that should run and can
+	failed  []failedStart           // oldest first
 }
 
 // NewPlacer returns a Placer for an app.
@@ -39,18 +41,25 @@ func (r *Area) NewPlacer(v View, a *model.App) *Placer {
 	p := &Placer{
 		r: r, app: a, home: map[int]model.NodeUID{}, on: map[model.NodeUID]int{},
 		numbers: map[model.NodeUID][]int{}, refused: map[model.NodeUID]string{},
+		live: map[int]*model.Instance{},
 	}
-	serves := map[int]bool{}
 	for s := range v.ReplicasOf(a.ID) {
 		number, live := s.Replica.Number, s.Desired == model.WantRunning && !s.Gone()
-		uid := state.NodeOf(v.AnyInstance(s.InstanceID))
+		i := v.AnyInstance(s.InstanceID)
+		uid := state.NodeOf(i)
+		if s.Replica.StartFailed || cannotStart(s, i) {
+			p.failed = append(p.failed, failedStart{s.Replica.Release, number, uid})
+			live = false
+		}
 		if number > 0 && !s.Gone() {
 			p.numbers[uid] = append(p.numbers[uid], number)
 		}
-		if number == 0 || number > a.Replicas || serves[number] && !live {
+		if number == 0 || number > a.Replicas || p.live[number] != nil && !live {
 			continue
 		}
-		serves[number] = live
+		if live {
+			p.live[number] = i
+		}
 		p.home[number] = uid
 	}
 	for _, uid := range p.home {
@@ -74,11 +83,12 @@ func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*
 		}
 	}
 	need := p.need(v, release, s, i)
-	cacheable := number > 0 && len(release.OwnVolumes()) == 0 && !(release.OnePerNode && p.home[number] != "")
+	cacheable := number > 0 && len(release.OwnVolumes()) == 0 && !(release.OnePerNode && p.home[number] != "") &&
+		need.MemoryMB == i.Reservation().MemoryMB
 	if reason, known := p.refused[need.Pinned]; known && cacheable && p.app.Rollout.Unavailable == 0 {
 		return nil, reason
 	}
-	verdict := p.r.fleet.ApplyVerdict(v, i, p.choose(v, need, s))
+	verdict := p.r.fleet.ApplyVerdict(v, i, p.chooseAfterFailures(v, release, need, s))
 	if verdict.Node == nil {
 		reason := RefusalText(verdict, v.NodeByUID(need.Pinned))
 		if cacheable {
@@ -107,8 +117,16 @@ func (p *Placer) note(number int, uid model.NodeUID) {
 // need returns what a new replica requires of its node.
 func (p *Placer) need(v View, release *model.Release, s *model.Service, i *model.Instance) scheduler.Ask {
 	ask := fleet.NeedOf(v, i, s)
+	if old := p.live[s.Replica.Number]; old != nil && v.AnyInstance(old.ID).Reserved {
+		// The successor will use as much memory.
+		used := p.r.fleet.RecentMemory(old)
+		if i.MemLimitMB != model.NoLimit {
+			used = min(used, i.MemLimitMB)
+		}
+		ask.MemoryMB = max(ask.MemoryMB, used)
+	}
 	home := v.NodeByUID(p.home[s.Replica.Number])
-	if s.SharedPort() != "" && i.PinnedNode == "" && keepsPort(v, home, i, s) {
+	if s.SharedPort() != "" && i.PinnedNode == "" && keepsPort(v, home, i, s) && !p.mayLeaveHome(release, s) {
 		ask.Pinned = home.UID
 	}
 	if number, refuse := s.Replica.Number, ask.Refuse; number > 0 && release.OnePerNode {
@@ -136,11 +154,12 @@ func (p *Placer) refuseInstead(v View, release *model.Release, old *model.Servic
 		return err.Error()
 	}
 	need, ended := p.need(v, release, s, i), v.AnyInstance(old.InstanceID)
+	need.MemoryMB = i.Reservation().MemoryMB // as start asks when the old one has ended
 	afterwards := func(yield func(scheduler.Candidate) bool) {
-		for c := range fleet.CandidateNodes(v) {
+		for c := range p.r.fleet.CandidateNodes(v) {
 			if c.Node.UID == ended.NodeUID && ended.Reserved {
-				c.Used.CPUPercent -= ended.CPULimit
-				c.Used.MemoryMB -= ended.MemLimitMB
+				c.Used.CPUPercent -= ended.Reservation().CPUPercent
+				c.Used.MemoryMB -= p.r.fleet.CountedMemory(ended)
 				c.Used.Instances--
 			}
 			if !yield(c) {
@@ -163,8 +182,26 @@ func keepsPort(v View, home *model.Node, i *model.Instance, s *model.Service) bo
 	holder, _ := v.PortConflict(home.UID, claim)
 	for old := range v.InstancesOn(home.UID) {
 		was := core.ReplicaIn(v, old)
+		if was == nil || was.Replica.StartFailed || cannotStart(was, old) {
+			continue
+		}
 		// A predecessor gives up its ports before its room, and another service may take them.
-		if was != nil && (!was.Gone() || old.Reserved && holder == nil) && claim.SharesWith(was) {
+		if (!was.Gone() || old.Reserved && holder == nil) && claim.SharesWith(was) {
+			return true
+		}
+	}
+	return false
+}
+
+// mayLeaveHome reports whether a replica with a fixed port may go to another node, in a restart or after a failed
+// start. Another replica has to stay, so that the port remains open.
+func (p *Placer) mayLeaveHome(release *model.Release, s *model.Service) bool {
+	home := p.home[s.Replica.Number]
+	if release.Tied() || release.RestartOf == 0 && !slices.Contains(p.failedNodes(release), home) {
+		return false
+	}
+	for number := range p.live {
+		if number != s.Replica.Number && p.home[number] == home {
 			return true
 		}
 	}
@@ -195,11 +232,11 @@ func (p *Placer) choose(v View, need scheduler.Ask, s *model.Service) scheduler.
 	for _, most := range slices.Compact(levels) {
 		if at := need; home != "" && p.on[home]-1 == most {
 			at.Pinned = home
-			if n := scheduler.Choose(at, fleet.EmptiestNodes(v, home), p.r.Opts.Scheduler); n != nil {
+			if n := scheduler.Choose(at, p.r.fleet.EmptiestNodes(v, home), p.r.Opts.Scheduler); n != nil {
 				return scheduler.Verdict{Node: n}
 			}
 		}
-		sparse := state.Where(fleet.EmptiestNodes(v, ""), func(c scheduler.Candidate) bool {
+		sparse := state.Where(p.r.fleet.EmptiestNodes(v, ""), func(c scheduler.Candidate) bool {
 			return others(c.Node) <= most
 		})
 		if n := scheduler.Choose(need, sparse, p.r.Opts.Scheduler); n != nil {
@@ -216,6 +253,7 @@ func (r *Area) NewReplica(
 	in := release.Replica(number)
 	launch := in.Launch()
 	s, i := r.fleet.NewService(v, &in), r.fleet.NewInstance(v, &launch)
+	i.CPUReservation, i.MemReservationMB = release.CPUReservation, release.MemReservationMB
 	s.OwnsInstance, s.FixedPort = true, s.RequestsFixedPort()
 	s.Replica = &model.Replica{AppID: release.AppID, Release: release.Number, Number: number}
 	if i.ImageDigest = release.ImageDigest; release.Leased() && number > 0 {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -114,7 +115,7 @@ func (r *Area) retireReplicas(v View, w *Writes, o *observedApp, steps []rollout
 		if s.Replica.Number == 0 && succeeded(s) && !release.Prepared {
 			prepare(w, release)
 		}
-		r.fleet.BeginRemoval(v, w, s, retiredBecause(v, o, s))
+		r.retireReplica(v, w, o, s)
 		some = true
 	}
 	return some
@@ -195,6 +196,10 @@ func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 			". To stop the old replica first, repeat the deployment with --unavailable 1", 1)
 	} else {
 		failed.StatusReason = fmt.Sprintf("%s on %s: %s", s.Name, nodeName(v, s), o.failures[culprit])
+		if a.CurrentRelease > 0 { // the next deployment starts from that release
+			failed.StatusReason = strings.Replace(failed.StatusReason,
+				"run muster deploy "+core.AppPath(a)+" --", "repeat the deployment with --", 1)
+		}
 	}
 	failed.StatusReason = model.Printable(failed.StatusReason, model.MaxReasonBytes)
 	w.Release(failed, failed.StatusReason)

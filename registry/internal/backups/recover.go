@@ -3,6 +3,7 @@ package backups
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
@@ -16,6 +17,7 @@ type Recovery struct {
 	App      *model.App
 	Jobs     []*model.VolumeJob // one for each node to which volumes are restored
 	Revision int64
+	Warnings []model.Warning
 }
 
 // RecoverApp gives up the replicas of an app on nodes that are not HEALTHY, and restores their volumes elsewhere. The
@@ -44,6 +46,7 @@ func (r *Area) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recov
 			w.Service(s, "its app is recovered elsewhere")
 			r.fleet.BeginRemoval(v, w, s.Clone(), "its app is recovered elsewhere")
 		}
+		out.Warnings = returnWarnings(v, replicas)
 		out.App = a.Clone()
 		r.apps.WriteChangedApp(w, out.App, "a recovery was requested")
 		return nil, nil
@@ -52,6 +55,27 @@ func (r *Area) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recov
 		return nil, err
 	}
 	return out, nil
+}
+
+// returnWarnings returns a warning for each silent node that would start one of these replicas after a boot.
+func returnWarnings(v View, replicas []*model.Service) []model.Warning {
+	warnings, warned := []model.Warning{}, map[model.NodeUID]bool{}
+	for _, s := range replicas {
+		n := v.NodeByUID(v.AnyInstance(s.InstanceID).NodeUID)
+		release := v.Release(s.Replica.AppID, s.Replica.Release)
+		if n == nil || n.Status == model.Healthy || warned[n.UID] || release != nil && release.Exclusive {
+			continue
+		}
+		warned[n.UID] = true
+		warnings = append(warnings, model.Warning{
+			Code: model.WarnReplicaMayReturn,
+			Message: fmt.Sprintf("if node %s boots and reaches no server, it starts %s again, with its old data",
+				n.ID, s.Name),
+			Avoid:       fmt.Sprintf("keep %s off until it can reach the server", n.ID),
+			Acknowledge: "do nothing: at the first contact, that copy is stopped and its volumes are set aside",
+		})
+	}
+	return warnings
 }
 
 func nothingLost(v View, a *model.App) error {

@@ -57,10 +57,10 @@ func (r *Area) checkNode(v View, set volumes.Set, preferred func(*model.Node) bo
 	ask := fleet.NeedOf(v, i, s)
 	refuse := ask.Refuse
 	ask.Refuse = func(n *model.Node) string { return cmp.Or(refuse(n), lacksRestic(n)) }
-	for c := range fleet.EmptiestNodes(v, ask.Pinned) {
+	for c := range r.fleet.EmptiestNodes(v, ask.Pinned) {
 		if at := ask; preferred(c.Node) {
 			at.Pinned = c.Node.UID
-			if n := scheduler.Choose(at, fleet.EmptiestNodes(v, at.Pinned), r.Opts.Scheduler); n != nil {
+			if n := scheduler.Choose(at, r.fleet.EmptiestNodes(v, at.Pinned), r.Opts.Scheduler); n != nil {
 				return n, nil
 			}
 		}

@@ -48,6 +48,7 @@ func (w answer) replicas(a *model.App) (own bool) {
 	sick, _ := w.sickReplicas(a)
 	for _, s := range sick[:min(len(sick), named)] {
 		w.because("%s is %s: %s", s.Name, w.serviceState(s), w.serviceReason(s))
+		w.adviseOnMemory(w.View.AnyInstance(s.InstanceID))
 		w.look("see %s", string(s.ID), s.Name)
 		own = own || !w.ServiceVerdict(s).Stale
 	}
@@ -101,6 +102,7 @@ func (w answer) recover(a *model.App) {
 				o.Name, o.Backups[0].At.UTC().Format(time.RFC3339))
 		}
 	}
+	affects += "; keep a lost node off until it can reach the server, or it may run its own copy"
 	w.changeApp(a, "Recover "+w.Name, "recover", "if its node or disk will not return: %s", affects)
 }
 

@@ -21,6 +21,7 @@ func (e Explainer) Instance(i *model.Instance) *model.Why {
 		w.Summary += " on " + string(n.ID)
 	}
 	w.Summary += remark(w.Verdict)
+	w.adviseOnMemory(i)
 	w.instance(i, n)
 	w.itsServices(i, n)
 	said := len(w.Because)

@@ -23,6 +23,7 @@ func (e Explainer) Service(s *model.Service) *model.Why {
 		w.Summary += " on " + string(n.ID)
 	}
 	w.Summary += remark(w.Verdict)
+	w.adviseOnMemory(i)
 	switch {
 	case s.Status == model.ServiceRemoved:
 		w.because("%s", s.StatusReason)

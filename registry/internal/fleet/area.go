@@ -1,6 +1,8 @@
 package fleet
 
 import (
+	"sync/atomic"
+
 	"github.com/muster-cloud/muster/registry/internal/access"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -24,6 +26,7 @@ type Area struct {
 	catalog    *catalog.Area
 
 	CheckOutputs checkOutputs
+	sawOveruse   atomic.Bool // since the last PlaceOnFreedMemory, memory beyond a reservation was counted
 }
 
 // Areas are the other areas that this one calls.

@@ -29,7 +29,7 @@ func (r *Area) PendingBecause(scope state.Scope, i *model.Instance, first *int) 
 		return ""
 	}
 	out := []*model.Refusal{}
-	for refusal := range scheduler.Refusals(need, CandidateNodes(v), r.Opts.Scheduler) {
+	for refusal := range scheduler.Refusals(need, r.CandidateNodes(v), r.Opts.Scheduler) {
 		if out = append(out, &refusal); len(out) == limit {
 			break
 		}

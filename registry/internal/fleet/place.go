@@ -22,10 +22,10 @@ const listedRefusals = 100
 const noAddress = "all of its addresses are in use or were in use until recently"
 
 // CandidateNodes walks the nodes that the scheduler considers.
-func CandidateNodes(v View) iter.Seq[scheduler.Candidate] {
+func (r *Area) CandidateNodes(v View) iter.Seq[scheduler.Candidate] {
 	return func(yield func(scheduler.Candidate) bool) {
 		for n := range v.LiveNodes() {
-			if !yield(candidate(n, v.Allocation(n.UID))) {
+			if !yield(r.candidate(v, n, v.Allocation(n.UID))) {
 				return
 			}
 		}
@@ -35,7 +35,8 @@ func CandidateNodes(v View) iter.Seq[scheduler.Candidate] {
 // RequestedSize returns the size of an instance for the scheduler.
 func RequestedSize(i *model.Instance) scheduler.Ask {
 	return scheduler.Ask{
-		CPUPercent: i.CPULimit, MemoryMB: i.MemLimitMB, Image: i.BaseImage, Digest: i.ImageDigest,
+		CPUPercent: i.Reservation().CPUPercent, MemoryMB: i.Reservation().MemoryMB,
+		Image: i.BaseImage, Digest: i.ImageDigest,
 		Selector: i.NodeSelector, Pinned: i.PinnedNode, HasAddress: i.Addr != "",
 		Mounts: volumes.MountsOf(i),
 	}
@@ -82,31 +83,31 @@ func NeedOf(v View, i *model.Instance, services ...*model.Service) scheduler.Ask
 
 // ChooseNode returns the best node for an instance, or why no node fits.
 func (r *Area) ChooseNode(v View, need scheduler.Ask) scheduler.Verdict {
-	if n := scheduler.Choose(need, EmptiestNodes(v, need.Pinned), r.Opts.Scheduler); n != nil {
+	if n := scheduler.Choose(need, r.EmptiestNodes(v, need.Pinned), r.Opts.Scheduler); n != nil {
 		return scheduler.Verdict{Node: n}
 	}
-	return scheduler.Place(need, CandidateNodes(v), r.Opts.Scheduler) // collects the reason of each node
+	return scheduler.Place(need, r.CandidateNodes(v), r.Opts.Scheduler) // collects the reason of each node
 }
 
 // EmptiestNodes walks the schedulable nodes, the emptiest first. With a pinned node it returns only that one.
-func EmptiestNodes(v View, pinned model.NodeUID) iter.Seq[scheduler.Candidate] {
+func (r *Area) EmptiestNodes(v View, pinned model.NodeUID) iter.Seq[scheduler.Candidate] {
 	return func(yield func(scheduler.Candidate) bool) {
 		if pinned != "" {
 			if n := v.LiveNode(string(pinned)); n != nil {
-				yield(candidate(n, v.Allocation(n.UID)))
+				yield(r.candidate(v, n, v.Allocation(n.UID)))
 			}
 			return
 		}
 		for n, u := range v.EmptiestNodes() {
-			if !yield(candidate(n, u)) {
+			if !yield(r.candidate(v, n, u)) {
 				return
 			}
 		}
 	}
 }
 
-func candidate(n *model.Node, u *state.Allocation) scheduler.Candidate {
-	return scheduler.Candidate{Node: n, Used: u.Held, FreeAddresses: network.AddressesPerNode - u.Addresses}
+func (r *Area) candidate(v View, n *model.Node, u *state.Allocation) scheduler.Candidate {
+	return scheduler.Candidate{Node: n, Used: r.taken(v, n, u), FreeAddresses: network.AddressesPerNode - u.Addresses}
 }
 
 // PlaceInstance assigns a node, an address and the first machine name to i, which must be a copy. If no node fits, it
@@ -127,6 +128,7 @@ func (r *Area) ApplyVerdict(v View, i *model.Instance, verdict scheduler.Verdict
 	i.ImageDigest, i.ImageArchitectures = catalog.PinnedImage(v, i)
 	i.NodeUID, i.Addr, i.Reserved = verdict.Node.UID, addr, true
 	i.Status, i.StatusReason, i.QueueDeadline = model.Provisioning, "", nil
+	limitToNode(i, verdict.Node)
 	i.Generation = 1
 	i.Machine = core.MachineName(v, i)
 	return verdict
@@ -134,10 +136,11 @@ func (r *Area) ApplyVerdict(v View, i *model.Instance, verdict scheduler.Verdict
 
 // NoCapacityError returns the error with the reasons why no node fits.
 func NoCapacityError(i *model.Instance, v scheduler.Verdict) *model.Error {
-	limits := fmt.Sprintf("%d %% of a core, %d MiB", i.CPULimit, i.MemLimitMB)
+	size := i.Reservation()
+	limits := fmt.Sprintf("%d %% of a core, %d MiB", size.CPUPercent, size.MemoryMB)
 	kind, smaller := "a "+string(i.Type)+" instance", "choose a smaller type"
 	sized := kind + " (" + limits + ")"
-	if preset, _ := i.Type.Info(); preset.CPULimit != i.CPULimit || preset.MemLimitMB != i.MemLimitMB {
+	if preset, _ := i.Type.Info(); preset.CPULimit != size.CPUPercent || preset.MemLimitMB != size.MemoryMB {
 		sized = "an instance (" + limits + ")"
 		kind, smaller = sized, "request less CPU or memory"
 	}
@@ -160,9 +163,7 @@ func (r *Area) PlacePending(b *state.Batch) {
 	waiting := slices.Collect(b.View.InstancesIn(model.Pending))
 	full := map[string]bool{}
 	for _, i := range waiting {
-		features := core.RequiredFeatures(i, b.View.ServicesOf(i.ID)...)
-		devices := devicesOf(b.View.ServicesOf(i.ID))
-		need := fmt.Sprint(RequestedSize(i), b.View.PortsOf(i.ID), features, devices) // fmt prints maps in sorted order
+		need := needKey(b.View, i)
 		if full[need] {
 			continue
 		}
@@ -178,4 +179,11 @@ func (r *Area) PlacePending(b *state.Batch) {
 		}
 	}
 	b.CapacityFreed = false
+}
+
+// needKey returns a text that is equal for waiting instances with equal requirements.
+func needKey(v View, i *model.Instance) string {
+	services := v.ServicesOf(i.ID)
+	// fmt prints maps in sorted order.
+	return fmt.Sprint(RequestedSize(i), v.PortsOf(i.ID), core.RequiredFeatures(i, services...), devicesOf(services))
 }

@@ -220,5 +220,6 @@ func (b *beats) setUsage(uid model.NodeUID, u *usage) {
 	one := b.make(uid)
 	one.mu.Lock()
 	defer one.mu.Unlock()
+	u.holdPeaks(one.usage)
 	one.usage = u
 }

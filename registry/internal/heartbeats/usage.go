@@ -12,6 +12,29 @@ type usage struct {
 	at       time.Time // with its monotonic part
 	Node     model.Usage
 	Machines map[string]model.Usage
+	Memory   map[string]memoryUse // by machine
+}
+
+// peakHold is the time for which a peak of memory counts as recent.
+const peakHold = 5 * time.Minute
+
+// memoryUse is the memory of a machine without its page cache.
+type memoryUse struct {
+	NowMB, RecentMB int
+	peakAt          time.Time // of RecentMB
+}
+
+// holdPeaks takes over the recent peaks from the previous usage, which may be nil.
+func (u *usage) holdPeaks(before *usage) {
+	if before == nil {
+		return
+	}
+	for machine, now := range u.Memory {
+		if held := before.Memory[machine]; held.RecentMB > now.RecentMB && u.at.Sub(held.peakAt) < peakHold {
+			held.NowMB = now.NowMB
+			u.Memory[machine] = held
+		}
+	}
 }
 
 // newUsage returns the usage in a heartbeat. It corrects or drops invalid values, because a heartbeat is never refused
@@ -25,6 +48,7 @@ func newUsage(in *model.UsageInput, sent *time.Time, at time.Time) *usage {
 		at: at, Machines: make(map[string]model.Usage, min(len(in.Machines), model.MaxMachineUsages)),
 		Node: model.Usage{CPUPercent: max(in.CPUPercent, 0), MemoryMB: max(in.MemoryMB, 0), At: told},
 	}
+	u.Memory = map[string]memoryUse{}
 	for _, m := range in.Machines[:min(len(in.Machines), model.MaxMachineUsages)] {
 		if model.CheckText("machine", m.Machine, model.MaxNameBytes) == nil {
 			used := model.Usage{
@@ -41,6 +65,11 @@ func newUsage(in *model.UsageInput, sent *time.Time, at time.Time) *usage {
 				used.DiskMB, used.DiskAt = m.DiskMB, &measured
 			}
 			u.Machines[m.Machine] = used
+			mb := min(used.MemoryMB, u.Node.MemoryMB) // older agents leave the cache out only for the whole node
+			if m.CacheMB != nil {
+				mb = max(used.MemoryMB-max(*m.CacheMB, 0), 0)
+			}
+			u.Memory[m.Machine] = memoryUse{NowMB: mb, RecentMB: mb, peakAt: at}
 		}
 	}
 	return u

@@ -139,9 +139,11 @@ func (r *Area) ignore(n *model.Node, m *model.InstanceReportInput, why string) {
 // foundOn returns an UNKNOWN instance with a new id for a machine that this registry did not launch. It is kept until
 // an operator decides about it.
 func (r *Area) foundOn(n *model.Node, m *model.InstanceReportInput, id model.InstanceID) *model.Instance {
+	reservation := r.recordedReservation(m)
 	return &model.Instance{
 		ID: id, Name: reportedName(m), NodeUID: n.UID, Machine: m.Machine,
 		Type: model.TypeFor(m.CPULimit, m.MemLimitMB), CPULimit: m.CPULimit, MemLimitMB: m.MemLimitMB,
+		CPUReservation: reservation.CPUPercent, MemReservationMB: reservation.MemoryMB,
 		BaseImage: m.BaseImage, ImageDigest: m.ImageDigest,
 		AddedCapabilities: m.AddedCapabilities, CapabilityMask: m.CapabilityMask,
 		Command: []string{}, EnvNames: []string{}, Labels: model.Map{}, NodeSelector: model.Map{},

@@ -22,14 +22,20 @@ type serviceRecord struct {
 	Announced    bool                     `json:"announced,omitempty"`
 	EnvNames     []string                 `json:"envNames,omitempty"`
 	Service      model.DeployServiceInput `json:"service"`
+	// Reservation is set where the instance reserves less than its limits.
+	Reservation model.Reservation `json:"reservation,omitzero"`
 }
 
 // recordOf returns the record of a service. Validation ensures that it fits into model.MaxRecordBytes.
 func recordOf(v View, s *model.Service) string {
 	restart, drain := s.Restart, s.DrainFor
+	var reservation model.Reservation
+	if i := v.AnyInstance(s.InstanceID); i != nil {
+		reservation = model.Reservation{CPUPercent: i.CPUReservation, MemoryMB: i.MemReservationMB}
+	}
 	text, _ := json.Marshal(serviceRecord{
 		Epoch: v.Meta().Lineage.Label(s.DesiredRevision), Desired: s.Desired, OwnsInstance: s.OwnsInstance,
-		Announced: s.Announced, EnvNames: s.EnvNames,
+		Announced: s.Announced, EnvNames: s.EnvNames, Reservation: reservation,
 		Service: model.DeployServiceInput{
 			Name: s.Name, DeployURL: s.DeployURL, SHA256: s.SHA256, Command: s.Command, User: s.User, Dir: s.Dir,
 			Port: s.Port, Publish: s.Publish, Checks: s.Checks, StopSignal: s.StopSignal,
@@ -98,4 +104,15 @@ func (r *Area) parseRecord(text string, in model.InstanceID) *serviceRecord {
 	}
 	slices.Sort(record.EnvNames)
 	return &record
+}
+
+// recordedReservation returns the reservation in the records of a machine's services; zero: it reserves its limits.
+func (r *Area) recordedReservation(m *model.InstanceReportInput) (out model.Reservation) {
+	for _, s := range m.Services {
+		if record := r.parseRecord(s.Record, m.ID); record != nil {
+			out.CPUPercent = min(max(record.Reservation.CPUPercent, 0), m.CPULimit)
+			out.MemoryMB = min(max(record.Reservation.MemoryMB, 0), m.MemLimitMB)
+		}
+	}
+	return out
 }

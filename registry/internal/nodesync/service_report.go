@@ -85,8 +85,8 @@ func (r *Area) observeService(w *Writes, i *model.Instance, s *model.Service, m 
 	next := s.Clone()
 	now := state.Stamp(r.Opts.Now())
 	next.Status = m.Status
-	// it quotes the log
-	next.StatusReason = model.Printable(core.HideValues(m.Reason, i.Env, s.Env), model.MaxReasonBytes)
+	reason := core.HideValues(m.Reason, i.Env, s.Env) // it quotes the log
+	next.StatusReason = model.Printable(withMemoryAdvice(r.View(), i, reason), model.MaxReasonBytes)
 	if s.Desired == model.WantStopped && m.Status != model.ServiceStopped && m.Status != model.ServiceFailed {
 		next.Status = model.ServiceStopping
 	} else if s.Desired == model.WantStopped {

@@ -15,6 +15,7 @@ const byFree = "free"
 type Allocation struct {
 	uid             model.NodeUID
 	Held            model.Capacity // by instances whose capacity is reserved
+	UnreservedMB    int            // memory that these may use beyond their reservations
 	Addresses       int            // in use, also by instances that are stopped
 	DesiredRevision int64
 	// The newest applied report. Older ones are ignored.
@@ -77,9 +78,10 @@ func (b *Batch) account(before, after *model.Instance) {
 
 func (u *Allocation) add(i *model.Instance) {
 	if i.Reserved {
-		u.Held.CPUPercent += i.CPULimit
-		u.Held.MemoryMB += i.MemLimitMB
+		u.Held.CPUPercent += i.Reservation().CPUPercent
+		u.Held.MemoryMB += i.Reservation().MemoryMB
 		u.Held.Instances++
+		u.UnreservedMB += i.MemLimitMB - i.Reservation().MemoryMB
 	}
 	if i.Status != model.Terminated {
 		u.Addresses++
@@ -89,9 +91,10 @@ func (u *Allocation) add(i *model.Instance) {
 
 func (u *Allocation) remove(i *model.Instance) {
 	if i.Reserved {
-		u.Held.CPUPercent -= i.CPULimit
-		u.Held.MemoryMB -= i.MemLimitMB
+		u.Held.CPUPercent -= i.Reservation().CPUPercent
+		u.Held.MemoryMB -= i.Reservation().MemoryMB
 		u.Held.Instances--
+		u.UnreservedMB -= i.MemLimitMB - i.Reservation().MemoryMB
 	}
 	if i.Status != model.Terminated {
 		u.Addresses--

@@ -1,0 +1,121 @@
+package registry_test
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+func sized(s model.AppSettings) model.DeployAppInput {
+	s.Command, s.StableFor = []string{"serve"}, new(time.Duration)
+	return model.DeployAppInput{Name: "web", AppSettings: s}
+}
+
+func TestSizes_FortyDefaultAppsRunAndUpdate(t *testing.T) {
+	inFarm(t, nil, func(t *testing.T, f *farm) {
+		node := nodeInput("small", 2, 7000)
+		node.Features = model.Features()
+		out, err := f.RegisterNode(ctx, node)
+		same(t, "the error", nil, err)
+		f.nodes = append(f.nodes, out.Node)
+		for release := 1; release <= 2; release++ {
+			for k := range 40 {
+				in := sized(model.AppSettings{})
+				in.Name, in.Env = fmt.Sprint("web", k), model.Map{"V": fmt.Sprint(release)}
+				_, err := f.DeployApp(ctx, in)
+				same(t, "the error", nil, err)
+			}
+			f.pass(10 * time.Second)
+			for a := range f.View().Apps() {
+				same(t, a.Name, fmt.Sprint("RUNNING ", release), fmt.Sprint(a.Status, " ", a.CurrentRelease))
+			}
+		}
+		same(t, "the allocation", model.Capacity{CPUPercent: 200, MemoryMB: 2560, Instances: 40}, *f.Allocated(out.Node))
+	})
+}
+
+func TestSizes_LimitsAndReservations(t *testing.T) {
+	none := new(model.NoLimit)
+	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
+		for want, settings := range map[string]model.AppSettings{
+			"100 512 {5 64}":    {},
+			"25 128 {25 128}":   {Type: new(model.Nano)},
+			"100 32 {5 32}":     {MemLimitMB: new(32)},
+			"200 512 {200 100}": {CPULimit: new(200), MemReservationMB: new(100)},
+			"100 9000 {1 10}":   {MemLimitMB: new(9000), CPUReservation: new(1), MemReservationMB: new(10)},
+			"6400 4096 {5 64}":  {CPULimit: none, MemLimitMB: none},
+			"25 4096 {25 1000}": {Type: new(model.Nano), MemLimitMB: none, MemReservationMB: new(1000)},
+		} {
+			in := sized(settings)
+			in.Replace = true
+			f.runs(in)
+			i := f.Instance(f.first().InstanceID)
+			same(t, "limits and reservation", want, fmt.Sprint(i.CPULimit, i.MemLimitMB, i.Reservation()))
+		}
+		for code, settings := range map[model.Code]model.AppSettings{
+			model.Invalid:    {MemLimitMB: new(100), MemReservationMB: new(101)},
+			model.NoCapacity: {MemLimitMB: none, MemReservationMB: new(5000)},
+		} {
+			_, err := f.DeployApp(ctx, sized(settings))
+			wantCode(t, err, code)
+		}
+	})
+}
+
+func TestSizes_AnOlderAppReservesItsLimits(t *testing.T) {
+	r, err := model.NewRelease(&model.App{Name: "web"}, sized(model.AppSettings{}).AppSettings, nil, nil)
+	same(t, "the error", nil, err)
+	same(t, "the stored reservations", []int{0, 0}, []int{r.CPUReservation, r.MemReservationMB})
+	same(t, "the reservation", model.Reservation{CPUPercent: 100, MemoryMB: 512}, r.Reservation())
+}
+
+func TestSizes_RecentlyUsedMemoryCounts(t *testing.T) {
+	inFarm(t, []int{600}, func(t *testing.T, f *farm) {
+		f.runs(sized(model.AppSettings{}))
+		n, machine := f.nodes[0], f.Instance(f.first().InstanceID).Machine
+		use := func(total, cache int) {
+			_, err := f.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation, Usage: &model.UsageInput{
+				Machines: []model.MachineUsageInput{{Machine: machine, MemoryMB: total, CacheMB: &cache}},
+			}})
+			same(t, "the error", nil, err)
+			time.Sleep(10 * time.Second)
+			synctest.Wait()
+		}
+		use(500, 490)
+		same(t, "free memory beside a page cache", 600-64, f.Free(n).MemoryMB)
+		use(500, 116)
+		same(t, "the share of the limit", 0.75, f.AppStats(ctx)[0].MemoryShare)
+		use(10, 0)
+		same(t, "free memory after a peak", 600-384, f.Free(n).MemoryMB)
+		same(t, "an update", []string{"web-1 WAIT "}, f.planned(model.DeployAppInput{Env: model.Map{"A": "b"}}))
+		in := launch(model.Micro)
+		in.Queue = true
+		waiting := f.launch(t, in)
+		wantStatus(t, f.world, waiting.ID, model.Pending)
+		for range 32 {
+			use(10, 0)
+		}
+		wantStatus(t, f.world, waiting.ID, model.Provisioning)
+	})
+}
+
+func TestSizes_OutOfMemoryNamesTheRemedy(t *testing.T) {
+	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
+		f.runs(webApp(1))
+		for reason, want := range map[string]string{
+			"out of memory: its last line":        "muster deploy web --memory 512M",
+			model.ReasonNodeOutOfMemory:           "muster top",
+			"exited with status 1: out of memory": "muster why svc-1",
+		} {
+			f.alter = func(_ *model.Node, m *model.InstanceReportInput) {
+				s := &m.Services[0]
+				s.Status, s.Health, s.Reason = model.ServiceRestarting, model.HealthBad, reason
+			}
+			f.pass(time.Second)
+			same(t, reason, want, f.WhyApp(ctx, f.Seen(ctx).App("web")).Remedies[0].Command)
+		}
+	})
+}

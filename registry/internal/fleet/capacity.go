@@ -1,0 +1,74 @@
+package fleet
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// taken returns the capacity of a node that placement counts as taken.
+func (r *Area) taken(v View, n *model.Node, u *state.Allocation) model.Capacity {
+	taken := u.Held
+	if u.UnreservedMB == 0 {
+		return taken
+	}
+	for i := range v.InstancesOn(n.UID) {
+		if i.Reserved {
+			taken.MemoryMB += r.CountedMemory(i) - i.Reservation().MemoryMB
+		}
+	}
+	if taken != u.Held {
+		r.sawOveruse.Store(true)
+	}
+	return taken
+}
+
+// CountedMemory returns the larger of the memory that an instance has reserved and has recently used, in MiB.
+func (r *Area) CountedMemory(i *model.Instance) int {
+	return max(i.Reservation().MemoryMB, r.RecentMemory(i))
+}
+
+// RecentMemory returns the memory that an instance has recently used, in MiB; 0 if that is not known.
+func (r *Area) RecentMemory(i *model.Instance) int {
+	if u := r.heartbeats.UsageOf(i.NodeUID); u != nil {
+		return min(u.Memory[i.Machine].RecentMB, i.MemLimitMB)
+	}
+	return 0
+}
+
+// limitToNode replaces model.NoLimit by what the node offers, which agents of every version can apply.
+func limitToNode(i *model.Instance, n *model.Node) {
+	if i.CPULimit == model.NoLimit {
+		i.CPULimit = 100 * n.CPUCount
+	}
+	if i.MemLimitMB == model.NoLimit {
+		i.MemLimitMB = n.MemoryMB
+	}
+	i.Type = model.TypeFor(i.CPULimit, i.MemLimitMB)
+}
+
+// PlaceOnFreedMemory places the waiting instances that fit because others use less memory now. No commit marks that
+// moment, so it has to be called regularly.
+func (r *Area) PlaceOnFreedMemory(ctx context.Context) {
+	if !r.sawOveruse.Swap(false) {
+		return
+	}
+	full, before := map[string]bool{}, r.View()
+	for waiting := range before.InstancesIn(model.Pending) {
+		need := needKey(before, waiting)
+		if full[need] || r.PlaceInstance(r.View(), waiting.Clone()).Node == nil {
+			full[need] = true
+			continue
+		}
+		r.sawOveruse.Store(true) // the commit may fail
+		r.CommitIfChanged(ctx, func(v View, w *Writes) error {
+			if i := v.AnyInstance(waiting.ID); i != nil && i.Status == model.Pending {
+				if placed := i.Clone(); r.PlaceInstance(v, placed).Node != nil {
+					w.Assign(placed, "placed on a node")
+				}
+			}
+			return nil
+		})
+	}
+}

@@ -1,0 +1,32 @@
+package state
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// MemoryAdvice returns what to do about an instance in which the kernel has killed a process for lack of memory, and
+// the command in that text, if any. reason is what the agent has reported.
+func (v View) MemoryAdvice(i *model.Instance, reason string) (text, command string) {
+	var a *model.App
+	unlimited := false
+	for _, s := range v.ServicesOf(i.ID) {
+		if s.Replica != nil {
+			a = v.App(s.Replica.AppID)
+			release := v.Release(s.Replica.AppID, s.Replica.Release)
+			unlimited = release != nil && release.Spec.MemLimitMB == model.NoLimit
+		}
+	}
+	if unlimited || strings.Contains(reason, "node ran out of memory") {
+		return "its node has no memory left; see muster top, and add a node or lower the limits of apps", "muster top"
+	}
+	text = fmt.Sprintf("the limit is %d MiB; to raise it, ", i.MemLimitMB)
+	flag := fmt.Sprintf("--memory %dM", 2*i.MemLimitMB)
+	if a == nil {
+		return text + "use a new instance with " + flag, ""
+	}
+	command = "muster deploy " + appPath(a) + " " + flag
+	return text + "run " + command, command
+}

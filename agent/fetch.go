@@ -32,6 +32,7 @@ func (a *Agent) fetchOnce(ctx context.Context) error {
 	}
 	a.mu.Unlock()
 	a.tasksDue.raise()
+	a.storeDue.raise()
 	if before == nil || before.Epoch != desired.Epoch || before.DesiredRevision != desired.DesiredRevision {
 		a.o.Logger.Info("the desired state changed", "node", a.o.ID,
 			"revision", desired.DesiredRevision, "instances", len(desired.Instances))

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -113,4 +115,18 @@ func (o *Options) reachedAt(listening net.Addr) (string, int, error) {
 		return "", 0, model.InvalidField("advertise", "the agent listens on %s, which is not an address that the server can connect to: set the address of the node with --advertise-addr", listening)
 	}
 	return host, port, nil
+}
+
+// limitTotalMemory keeps all instances together within the memory that the node offers. Even if it offers more than
+// the host has, some memory is left for the agent and the server.
+func (a *Agent) limitTotalMemory(ctx context.Context) {
+	pool, ok := a.o.Driver.(driver.MemoryPool)
+	if !ok {
+		return
+	}
+	ceiling := a.o.MemoryMB
+	if total, err := memory("MemTotal"); err == nil {
+		ceiling = max(min(max(a.o.MemoryMB, total-total/reservePart), total-leastReserve), total/2)
+	}
+	pool.LimitTotalMemory(ctx, a.o.MemoryMB, ceiling)
 }

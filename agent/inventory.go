@@ -158,9 +158,9 @@ func bare(addr string) string {
 func (a *Agent) inventory(ctx context.Context) (*model.ReportInstancesInput, error) {
 	is, _ := a.identity()
 	a.mu.Lock() // before listing: later changes trigger another report
-	told, results := a.state.told, a.resultsLocked()
+	told, results := a.state.fromServer(a.state.told), a.resultsLocked()
 	v := view{
-		desired: a.state.desired, fetched: a.state.fetched,
+		desired: a.state.fromServer(a.state.desired), fetched: a.state.fetched,
 		busy: maps.Clone(a.state.busy), notes: a.notesLocked(), former: is.Former,
 		marks: marks{
 			failed: maps.Clone(a.state.failed), remove: maps.Clone(a.state.remove), revive: maps.Clone(a.state.revive),

@@ -47,7 +47,7 @@ func (a *Agent) mendOne(ctx context.Context, machine string) error {
 		return errors.New("this agent cannot repair records")
 	}
 	a.mu.Lock()
-	desired := a.state.desired
+	desired := a.state.fromServer(a.state.desired)
 	a.mu.Unlock()
 	if desired == nil {
 		return errors.New("the server has not sent the settings of the instance yet")

@@ -103,7 +103,7 @@ func (a *Agent) retire(machines []driver.Status) (remove func() error) {
 		used[m.Spec.ImageDigest] = true
 	}
 	a.mu.Lock()
-	known := a.state.desired != nil
+	known := a.state.fromServer(a.state.desired) != nil
 	if known {
 		for _, w := range a.state.desired.Instances {
 			if w.Desired != model.WantTerminated {

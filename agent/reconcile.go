@@ -184,8 +184,8 @@ func (a *Agent) settleLocked(all map[string]*place) bool {
 			delete(a.state.remove, machine)
 		}
 	}
-	if a.state.desired == nil {
-		return false // only the assignments tell which machines to start again
+	if a.state.fromServer(a.state.desired) == nil {
+		return false // only the server's assignments tell which machines to start again
 	}
 	before := len(a.state.revive)
 	maps.DeleteFunc(a.state.revive, func(machine string, _ bool) bool { return !reviving[machine] })

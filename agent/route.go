@@ -72,7 +72,11 @@ func (a *Agent) routeOnce(ctx context.Context) error {
 	is, _ := a.identity()
 	a.mu.Lock()
 	registered, peers, tag := a.state.registered, a.state.peers, a.state.peersTag
+	offline := a.state.offline
 	a.mu.Unlock()
+	if !registered && peers == nil && offline != nil && offline.Peers != nil {
+		return a.o.Router.Route(ctx, offline.Peers)
+	}
 	if !registered {
 		return nil // registering raises routeDue
 	}
@@ -88,6 +92,7 @@ func (a *Agent) routeOnce(ctx context.Context) error {
 		a.mu.Lock()
 		a.state.peers = peers
 		a.mu.Unlock()
+		a.storeDue.raise()
 	}
 	return a.o.Router.Route(ctx, peers)
 }

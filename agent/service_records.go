@@ -64,6 +64,9 @@ func recordsIn(desired *model.Assignments) serviceRecords {
 func (a *Agent) storeRecords(desired *model.Assignments) {
 	records := recordsIn(desired)
 	a.mu.Lock()
+	if a.state.fromServer(desired) == nil {
+		records = a.state.records // an offline plan has only some of the services
+	}
 	same := maps.Equal(a.state.records, records)
 	a.state.records = records
 	a.mu.Unlock()
@@ -90,7 +93,7 @@ const maxRecords = maxOutputs + 192<<10
 // that it knows only from records, as PENDING. This says nothing about their processes.
 func (a *Agent) withRecords(reports []model.InstanceReportInput) {
 	a.mu.Lock()
-	records, started := a.state.records, a.state.told == nil
+	records, started := a.state.records, a.state.fromServer(a.state.told) == nil
 	a.mu.Unlock()
 	total := 0
 	for k := range reports {

@@ -80,6 +80,9 @@ func (m *meter) read(ctx context.Context, stats driver.Stats) (*model.UsageInput
 
 func machineUsage(name string, u driver.Usage, percent float64) model.MachineUsageInput {
 	in := model.MachineUsageInput{Machine: name, CPUPercent: percent, MemoryMB: mebibytes(u.Memory)}
+	if u.Cache > 0 {
+		in.CacheMB = new(int(u.Cache >> 20))
+	}
 	if u.MemoryPeak > 0 {
 		peak := mebibytes(u.MemoryPeak)
 		in.MemoryPeakMB = &peak

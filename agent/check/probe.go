@@ -21,6 +21,8 @@ type Probe struct {
 	// Dial connects from the network of the instance. After driver.ErrNotFound or CONFLICT, the check is UNKNOWN,
 	// because the instance was not reached. Default: connect from this process.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Listeners returns where the instance listens, to explain a refused connection. Default: it is not explained.
+	Listeners func(ctx context.Context) ([]netip.AddrPort, error)
 	// Exec runs a command in the service's instance and returns after all of its processes have ended, also when ctx
 	// ends. Default: commands cannot be run.
 	Exec func(ctx context.Context, command []string, output io.Writer) (driver.Exit, error)
@@ -86,10 +88,12 @@ func (p *Probe) address(c model.Check) string {
 }
 
 func (p *Probe) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if p.Dial == nil {
-		return new(net.Dialer).DialContext(ctx, network, address)
+	dial := p.Dial
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
 	}
-	return p.Dial(ctx, network, address)
+	conn, err := dial(ctx, network, address)
+	return conn, p.explainRefusal(ctx, address, err)
 }
 
 // failed returns the outcome for an error: CRITICAL, or UNKNOWN if the instance was not reached.

@@ -147,6 +147,9 @@ func (u *unit) probe(w wanted) check.Probe {
 			return dialer.DialMachine(ctx, w.machine, network, address)
 		}
 	}
+	if host, ok := u.m.o.Driver.(driver.Listeners); ok {
+		p.Listeners = func(ctx context.Context) ([]netip.AddrPort, error) { return host.Listeners(ctx, w.machine) }
+	}
 	if runner, ok := u.m.o.Driver.(driver.Exec); ok {
 		p.Exec, p.HealthCheck = w.runsCheck(runner, nil), w.runsCheck(runner, w.service.Env)
 	}
@@ -248,6 +251,9 @@ func worst(results []model.CheckResult) (model.ServiceHealth, string) {
 	for _, r := range results {
 		if n := rank[r.Status]; n > worst {
 			worst, reason = n, "its check "+r.Name+" is "+string(r.Status)
+			if where := check.ListensElsewhere(r.Output); where != "" && r.Status == model.CheckCritical {
+				reason += ": " + where
+			}
 		}
 	}
 	return healths[worst], reason

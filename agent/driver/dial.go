@@ -3,6 +3,7 @@ package driver
 import (
 	"context"
 	"net"
+	"net/netip"
 )
 
 // Dialer is the optional ability to open connections from inside a machine's network.
@@ -10,4 +11,10 @@ type Dialer interface {
 	// DialMachine connects from inside the machine's network to an IP address and a port. ErrNotFound: the machine does
 	// not exist; CONFLICT: it does not run.
 	DialMachine(ctx context.Context, machine, network, address string) (net.Conn, error)
+}
+
+// Listeners is the optional ability to tell where the processes of a machine accept connections.
+type Listeners interface {
+	// Listeners returns the TCP addresses on which they listen. It has the errors of DialMachine.
+	Listeners(ctx context.Context, machine string) ([]netip.AddrPort, error)
 }

@@ -15,5 +15,6 @@ type Stats interface {
 type Usage struct {
 	CPU        time.Duration // total since its start, of all cores
 	Memory     int64         // bytes, including the page cache
+	Cache      int64         // the part of Memory that the kernel can reclaim
 	MemoryPeak int64         // highest Memory so far, in bytes; 0: the kernel does not report it
 }

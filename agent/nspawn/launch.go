@@ -117,6 +117,7 @@ func (d *Driver) start(ctx context.Context, m machine, lock *os.File) (*os.File,
 	if err := launcher.prepare(r); err != nil {
 		return nil, fmt.Errorf("prepare the cgroup of %s: %w", m.name, err)
 	}
+	d.limitPool(ctx, r)
 	m.at(failpoint.LaunchGroups)
 	if err := ctx.Err(); err != nil {
 		return nil, err

@@ -85,12 +85,11 @@ func isProcessGroup(name string) bool { return strings.HasPrefix(name, processGr
 
 // killMessage says whether the instance or the whole node had no memory left.
 func killMessage(r record) string {
-	limit := int64(r.Spec.MemoryMB) << 20
-	if u, err := r.Group.Usage(); err == nil && u.MemoryPeak > 0 && u.MemoryPeak < limit-limit/20 {
+	if r.Group.StayedBelowLimit() {
 		return fmt.Sprintf("the kernel killed a process in instance %s because the node ran out of memory, although the instance used less than its limit of %d MiB: "+
-			"start the agent with a smaller --memory, or move other programs to another machine",
+			"lower the limits of apps, or move apps or other programs to another machine",
 			r.Spec.Instance, r.Spec.MemoryMB)
 	}
 	return fmt.Sprintf("the kernel killed a process in instance %s, which needed more memory than its limit of %d MiB: "+
-		"reduce its memory use (run fewer workers), or launch it with a larger type", r.Spec.Instance, r.Spec.MemoryMB)
+		"reduce its memory use (run fewer workers), or raise its --memory", r.Spec.Instance, r.Spec.MemoryMB)
 }

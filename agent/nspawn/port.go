@@ -1,11 +1,16 @@
 package nspawn
 
 import (
-	"bufio"
+	"context"
+	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"os"
+	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -18,34 +23,47 @@ func portIsFree(leader process, port int) error {
 	if port == 0 {
 		return nil
 	}
-	for _, family := range []string{"tcp", "tcp6"} {
-		listening, err := listensAt(fmt.Sprintf("/proc/%d/net/%s", leader.PID, family), port)
-		switch {
-		case errors.Is(err, fs.ErrNotExist): // no IPv6, or the machine has ended
-		case err != nil:
-			return err
-		case listening:
-			return fmt.Errorf("port %d: %w", port, errPortTaken)
-		}
+	all, err := listenersOf(leader)
+	if slices.ContainsFunc(all, func(at netip.AddrPort) bool { return int(at.Port()) == port }) {
+		return fmt.Errorf("port %d: %w", port, errPortTaken)
 	}
-	return nil
+	return err
 }
 
-// listensAt searches a table of sockets for a listening port. In the format of proc(5), the second field is the local
-// address and port in hex digits, and the fourth is the state, where 0A means listening.
-func listensAt(table string, port int) (bool, error) {
-	file, err := os.Open(table)
+// Listeners implements driver.Listeners.
+func (d *Driver) Listeners(ctx context.Context, name string) ([]netip.AddrPort, error) {
+	_, p, err := d.runningMachine(ctx, name)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	defer file.Close()
-	suffix := fmt.Sprintf(":%04X", port)
-	lines := bufio.NewScanner(file)
-	for lines.Scan() {
-		fields := strings.Fields(lines.Text())
-		if len(fields) > 3 && fields[3] == "0A" && strings.HasSuffix(fields[1], suffix) {
-			return true, nil
+	return listenersOf(p.Leader)
+}
+
+// listenersOf reads the tables of TCP sockets in the network of a process. In the format of proc(5), the second field
+// is the local address, and the fourth is the state, where 0A means listening.
+func listenersOf(leader process) (all []netip.AddrPort, err error) {
+	for _, family := range []string{"tcp", "tcp6"} {
+		table, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", leader.PID, family))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // no IPv6, or the machine has ended
+			return nil, err
+		}
+		for line := range strings.Lines(string(table)) {
+			if fields := strings.Fields(line); len(fields) > 3 && fields[3] == "0A" {
+				all = append(all, parseSocketAddress(fields[1]))
+			}
 		}
 	}
-	return false, lines.Err()
+	return all, nil
+}
+
+// parseSocketAddress parses ADDRESS:PORT as the kernel writes it: in hex digits, the address as native 32-bit words.
+func parseSocketAddress(text string) netip.AddrPort {
+	host, digits, _ := strings.Cut(text, ":")
+	raw, _ := hex.DecodeString(host)
+	for word := raw; len(word) >= 4; word = word[4:] {
+		binary.NativeEndian.PutUint32(word, binary.BigEndian.Uint32(word))
+	}
+	addr, _ := netip.AddrFromSlice(raw)
+	port, _ := strconv.ParseUint(digits, 16, 16)
+	return netip.AddrPortFrom(addr.Unmap(), uint16(port))
 }

@@ -30,7 +30,7 @@ func (d *Driver) Stats(ctx context.Context) (map[string]driver.Usage, error) {
 		if err != nil {
 			continue // it has just ended
 		}
-		used[name] = driver.Usage{CPU: u.CPU, Memory: u.Memory, MemoryPeak: u.MemoryPeak}
+		used[name] = driver.Usage{CPU: u.CPU, Memory: u.Memory, Cache: u.Cache, MemoryPeak: u.MemoryPeak}
 	}
 	return used, nil
 }

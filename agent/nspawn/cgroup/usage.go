@@ -14,6 +14,7 @@ import (
 type Usage struct {
 	CPU        time.Duration // total so far, including processes that have ended
 	Memory     int64         // bytes, including the page cache
+	Cache      int64         // the part of Memory that the kernel can reclaim
 	MemoryPeak int64         // highest Memory so far; 0: the kernel does not report it
 }
 
@@ -29,6 +30,7 @@ func (g Group) Usage() (u Usage, err error) {
 	if u.Memory, err = number(filepath.Join(dir, current)); err != nil {
 		return u, fmt.Errorf("read the memory usage: %w", err)
 	}
+	u.Cache = min(g.pageCache(), u.Memory)
 	if u.MemoryPeak, err = number(filepath.Join(dir, peak)); errors.Is(err, os.ErrNotExist) {
 		err = nil // before Linux 5.19
 	}

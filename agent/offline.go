@@ -1,0 +1,167 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/google/renameio/v2"
+
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/model"
+)
+
+// offlineName is the file with the offlinePlan in a state directory. It has secrets.
+const offlineName = "offline.json"
+
+// offlinePlan is what a node starts when it boots and reaches no server.
+type offlinePlan struct {
+	Node   model.NodeUID `json:"node"`
+	BootID string        `json:"bootId"` // in which the server sent it
+	// Assignments has no epoch and no revision, and nothing to stop or delete.
+	Assignments model.Assignments `json:"assignments"`
+	Peers       *model.Peers      `json:"peers"`
+}
+
+// fromServer returns the assignments, or nil if they are those of the offline plan. These are old and incomplete, so
+// nothing may be reported, forgotten or deleted because of them.
+func (s *state) fromServer(assignments *model.Assignments) *model.Assignments {
+	if s.offline != nil && assignments == &s.offline.Assignments {
+		return nil
+	}
+	return assignments
+}
+
+// keepOfflinePlan applies the stored plan if no assignments arrive in time, and stores each new one.
+func (a *Agent) keepOfflinePlan(ctx context.Context) error {
+	path := filepath.Join(a.o.StateDir, offlineName)
+	if a.o.StartOfflineAfter <= 0 {
+		a.deleteOfflinePlan(path)
+		return nil
+	}
+	late := time.After(a.o.StartOfflineAfter)
+	for ctx.Err() == nil {
+		select {
+		case <-late:
+			if err := a.startOffline(ctx, path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				a.o.Logger.Error("nothing can be started without the server", "file", path, "err", err)
+			}
+		case <-a.storeDue:
+		case <-ctx.Done():
+		}
+		a.storeOfflinePlan(path)
+	}
+	return nil
+}
+
+// storeOfflinePlan writes the plan if it has changed. If that fails, it deletes the outdated one.
+func (a *Agent) storeOfflinePlan(path string) {
+	is, _ := a.identity()
+	a.mu.Lock()
+	desired, peers := a.state.fromServer(a.state.desired), a.state.peers
+	a.mu.Unlock()
+	if desired == nil {
+		return
+	}
+	plan := offlinePlan{Node: is.UID, BootID: a.o.BootID, Assignments: offlinePart(desired), Peers: peers}
+	if len(plan.Assignments.Instances) == 0 {
+		a.deleteOfflinePlan(path)
+		return
+	}
+	text, err := json.Marshal(plan)
+	if stored, _ := os.ReadFile(path); err == nil && !bytes.Equal(stored, text) {
+		err = errors.Join(renameio.WriteFile(path, text, 0o600, renameio.WithTempDir(a.o.StateDir)),
+			replace.SyncDir(a.o.StateDir))
+	}
+	if err != nil {
+		a.o.Logger.Warn("after a boot, instances will wait for the server", "file", path, "err", err)
+		a.deleteOfflinePlan(path)
+	}
+}
+
+func (a *Agent) deleteOfflinePlan(path string) {
+	err := os.Remove(path)
+	if err == nil {
+		err = replace.SyncDir(a.o.StateDir)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		a.o.Logger.Warn("outdated assignments cannot be deleted", "file", path, "err", err)
+	}
+}
+
+// offlinePart returns the instances and services that may be started without the server.
+func offlinePart(desired *model.Assignments) model.Assignments {
+	part := model.Assignments{Subnet: desired.Subnet, Volumes: desired.Volumes}
+	unsettled := func(m model.VolumeMount) bool { return m.Name != "" && !isSettledVolume(desired, m.Name) }
+	for _, w := range desired.Instances {
+		if !w.StartsOffline || w.Desired != model.WantRunning || w.Ended || slices.ContainsFunc(w.Volumes, unsettled) {
+			continue
+		}
+		instance := *w
+		instance.Drain = 0
+		instance.Services = nil
+		for _, s := range w.Services {
+			if s.Desired == model.WantRunning && !s.Ended {
+				service := *s
+				service.Drain = 0
+				service.Record = ""
+				instance.Services = append(instance.Services, &service)
+			}
+		}
+		if !w.Idle || len(instance.Services) > 0 {
+			part.Instances = append(part.Instances, &instance)
+		}
+	}
+	return part
+}
+
+// isSettledVolume reports whether a volume has a confirmed id, and was neither moved nor removed.
+func isSettledVolume(desired *model.Assignments, name string) bool {
+	confirmed := func(o *model.VolumeAssignment) bool { return o.Name == name && o.ID != "" && !o.Superseded }
+	return slices.ContainsFunc(desired.Volumes, confirmed) && !slices.Contains(desired.RemoveVolumes, name)
+}
+
+// startOffline makes the stored plan the desired state, unless a server has sent assignments in this boot. It starts
+// only machines that the boot has ended, and adopts those that an earlier agent has started in the same way.
+func (a *Agent) startOffline(ctx context.Context, path string) error {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	var plan offlinePlan
+	if err := json.Unmarshal(text, &plan); err != nil {
+		return err
+	}
+	if is, _ := a.identity(); plan.Node != is.UID || plan.BootID == a.o.BootID {
+		return nil
+	}
+	machines, err := a.o.Driver.List(ctx)
+	if err != nil {
+		return err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.state.desired != nil {
+		return nil
+	}
+	ran := map[string]bool{}
+	for _, m := range machines {
+		ran[m.Spec.Machine] = m.Damage == "" && (a.state.revive[m.Spec.Machine] || m.Cut || m.State != driver.Exited)
+	}
+	desired := &plan.Assignments
+	desired.Instances = slices.DeleteFunc(desired.Instances, func(w *model.Assignment) bool { return !ran[w.Machine] })
+	a.state.offline = &plan
+	a.state.desired, a.state.fetched = desired, time.Now()
+	a.o.Logger.Warn("no server has answered since the boot; starting what the node ran",
+		"node", a.o.ID, "instances", len(desired.Instances))
+	a.routeDue.raise()
+	a.passDue.raise()
+	return nil
+}

@@ -12,7 +12,7 @@ func TestClusterHealth_SaysWhyItIsDegraded(t *testing.T) {
 			{"code": "DISK_LOW", "objects": [], "count": 0, "message": "condition DISK_LOW"},
 			{"code": "FAILED", "objects": ["i-3", "i-4"], "count": 2, "message": "instances i-3, i-4 are FAILED"}
 		]}}`
-	data := map[string]string{"ReadClusterHealth": health, "ReadLastBackup": `{"clusterHealth": {}}`, "ListServers": `{}`}
+	data := map[string]string{"ReadClusterHealth": health, "ReadLastBackup": `{"clusterHealth": {}}`, "ListServers": `{}`, "ListApps": `{}`}
 	code, out, said := answers(t, data, "cluster", "health")
 	const want = "because:      condition DISK_LOW\nbecause:      instances i-3, i-4 are FAILED; see muster why i-3\n"
 	if code != 8 || said != "" || !strings.Contains(out, want) {

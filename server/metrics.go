@@ -3,6 +3,7 @@ package server
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -12,14 +13,14 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// emit receives a value of a metric, and the value of its label if it has one.
+// emit receives a value of a metric, and the values of its labels.
 type emit func(value float64, label ...string)
 
 // metric is a metric that is read at each scrape.
 type metric struct {
 	name, help string
 	kind       prometheus.ValueType
-	label      string // empty: no label
+	label      string // names, separated by ", "; empty: no label
 	read       func(emit)
 }
 
@@ -30,6 +31,7 @@ func (t *term) metrics() http.Handler {
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		newCollector(t.metricList()),
+		appCollector{t.registry.AppStats},
 	)
 	all := promhttp.HandlerFor(own, promhttp.HandlerOpts{Registry: own})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -41,7 +43,7 @@ func (t *term) metrics() http.Handler {
 	})
 }
 
-// metricList returns all metrics of muster.
+// metricList returns all metrics of muster, except those of apps.
 func (t *term) metricList() []metric {
 	return slices.Concat(t.ownMetrics(), t.discovery.metrics(), t.members.metrics())
 }
@@ -144,7 +146,7 @@ func newCollector(metrics []metric) *collector {
 	for _, m := range metrics {
 		var labels []string
 		if m.label != "" {
-			labels = []string{m.label}
+			labels = strings.Split(m.label, ", ")
 		}
 		c.descs = append(c.descs, prometheus.NewDesc(m.name, m.help, labels, nil))
 	}

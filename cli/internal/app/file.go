@@ -25,8 +25,10 @@ func readAppFile(
 		model.RolloutSettings
 		model.BackupSettings
 		spec.LimitKeys
+		ReservationKeys
 	}
 	rules := spec.InputFileRules()
+	addSizeRules(rules)
 	maps.Copy(rules, map[string]yamlfile.Field{
 		"project": {Example: model.DefaultProject}, "replicas": {Example: "3"}, "deadline": {Example: "5m"},
 		"backupEvery": {Example: "1h"}, "verifyEvery": {Example: "24h"}, "backupPause": {Example: "30s"},
@@ -39,7 +41,7 @@ func readAppFile(
 		return in, "", nil, err
 	}
 	var cpu, memory, disk int
-	if err := content.ApplyTo(file, &cpu, &memory, &disk); err != nil {
+	if err := cmp.Or(content.ApplyTo(file, &cpu, &memory, &disk), content.copyReservations(file, s)); err != nil {
 		return in, "", nil, err
 	}
 	for setting, limit := range map[**int]int{&s.CPULimit: cpu, &s.MemLimitMB: memory, &s.DiskLimitMB: disk} {

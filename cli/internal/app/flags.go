@@ -28,6 +28,7 @@ type appFlags struct {
 	beforeDeploy                 string
 	removeEnv, reset             []string
 	temporary, acknowledge       []string
+	size                         sizeFlags
 	backup                       appBackupFlags
 	exclusive, onePerNode        bool
 	plan, pull                   bool
@@ -38,8 +39,7 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 	shared := pflag.NewFlagSet("", pflag.ContinueOnError)
 	d.service.Declare(shared)
 	usages := map[string]string{
-		"type": "`TYPE` of a replica, which sets CPU and memory: NANO, MICRO, SMALL, MEDIUM or LARGE; " +
-			"default for a new app: SMALL",
+		"type":  "`TYPE` of a replica, which limits and reserves CPU and memory: NANO, MICRO, SMALL, MEDIUM or LARGE",
 		"image": "`IMAGE` to run: a name, or a reference such as nginx:1.27; default for a new app: minimal",
 		"node":  "the only `NODE` for the replicas, by id or uid",
 		"volume": "volume that all replicas mount, as `NAME:/PATH` or /HOST/PATH:/PATH; append :ro for read-only, " +
@@ -50,14 +50,14 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 		"drain-for":  "time that a replica continues to run after it was withdrawn; default for a new app: 5s",
 		"restart": "`WHEN` to restart a replica after it exits: always, on-failure or never; " +
 			"default for a new app: always",
-		"restart-attempts": "maximum `NUMBER` of restarts in --restart-window; -1 for no limit (default for a new app)",
+		"restart-attempts": "maximum `NUMBER` of restarts in --restart-window; default for a new app: -1, which is no limit",
 		"file":             "`FILE` with the whole specification, as YAML; -: standard input",
 		"request-id":       "idempotency `KEY`: a repeated request with the same key returns the same release",
 	}
 	general := strings.NewReplacer("the new instance", "a replica", "the service", "a replica",
 		"if unset,", "default for a new app:")
 	shared.VisitAll(func(flag *pflag.Flag) {
-		if !slices.Contains([]string{"instance", "queue", "wait", "wait-timeout"}, flag.Name) {
+		if !slices.Contains([]string{"instance", "queue", "cpus", "memory", "wait", "wait-timeout"}, flag.Name) {
 			flag.Usage = cmp.Or(usages[flag.Name], general.Replace(flag.Usage))
 			f.AddFlag(flag)
 		}
@@ -82,6 +82,7 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 		"`PATH` of an image's VOLUME whose files may end with each replica, or none; may be repeated; "+
 			"default for a new app: /tmp")
 	f.StringSliceVar(&d.acknowledge, "acknowledge", nil, "`CODE` of a warning to omit; may be repeated")
+	d.size.declare(f)
 	d.backup.declare(f)
 	f.StringSliceVar(&d.removeEnv, "remove-env", nil, "`NAME` of a variable to remove; may be repeated")
 	f.StringSliceVar(&d.reset, "reset", nil,
@@ -162,8 +163,7 @@ func (d *appFlags) instance(in *model.DeployAppInput) (err error) {
 	if f.Changed("type") {
 		in.Type, in.CPULimit, in.MemLimitMB = new(model.InstanceType(strings.ToUpper(n.Size))), nil, nil
 	}
-	set(f, "cpus", &in.CPULimit, n.CPU)
-	set(f, "memory", &in.MemLimitMB, n.Memory)
+	d.size.applyTo(f, &in.AppSettings)
 	set(f, "disk", &in.DiskLimitMB, n.Disk)
 	set(f, "node", &in.NodeID, n.Node)
 	if f.Changed("label") {

@@ -22,7 +22,8 @@ volumes, and wait until they run. What was written after those backups is not th
 also recovers an app whose volume is missing because its disk is lost.
 
 If the lost node returns, its replicas are stopped. Its volumes are renamed and kept, so
-that you can copy newer data from them.`
+that you can copy newer data from them. If it boots and reaches no server, it runs its old
+replicas until it does, unless the app is exclusive.`
 
 // recoverPatience limits the wait for the replicas after their volumes were restored.
 const recoverPatience = 30 * time.Minute
@@ -56,6 +57,7 @@ func recoverApp(ctx context.Context, cli *kit.CLI, in model.RecoverAppInput, det
 	if err != nil {
 		return err
 	}
+	volume.PrintWarnings(cli, recovery.Warnings)
 	var failure error
 	jobs := make([]*model.VolumeJob, len(recovery.Jobs))
 	for k := range jobs {
@@ -74,6 +76,6 @@ func recoverApp(ctx context.Context, cli *kit.CLI, in model.RecoverAppInput, det
 		return &exit.WaitError{Text: failure.Error() + "; if the backup is the cause, choose another one with --backup"}
 	}
 	failure = awaitApp(ctx, cli, &wait, kit.WaitFlags{Wanted: !detach, Timeout: recoverPatience})
-	out := map[string]any{"app": wait.App, "jobs": volume.WithTextDurations(jobs)}
+	out := map[string]any{"app": wait.App, "jobs": volume.WithTextDurations(jobs), "warnings": recovery.Warnings}
 	return errors.Join(failure, cli.PrintResult(out, func(w io.Writer) { printApps(cli, w, []*client.App{wait.App}) }))
 }

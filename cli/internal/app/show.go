@@ -65,7 +65,7 @@ func printApps(cli *kit.CLI, w io.Writer, apps []*client.App) {
 
 // addApp adds a row for an app; note is appended to its status.
 func addApp(t *output.Table, o *client.App, note string) {
-	t.AddRow(output.AppPath(o), string(o.Status)+note, fmt.Sprintf("%d/%d", o.ReadyReplicas, o.Replicas),
+	t.AddRow(output.AppPath(o), output.AppState(o)+note, fmt.Sprintf("%d/%d", o.ReadyReplicas, o.Replicas),
 		releaseText(o),
 		phrase.Ago(time.Now(), o.CreatedAt), o.StatusReason)
 }
@@ -129,7 +129,7 @@ func appShowCommand(cli *kit.CLI) *cobra.Command {
 func printApp(cli *kit.CLI, w io.Writer, d appDetails) {
 	o := d.App
 	shown := []string{
-		"id", string(o.ID), "name", o.Name, "project", o.Project, "status", string(o.Status), "reason", o.StatusReason,
+		"id", string(o.ID), "name", o.Name, "project", o.Project, "status", output.AppState(o), "reason", o.StatusReason,
 		"replicas", fmt.Sprintf("%d of %d ready", o.ReadyReplicas, o.Replicas), "release", releaseText(o),
 		"rollout", fmt.Sprintf("surge %d, unavailable %d, deadline %s",
 			o.Rollout.Surge, o.Rollout.Unavailable, output.FormatDuration(o.Rollout.Deadline)),
@@ -204,7 +204,8 @@ func releaseFields(r *client.Release) []string {
 		"command", output.QuoteCommand(s.Command),
 		"before deploy", output.QuoteCommand(r.BeforeDeploy), "environment", strings.Join(r.EnvNames, ", "),
 		"user", s.User, "directory", s.Dir,
-		"size", fmt.Sprintf("%d%% of a core, %d MiB", s.CPULimit, s.MemLimitMB),
+		"size", sizeText(s.CPULimit, s.MemLimitMB),
+		"reserves", sizeText(r.Reservation.CPUPercent, r.Reservation.MemoryMB),
 		"disk MiB", output.FormatPositive(s.DiskLimitMB),
 		"volumes", strings.Join(volumes, ", "), "temporary", strings.Join(r.TemporaryVolumes, ", "),
 		"capabilities", strings.Join(s.Capabilities, ", "),

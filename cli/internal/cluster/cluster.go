@@ -24,7 +24,8 @@ each status, conditions that need attention, and the state of the brake. The bra
 pruning while so many nodes are silent that the cause is probably the network or the
 server.
 
-The exit code is 0 when the cluster is HEALTHY and 8 when it is DEGRADED.`
+The exit code is 0 when the cluster is HEALTHY and 8 when it is DEGRADED. Apps that have
+a problem are listed too, but only with --apps do they make the exit code 8.`
 
 // Command returns `muster cluster`.
 func Command(cli *kit.CLI) *cobra.Command {
@@ -32,16 +33,19 @@ func Command(cli *kit.CLI) *cobra.Command {
 }
 
 func clusterHealthCommand(cli *kit.CLI) *cobra.Command {
-	return &cobra.Command{
+	countApps := false
+	c := &cobra.Command{
 		Use:   "health",
 		Short: "Show the health of the cluster",
 		Long:  clusterHealthLong,
 		Args:  kit.ExactArgs(0, "no arguments"),
-		RunE:  func(c *cobra.Command, _ []string) error { return showHealth(c.Context(), cli) },
+		RunE:  func(c *cobra.Command, _ []string) error { return showHealth(c.Context(), cli, countApps) },
 	}
+	c.Flags().BoolVar(&countApps, "apps", false, "exit with 8 also if an app has a problem")
+	return c
 }
 
-func showHealth(ctx context.Context, cli *kit.CLI) error {
+func showHealth(ctx context.Context, cli *kit.CLI, countApps bool) error {
 	c, err := cli.Connect()
 	if err != nil {
 		return err
@@ -55,21 +59,26 @@ func showHealth(ctx context.Context, cli *kit.CLI) error {
 		last = nil // older servers don't report backups
 	}
 	servers, _ := c.Servers(ctx) // older servers list none
-	known := &clusterHealth{h, last, servers}
+	apps, err := readAppHealth(ctx, c)
+	if err != nil && (countApps || model.CodeOf(err) != model.Invalid) { // the oldest servers have no apps
+		return err
+	}
+	known := &clusterHealth{h, last, servers, apps}
 	if err := cli.PrintResult(known, func(w io.Writer) { printHealth(cli, w, known) }); err != nil {
 		return err
 	}
-	if h.Status != model.ClusterHealthy {
+	if h.Status != model.ClusterHealthy || countApps && len(apps.AppProblems) > 0 {
 		return exit.Status(exit.Degraded)
 	}
 	return nil
 }
 
-// showHealth is the output of muster cluster health.
+// clusterHealth is the output of muster cluster health.
 type clusterHealth struct {
 	*client.ClusterHealth
 	LastBackup *model.Backup   `json:"lastBackup"`
 	Servers    []*model.Server `json:"servers,omitempty"`
+	appHealth
 }
 
 // serversText names the servers with their states, or returns "" for a single one.
@@ -103,6 +112,9 @@ func printHealth(cli *kit.CLI, w io.Writer, h *clusterHealth) {
 	if text := serversText(h.Servers); text != "" {
 		shown = append(shown, "servers", text)
 	}
+	if len(h.Apps) > 0 {
+		shown = append(shown, "apps", tally(h.Apps))
+	}
 	shown = append(
 		shown,
 		"nodes", tally(h.Nodes), "instances", tally(h.Instances),
@@ -120,6 +132,7 @@ func printHealth(cli *kit.CLI, w io.Writer, h *clusterHealth) {
 		t.Print(w)
 	}
 	node.PrintConditions(cli, w, h.NodeConditions)
+	printAppProblems(cli, w, h.AppProblems)
 }
 
 // degradedText returns a reason with the command that explains its first object.

@@ -29,14 +29,29 @@ func (v Amount) Set(text string) (err error) {
 }
 
 // ParseCPUs parses a number of cores, such as 1.5, and returns it as the nearest percentage of one core.
-func ParseCPUs(text string) (int, error) {
+func ParseCPUs(text string) (int, error) { return parseCores(text, model.MinCPULimit) }
+
+// ParseReservedCPUs is like ParseCPUs for a reservation, which may be smaller than any limit.
+func ParseReservedCPUs(text string) (int, error) { return parseCores(text, 1) }
+
+// OrNoLimit returns a parser that also accepts the word none, as model.NoLimit.
+func OrNoLimit(parse func(string) (int, error)) func(string) (int, error) {
+	return func(text string) (int, error) {
+		if strings.EqualFold(text, "none") {
+			return model.NoLimit, nil
+		}
+		return parse(text)
+	}
+}
+
+func parseCores(text string, leastPercent float64) (int, error) {
 	text = strings.TrimSpace(text)
 	cores, err := strconv.ParseFloat(text, 64)
 	percent := math.Round(cores * 100)
 	decimal := err == nil && strings.Trim(text, ".0123456789") == ""
-	if !decimal || percent < model.MinCPULimit || percent > model.MaxCPULimit {
+	if !decimal || percent < leastPercent || percent > model.MaxCPULimit {
 		return 0, fmt.Errorf("use a number of cores from %g to %d, such as 1.5",
-			model.MinCPULimit/100.0, model.MaxCPUCount)
+			leastPercent/100, model.MaxCPUCount)
 	}
 	return int(percent), nil
 }

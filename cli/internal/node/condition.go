@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/naming"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -38,4 +39,9 @@ func conditionCodes(n *client.Node) string {
 		codes = append(codes, c.Code)
 	}
 	return strings.Join(slices.Compact(codes), " ")
+}
+
+// degradesNode reports whether `muster why` calls a node with this condition DEGRADED.
+func degradesNode(c model.NodeCondition) bool {
+	return !c.Notice && !naming.IsInstanceID(c.Object) && !naming.IsServiceID(c.Object)
 }

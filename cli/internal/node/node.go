@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -86,7 +87,7 @@ func addNode(t *output.Table, n *client.Node, note string) {
 	)
 }
 
-// nodeStatus returns the status, with a mark for cordoned, drained and storage nodes.
+// nodeStatus returns the status, with a mark for degraded, cordoned, drained and storage nodes.
 func nodeStatus(n *client.Node) string {
 	switch {
 	case n.Drain != nil && n.Drain.Done != nil:
@@ -95,6 +96,8 @@ func nodeStatus(n *client.Node) string {
 		return string(n.Status) + " (draining)"
 	case !n.Schedulable:
 		return string(n.Status) + " (cordoned)"
+	case n.Status == model.Healthy && slices.ContainsFunc(n.Conditions, degradesNode):
+		return string(n.Status) + " (degraded)"
 	case n.Role == model.Storage:
 		return string(n.Status) + " (storage)"
 	}

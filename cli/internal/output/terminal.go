@@ -19,9 +19,10 @@ func PaintStatus(cell string) string {
 	case "HEALTHY", "RUNNING", "CLEAR", "OK", "ACTIVE", "DONE", "CURRENT":
 		return green + word + plain + more
 	case "PENDING", "PROVISIONING", "STOPPING", "TERMINATING", "DEGRADED",
-		"HOLDS", "WARN", "WARNING", "DEPLOYING", "RESTARTING", "REMOVING", "PAUSED", "ROLLING_OUT":
+		"HOLDS", "WARN", "WARNING", "DEPLOYING", "RESTARTING", "REMOVING", "PAUSED", "ROLLING_OUT",
+		"ROLLED_BACK", "WAITING":
 		return yellow + word + plain + more
-	case "UNHEALTHY", "CRITICAL", "FAILED", "LOST", "UNKNOWN", "PRUNED",
+	case "UNHEALTHY", "CRITICAL", "FAILED", "LOST", "UNKNOWN", "PRUNED", "DOWN",
 		"REMOVED", "FAIL", "EXPIRED", "REVOKED", "UNAUTHENTICATED", "FORBIDDEN":
 		return red + word + plain + more
 	}

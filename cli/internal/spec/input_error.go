@@ -56,6 +56,7 @@ func FlagOfField(field string) (flag, below string) {
 	flags := map[string]string{
 		"name": "NAME", "command": "COMMAND", "instanceId": "--instance", "requestId": "--request-id",
 		"type": "--type", "cpuLimit": "--cpus", "memLimitMb": "--memory", "diskLimitMb": "--disk",
+		"cpuReservation": "--reserve-cpus", "memReservationMb": "--reserve-memory",
 		"entrypoint": "--entrypoint", "capabilities": "--capability", "stopSignal": "--stop-signal",
 		"image": "--image", "volumes": "--volume", "labels": "--label",
 		"temporaryVolumes": "--temporary-volume", "acknowledge": "--acknowledge",

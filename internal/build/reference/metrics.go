@@ -21,6 +21,7 @@ var declarations = map[string]metric{
 	"gauge":    {kind: "gauge"},
 	"byStatus": {kind: "gauge", label: "status"},
 	"bySource": {kind: "counter", label: "source"},
+	"byApp":    {kind: "gauge", label: "project, app"},
 }
 
 // metricReference returns a Markdown table of the metrics that the Go files in a directory declare.

@@ -1,0 +1,10 @@
+package output
+
+import (
+	"cmp"
+
+	"github.com/muster-cloud/muster/client"
+)
+
+// AppState returns the word that `muster why` has for an app, or its status if the server is too old for that.
+func AppState(o *client.App) string { return cmp.Or(o.State, string(o.Status)) }

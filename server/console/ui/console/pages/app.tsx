@@ -43,7 +43,11 @@ export function AppPage({ id }: { id: string }): ReactNode {
             Image: release.spec.image,
             Command: shownCommand(release.spec.command),
             Port: release.spec.port,
-            'Each replica': `${cores(release.spec.cpuLimit)}, ${mebibytes(release.spec.memLimitMb)}`,
+            'Each replica': [
+              release.spec.cpuLimit < 0 ? 'No CPU limit' : cores(release.spec.cpuLimit),
+              release.spec.memLimitMb < 0 ? 'no memory limit' : mebibytes(release.spec.memLimitMb),
+            ].join(', '),
+            Reserves: `${cores(release.reservation.cpuPercent)}, ${mebibytes(release.reservation.memoryMb)}`,
             Volumes: release.spec.volumes.map((v) => v.name).join(', '),
             Variables: release.envNames.join(', '),
           }}

@@ -138,6 +138,7 @@ export function DeployDialog({ app }: { app?: App }): ReactNode {
     <input name={name} defaultValue={initial[name]} spellCheck={false} autoComplete="off" {...more} />
   );
   const number = (name: string, placeholder: string): ReactNode => text(name, { type: 'number', min: 0, placeholder });
+  const limit = (name: string): ReactNode => text(name, { type: 'number', min: -1, placeholder: 'default; -1: none' });
   return (
     <Ask
       title={app ? `Deploy a new release of ${app.name}` : 'Deploy an app'}
@@ -161,8 +162,8 @@ export function DeployDialog({ app }: { app?: App }): ReactNode {
         </Field>
         <Field label="Replicas">{number('replicas', '1')}</Field>
         <Field label="Port">{number('port', 'that of the image')}</Field>
-        <Field label="Memory in MiB">{number('memLimitMb', 'default')}</Field>
-        <Field label="CPU in percent of a core">{number('cpuLimit', 'default')}</Field>
+        <Field label="Memory in MiB">{limit('memLimitMb')}</Field>
+        <Field label="CPU in percent of a core">{limit('cpuLimit')}</Field>
         <div className="whole">
           <Field label="Command">
             {/[\r\n]/.test(initial.command ?? '') ? (

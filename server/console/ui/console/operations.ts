@@ -87,6 +87,7 @@ export type MachineUsageInput = {
   machine: Scalars['String']['input'];
   cpuPercent: Scalars['Float']['input'];
   memoryMb: Scalars['Int']['input'];
+  cacheMb?: InputMaybe<Scalars['Int']['input']>;
   memoryPeakMb?: InputMaybe<Scalars['Int']['input']>;
   diskMb?: InputMaybe<Scalars['Int']['input']>;
   diskAt?: InputMaybe<Scalars['Time']['input']>;
@@ -415,6 +416,8 @@ export type DeployAppInput = {
   type?: InputMaybe<InstanceType>;
   cpuLimit?: InputMaybe<Scalars['Int']['input']>;
   memLimitMb?: InputMaybe<Scalars['Int']['input']>;
+  cpuReservation?: InputMaybe<Scalars['Int']['input']>;
+  memReservationMb?: InputMaybe<Scalars['Int']['input']>;
   diskLimitMb?: InputMaybe<Scalars['Int']['input']>;
   volumes?: InputMaybe<Array<VolumeMountInput>>;
   labels?: InputMaybe<Scalars['Map']['input']>;
@@ -1216,6 +1219,7 @@ export type AppPageQuery = {
       actor: string;
       createdAt: string;
       envNames: Array<string>;
+      reservation: { cpuPercent: number; memoryMb: number };
       spec: {
         image: string;
         command: Array<string>;
@@ -1870,8 +1874,8 @@ export const ServiceList: Operation<ServiceListQuery, ServiceListQueryVariables>
   role: 'VIEWER',
 };
 export const AppPage: Operation<AppPageQuery, AppPageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($id: ID!) {\n  app(id: $id) {\n    id\n    project\n    name\n    replicas\n    readyReplicas\n    updatedReplicas\n    status\n    desired\n    paused\n    targetRelease\n    currentRelease\n    createdAt\n    why {\n      ...Account\n    }\n    releases {\n      id\n      number\n      restartOf\n      status\n      statusReason\n      output\n      actor\n      createdAt\n      envNames\n      spec {\n        image\n        command\n        port\n        cpuLimit\n        memLimitMb\n        volumes {\n          name\n        }\n      }\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      id\n      project\n      name\n      replicas\n      readyReplicas\n      updatedReplicas\n      status\n      desired\n      paused\n      targetRelease\n      currentRelease\n      createdAt\n      why {\n        ...Account\n      }\n      releases {\n        id\n        number\n        restartOf\n        status\n        statusReason\n        output\n        actor\n        createdAt\n        envNames\n        spec {\n          image\n          command\n          port\n          cpuLimit\n          memLimitMb\n          volumes {\n            name\n          }\n        }\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($id: ID!) {\n  app(id: $id) {\n    id\n    project\n    name\n    replicas\n    readyReplicas\n    updatedReplicas\n    status\n    desired\n    paused\n    targetRelease\n    currentRelease\n    createdAt\n    why {\n      ...Account\n    }\n    releases {\n      id\n      number\n      restartOf\n      status\n      statusReason\n      output\n      actor\n      createdAt\n      envNames\n      reservation {\n        cpuPercent\n        memoryMb\n      }\n      spec {\n        image\n        command\n        port\n        cpuLimit\n        memLimitMb\n        volumes {\n          name\n        }\n      }\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      id\n      project\n      name\n      replicas\n      readyReplicas\n      updatedReplicas\n      status\n      desired\n      paused\n      targetRelease\n      currentRelease\n      createdAt\n      why {\n        ...Account\n      }\n      releases {\n        id\n        number\n        restartOf\n        status\n        statusReason\n        output\n        actor\n        createdAt\n        envNames\n        reservation {\n          cpuPercent\n          memoryMb\n        }\n        spec {\n          image\n          command\n          port\n          cpuLimit\n          memLimitMb\n          volumes {\n            name\n          }\n        }\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const MachinePage: Operation<MachinePageQuery, MachinePageQueryVariables> = {

@@ -65,8 +65,8 @@ type Options struct {
 	// AlternatePort is the port to which the agent moves when a service is to be published at the port on which it
 	// listens. Later starts with this option listen there too. Default none: the service is refused.
 	AlternatePort int
-	// StartOfflineAfter is how long the agent waits for assignments after a boot of its host, before it starts what the
-	// node ran. For that it stores them in StateDir, with the values of variables. Default: it stores and starts nothing.
+	// StartOfflineAfter is the time without assignments after a boot, until the agent starts what the node ran. For
+	// that it stores them in StateDir, with the values of variables. Default: it stores and starts nothing.
 	StartOfflineAfter time.Duration
 
 	hostname string

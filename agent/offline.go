@@ -21,7 +21,7 @@ import (
 // offlineName is the file with the offlinePlan in a state directory. It has secrets.
 const offlineName = "offline.json"
 
-// offlinePlan is what a node starts when it boots and reaches no server.
+// offlinePlan has the instances that a node starts when it boots and reaches no server.
 type offlinePlan struct {
 	Node   model.NodeUID `json:"node"`
 	BootID string        `json:"bootId"` // in which the server sent it
@@ -129,7 +129,7 @@ func isSettledVolume(desired *model.Assignments, name string) bool {
 }
 
 // startOffline makes the stored plan the desired state, unless a server has sent assignments in this boot. It starts
-// only machines that the boot has ended, and adopts those that an earlier agent has started in the same way.
+// only machines that the boot has ended, and adopts machines that an earlier agent has started in the same way.
 func (a *Agent) startOffline(ctx context.Context, path string) error {
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -119,3 +119,18 @@ func TestSizes_OutOfMemoryNamesTheRemedy(t *testing.T) {
 		}
 	})
 }
+
+func TestSizes_AFoundReplicaKeepsItsReservation(t *testing.T) {
+	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
+		node := nodeInput("n1", 2, 4096)
+		f.alter = func(_ *model.Node, m *model.InstanceReportInput) {
+			m.CPULimit, m.MemLimitMB = 100, 512
+			node.Instances = []model.InstanceReportInput{*m}
+		}
+		f.runs(sized(model.AppSettings{}))
+		other := newFarm(t)
+		out, err := other.RegisterNode(ctx, node)
+		same(t, "the error", nil, err)
+		same(t, "the allocation", model.Capacity{CPUPercent: 5, MemoryMB: 64, Instances: 1}, *other.Allocated(out.Node))
+	})
+}

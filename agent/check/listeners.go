@@ -46,7 +46,8 @@ func (p *Probe) explainRefusal(ctx context.Context, address string, err error) e
 			others = append(others, text)
 		}
 	}
-	return fmt.Errorf("%w; the program listens on %s, not on port %d", err, strings.Join(others, " and "), wanted.Port())
+	return fmt.Errorf("%w; the program listens on %s, not on port %d",
+		err, strings.Join(others, " and "), wanted.Port())
 }
 
 // listensElsewhere admits only addresses and fixed words, because other output can contain secrets.

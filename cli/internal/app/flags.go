@@ -50,9 +50,10 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 		"drain-for":  "time that a replica continues to run after it was withdrawn; default for a new app: 5s",
 		"restart": "`WHEN` to restart a replica after it exits: always, on-failure or never; " +
 			"default for a new app: always",
-		"restart-attempts": "maximum `NUMBER` of restarts in --restart-window; default for a new app: -1, which is no limit",
-		"file":             "`FILE` with the whole specification, as YAML; -: standard input",
-		"request-id":       "idempotency `KEY`: a repeated request with the same key returns the same release",
+		"restart-attempts": "maximum `NUMBER` of restarts in --restart-window; " +
+			"default for a new app: -1, which is no limit",
+		"file":       "`FILE` with the whole specification, as YAML; -: standard input",
+		"request-id": "idempotency `KEY`: a repeated request with the same key returns the same release",
 	}
 	general := strings.NewReplacer("the new instance", "a replica", "the service", "a replica",
 		"if unset,", "default for a new app:")

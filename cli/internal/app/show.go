@@ -129,7 +129,8 @@ func appShowCommand(cli *kit.CLI) *cobra.Command {
 func printApp(cli *kit.CLI, w io.Writer, d appDetails) {
 	o := d.App
 	shown := []string{
-		"id", string(o.ID), "name", o.Name, "project", o.Project, "status", output.AppState(o), "reason", o.StatusReason,
+		"id", string(o.ID), "name", o.Name, "project", o.Project, "status", output.AppState(o),
+		"reason", o.StatusReason,
 		"replicas", fmt.Sprintf("%d of %d ready", o.ReadyReplicas, o.Replicas), "release", releaseText(o),
 		"rollout", fmt.Sprintf("surge %d, unavailable %d, deadline %s",
 			o.Rollout.Surge, o.Rollout.Unavailable, output.FormatDuration(o.Rollout.Deadline)),

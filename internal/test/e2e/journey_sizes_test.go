@@ -11,9 +11,9 @@ func (j *journey) misjudgeAnApp() {
 	says(j.t, j.muster("app", "show", j.shop.web), "100% of a core, 512 MiB", "5% of a core, 64 MiB")
 	j.refused("the limit is 64 MiB; to raise it, run muster deploy report --memory 128M",
 		"deploy", "report", "--memory", "64M", "--restart", "never", "--stable-for", "1m", "--wait",
-		"--", "dd", "if=/dev/zero", "of=/dev/null", "bs=200M", "count=1")
+		"--image", "postgres", "--temporary-volume", "/data", "--", "busybox", "dd", "if=/dev/zero", "of=/dev/null", "bs=200M", "count=1")
 	j.muster("deploy", "report", "--memory", "none", "--port", "3000", "--check", "kind=tcp interval=1s",
-		"--stop-grace", "0s", "--", "httpd", "-f", "-p", "127.0.0.1:3000")
+		"--stop-grace", "0s", "--skip-image-check", "--", "busybox", "httpd", "-f", "-p", "127.0.0.1:3000")
 	until(j.t, "the cluster's health says where the app listens", func() bool {
 		health, err := j.try("cluster", "health", "--apps")
 		return err != nil && strings.Contains(health, "listens only on 127.0.0.1:3000")

@@ -147,7 +147,6 @@ func (n *node) begin() *process {
 		StateDir: filepath.Join(n.c.root, n.name), ID: model.NodeID(n.name), BootID: n.bootIDLocked(),
 		CPUs: n.cpus, MemoryMB: n.memory, Labels: model.Map{"zone": n.zone}, Listener: listener(n.addr), Random: n.jitter.share,
 		Logger: n.c.logger.With("on", n.name), Deploy: deploy.Options{Ports: n.ports},
-		StartOfflineAfter: 30 * time.Second,
 	}
 	if n.equip != nil {
 		n.equip(&options)

@@ -227,6 +227,10 @@ type App struct {
 	WaitingReplicas int `json:"waitingReplicas"`
 	// The observed status.
 	Status model.AppStatus `json:"status"`
+	// The status and the present health of its replicas in one word, such as DOWN. It is the `state` of `why`.
+	State string `json:"state"`
+	// How much attention the app needs. It is the `severity` of `why`.
+	Severity model.Severity `json:"severity"`
 	// What the app waits for, or what has gone wrong; empty if there is nothing to say.
 	StatusReason string `json:"statusReason"`
 	// The requested status.
@@ -272,6 +276,12 @@ func (v *App) GetWaitingReplicas() int { return v.WaitingReplicas }
 
 // GetStatus returns App.Status, and is useful for accessing the field via an interface.
 func (v *App) GetStatus() model.AppStatus { return v.Status }
+
+// GetState returns App.State, and is useful for accessing the field via an interface.
+func (v *App) GetState() string { return v.State }
+
+// GetSeverity returns App.Severity, and is useful for accessing the field via an interface.
+func (v *App) GetSeverity() model.Severity { return v.Severity }
 
 // GetStatusReason returns App.StatusReason, and is useful for accessing the field via an interface.
 func (v *App) GetStatusReason() string { return v.StatusReason }
@@ -1973,6 +1983,8 @@ type Instance struct {
 	CPULimit int `json:"cpuLimit"`
 	// The memory limit in MiB.
 	MemLimitMB int `json:"memLimitMb"`
+	// What the instance reserves on its node. Only a replica can reserve less than its limits.
+	Reservation model.Reservation `json:"reservation"`
 	// The name of the image that the instance was created from.
 	BaseImage string `json:"baseImage"`
 	// The digest of the server's image at the time of placement; empty for a local image of the node.
@@ -2048,6 +2060,9 @@ func (v *Instance) GetCPULimit() int { return v.CPULimit }
 
 // GetMemLimitMB returns Instance.MemLimitMB, and is useful for accessing the field via an interface.
 func (v *Instance) GetMemLimitMB() int { return v.MemLimitMB }
+
+// GetReservation returns Instance.Reservation, and is useful for accessing the field via an interface.
+func (v *Instance) GetReservation() model.Reservation { return v.Reservation }
 
 // GetBaseImage returns Instance.BaseImage, and is useful for accessing the field via an interface.
 func (v *Instance) GetBaseImage() string { return v.BaseImage }
@@ -3686,6 +3701,8 @@ type Recovery struct {
 	App *App `json:"app"`
 	// The restores for which the replicas wait.
 	Jobs []model.VolumeJob `json:"-"`
+	// The effects that the caller may not expect.
+	Warnings []model.Warning `json:"warnings"`
 }
 
 // GetApp returns Recovery.App, and is useful for accessing the field via an interface.
@@ -3693,6 +3710,9 @@ func (v *Recovery) GetApp() *App { return v.App }
 
 // GetJobs returns Recovery.Jobs, and is useful for accessing the field via an interface.
 func (v *Recovery) GetJobs() []model.VolumeJob { return v.Jobs }
+
+// GetWarnings returns Recovery.Warnings, and is useful for accessing the field via an interface.
+func (v *Recovery) GetWarnings() []model.Warning { return v.Warnings }
 
 func (v *Recovery) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -3736,6 +3756,8 @@ type __premarshalRecovery struct {
 	App *App `json:"app"`
 
 	Jobs []json.RawMessage `json:"jobs"`
+
+	Warnings []model.Warning `json:"warnings"`
 }
 
 func (v *Recovery) MarshalJSON() ([]byte, error) {
@@ -3768,6 +3790,7 @@ func (v *Recovery) __premarshalJSON() (*__premarshalRecovery, error) {
 			}
 		}
 	}
+	retval.Warnings = v.Warnings
 	return &retval, nil
 }
 
@@ -3911,6 +3934,8 @@ type Release struct {
 	ImageDigest string `json:"imageDigest"`
 	// The service of each replica, with all defaults.
 	Spec ReleaseSpec `json:"spec"`
+	// What each replica reserves on its node.
+	Reservation model.Reservation `json:"reservation"`
 	// The names of the environment variables. Their values are sent only to nodes.
 	EnvNames []string `json:"envNames"`
 	// The command that must succeed before its first replica starts; empty for none.
@@ -3949,6 +3974,9 @@ func (v *Release) GetImageDigest() string { return v.ImageDigest }
 
 // GetSpec returns Release.Spec, and is useful for accessing the field via an interface.
 func (v *Release) GetSpec() ReleaseSpec { return v.Spec }
+
+// GetReservation returns Release.Reservation, and is useful for accessing the field via an interface.
+func (v *Release) GetReservation() model.Reservation { return v.Reservation }
 
 // GetEnvNames returns Release.EnvNames, and is useful for accessing the field via an interface.
 func (v *Release) GetEnvNames() []string { return v.EnvNames }
@@ -4004,9 +4032,9 @@ func (v *ReleaseBrakeResponse) GetReleaseBrake() *ReleaseBrakeReleaseBrakeReleas
 type ReleaseSpec struct {
 	// The name of the image.
 	Image string `json:"image"`
-	// The CPU limit in percent of one core.
+	// The CPU limit in percent of one core; -1 for none.
 	CPULimit int `json:"cpuLimit"`
-	// The memory limit in MiB.
+	// The memory limit in MiB; -1 for none.
 	MemLimitMB int `json:"memLimitMb"`
 	// The disk limit in MiB; 0 for none.
 	DiskLimitMB int `json:"diskLimitMb"`
@@ -9462,6 +9490,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -9667,6 +9699,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -9796,6 +9830,10 @@ fragment Release on Release {
 		requireReachable
 		stableFor
 		drainFor
+	}
+	reservation {
+		cpuPercent
+		memoryMb
 	}
 	envNames
 	beforeDeploy
@@ -10455,6 +10493,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -10548,6 +10588,10 @@ fragment Release on Release {
 		requireReachable
 		stableFor
 		drainFor
+	}
+	reservation {
+		cpuPercent
+		memoryMb
 	}
 	envNames
 	beforeDeploy
@@ -11347,6 +11391,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -11581,6 +11629,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -11775,6 +11827,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -12125,6 +12181,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -12585,6 +12643,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -13785,6 +13847,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -14131,6 +14195,7 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 			desired
 			ended
 			lease
+			startsOffline
 			name
 			baseImage
 			imageDigest
@@ -14575,6 +14640,12 @@ mutation RecoverApp ($input: RecoverAppInput!) {
 		jobs {
 			... VolumeJobFields
 		}
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
 	}
 }
 fragment App on App {
@@ -14586,6 +14657,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -15053,6 +15126,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -15837,6 +15912,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -15931,6 +16008,10 @@ fragment Release on Release {
 		stableFor
 		drainFor
 	}
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	envNames
 	beforeDeploy
 	exclusive
@@ -16022,6 +16103,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -16351,6 +16436,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -16677,6 +16764,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -16770,6 +16859,10 @@ fragment Release on Release {
 		requireReachable
 		stableFor
 		drainFor
+	}
+	reservation {
+		cpuPercent
+		memoryMb
 	}
 	envNames
 	beforeDeploy
@@ -16962,6 +17055,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -17035,6 +17130,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -17502,6 +17599,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -17563,6 +17662,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -17835,6 +17938,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -17896,6 +18001,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -18201,6 +18310,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -18617,6 +18730,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -18785,6 +18900,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint
@@ -18932,6 +19051,8 @@ fragment App on App {
 	updatedReplicas
 	waitingReplicas
 	status
+	state
+	severity
 	statusReason
 	desired
 	paused
@@ -19078,6 +19199,10 @@ fragment Instance on Instance {
 	type
 	cpuLimit
 	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
 	baseImage
 	imageDigest
 	entrypoint

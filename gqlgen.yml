@@ -46,6 +46,8 @@ models:
     model: github.com/muster-cloud/muster/graph/scalar.Map
   Bytes:
     model: github.com/muster-cloud/muster/graph/scalar.Bytes
+  LogFilterInput:
+    model: github.com/muster-cloud/muster/model.LogFilter
   ErrorCode:
     model: github.com/muster-cloud/muster/model.Code
   HealthChange:

@@ -25,6 +25,12 @@ bindings:
     type: github.com/muster-cloud/muster/model.AgentAnswerInput
   AgentRequest:
     type: github.com/muster-cloud/muster/model.AgentRequest
+  AppLogPiece:
+    type: github.com/muster-cloud/muster/model.AppLogPiece
+  LogFilterInput:
+    type: github.com/muster-cloud/muster/model.LogFilter
+  PlanImage:
+    type: github.com/muster-cloud/muster/model.PlanImage
   LogPiece:
     type: github.com/muster-cloud/muster/model.LogPiece
   Backup:

@@ -240,12 +240,14 @@ func checkReports(reports []InstanceReportInput) error {
 	return nil
 }
 
-// AgentRequest is a request of the server to an agent. One of Log, Check and Exec is set.
+// AgentRequest is a request of the server to an agent. One of its pointers is set.
 type AgentRequest struct {
 	ID    int64         `json:"id"`
 	Log   *LogRequest   `json:"log"`
 	Check *CheckRequest `json:"check"`
 	Exec  *ExecRequest  `json:"exec"`
+
+	AppLog *AppLogRequest `json:"appLog,omitempty"`
 }
 
 // CheckRequest passes on the result of a TTL check that a service reported.
@@ -280,6 +282,8 @@ type AgentAnswerInput struct {
 	Ended       bool    `json:"ended"`
 	Code        *Code   `json:"code,omitempty"` // error code if the request failed
 	Message     string  `json:"message"`
+
+	AppLog *AppLogAnswerInput `json:"appLog,omitempty"`
 }
 
 // Validate refuses invalid responses.

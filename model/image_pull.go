@@ -104,3 +104,13 @@ func (l *RegistryLogin) Validate() error {
 	l.Host = host
 	return CheckText("username", l.Username, imageref.MaxBytes)
 }
+
+// PlanImage says where a plan gets the image of a deployment.
+type PlanImage string
+
+// The sources of a plan's image. To inspect an image is to read its configuration from its registry, and store nothing.
+const (
+	PullMissing    PlanImage = "PULL_MISSING"
+	InspectMissing PlanImage = "INSPECT_MISSING"
+	InspectAlways  PlanImage = "INSPECT_ALWAYS"
+)

@@ -258,6 +258,9 @@ type ServiceAssignment struct {
 	SharedPort AppID
 	// Standby reports that a replica must get no requests yet.
 	Standby bool
+	// AppLog is the LogKey of a replica's app, and Release the release that it runs. Other services have neither.
+	AppLog  string
+	Release int
 }
 
 // MaxRecordBytes is the maximum size of Record. It has room for settings of MaxSettingsBytes.

@@ -19,6 +19,8 @@ type Warning struct {
 const (
 	// WarnPortTarget: a node port leads to the image's default port, although the image exposes its number too.
 	WarnPortTarget = "PORT_TARGET"
+	// WarnTagMoved: the tag of the image names another version in its registry than the one that the app runs.
+	WarnTagMoved = "TAG_MOVED"
 	// WarnVolumeShared: a volume has more than one writer, or has the data of another app.
 	WarnVolumeShared = "VOLUME_SHARED"
 	// WarnVolumeLeftBehind: a path no longer has the volume or host directory that it had.
@@ -36,7 +38,7 @@ const (
 // WarningCodes returns the codes that DeployAppInput.Acknowledge accepts.
 func WarningCodes() []string {
 	return []string{
-		WarnPortTarget,
+		WarnPortTarget, WarnTagMoved,
 		WarnVolumeAtTmp, WarnVolumeHidden, WarnVolumeLeftBehind, WarnVolumeNotBackedUp, WarnVolumeNotMigrated,
 		WarnVolumeShared,
 	}

@@ -48,14 +48,14 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/driver/drivertest", []string{"model", "agent/driver"}, "every driver passes it, so it knows none"},
 	{"agent/image", []string{"model", "archive", "agent/driver", "internal/distro"}, "a store of trees, which it unpacks"},
 	{"agent/network", []string{"model", "agent/driver", "internal/thread"}, "a leaf like the others, which enters namespaces"},
-	{"agent/nspawn", []string{"model", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program"}, "a driver is put together from parts that know neither it nor each other"},
+	{"agent/nspawn", []string{"model", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "internal/applog"}, "a driver is put together from parts that know neither it nor each other"},
 	{"agent/deploy", []string{"model", "agent/driver", "agent/proc", "agent/check", "agent/artifact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{"model", "internal/replace"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/thread"}, "it runs a program, and knows neither jobs nor instances"},
 	{"agent/internal/pid1/init", []string{"agent/internal/pid1"}, "it is in every instance: small, static, and without decisions"},
 	{"agent/internal/mountcache", []string{"model", "internal/upload", "internal/replace"}, "a cache of files, which knows no instance"},
 	{"agent/...", []string{"model", "agent/driver"}, "leaves never import each other: the agent connects them"},
-	{"agent", []string{"model", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir"}, "a node needs the API and its driver, nothing of the control plane"},
+	{"agent", []string{"model", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog"}, "a node needs the API and its driver, nothing of the control plane"},
 	{"cli/render", []string{"model", "client", "internal/replace", "internal/textfile", "cli/internal/yamlfile"}, "an output that reads the API"},
 	{"cli/render/tooltest", nil, "only a test"},
 	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
@@ -87,6 +87,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/phrase", []string{"model"}, "commands and explanations word the same things alike"},
 	{"internal/upload", []string{"model", "archive", "internal/replace"}, "commands, server and nodes share it, so it imports none of them"},
 	{"internal/oci", []string{"model", "internal/imageref"}, "it reads images from registries and layouts, and stores nothing"},
+	{"internal/applog", []string{"model", "internal/replace"}, "supervisors write it, agents read it and the server parses its records"},
 	{"internal/volumedir", []string{"model", "internal/replace"}, "it stores ids with directories, and knows neither the server nor instances"},
 	{"internal/test/runner", []string{"internal/test/load", "internal/test/program"}, "it sets the variables that tests read"},
 	{"internal/...", nil, "tools of the repository"},
@@ -95,7 +96,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 // areaLayers returns the rows of the registry's areas: each may import only the areas before it.
 func areaLayers() (rows []layer) {
 	below := []string{
-		"model", "internal/naming", "internal/imageref", "internal/agentport",
+		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog",
 		"registry/watch", "registry/scheduler", "registry/liveness", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 	}
@@ -114,7 +115,7 @@ func commandLayers() (rows []layer) {
 		"cli/render", "cli/sim", "cli/doctor", "cli/machine",
 		"cli/internal/buildversion", "cli/internal/envfile", "cli/internal/yamlfile",
 		"internal/backup", "internal/naming", "internal/phrase", "internal/textfile", "internal/units", "internal/upload",
-		"internal/imageref", "internal/distro", "internal/agentport",
+		"internal/imageref", "internal/distro", "internal/agentport", "internal/applog",
 	}
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help spec access image discovery volume inspect
 		instance service app node cluster daemon`) {

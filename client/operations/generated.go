@@ -431,6 +431,16 @@ type AppByIDResponse struct {
 // GetApp returns AppByIDResponse.App, and is useful for accessing the field via an interface.
 func (v *AppByIDResponse) GetApp() *App { return v.App }
 
+// AppLogsResponse is returned by AppLogs on success.
+type AppLogsResponse struct {
+	// Streams the output of an app's present and former replicas, merged by time. Each node stores its own lines. A node
+	// that does not answer causes a note, and no error.
+	AppLogs *model.AppLogPiece `json:"appLogs"`
+}
+
+// GetAppLogs returns AppLogsResponse.AppLogs, and is useful for accessing the field via an interface.
+func (v *AppLogsResponse) GetAppLogs() *model.AppLogPiece { return v.AppLogs }
+
 // AppReleasesApp includes the requested fields of the GraphQL type App.
 // The GraphQL type's documentation follows.
 //
@@ -3446,7 +3456,7 @@ func (v *PauseRolloutResponse) GetPauseRollout() *PauseRolloutPauseRolloutPauseR
 // PlanAppResponse is returned by PlanApp on success.
 type PlanAppResponse struct {
 	// Returns what `deployApp` would change and where the scheduler would place each replica. It changes nothing, except
-	// that the server pulls an image that the cluster lacks.
+	// that with PULL_MISSING the server pulls an image that the cluster lacks.
 	PlanApp *model.AppPlan `json:"planApp"`
 }
 
@@ -3461,6 +3471,39 @@ type PlanDrainResponse struct {
 
 // GetPlanDrain returns PlanDrainResponse.PlanDrain, and is useful for accessing the field via an interface.
 func (v *PlanDrainResponse) GetPlanDrain() []model.Move { return v.PlanDrain }
+
+// PreviewAppResponse is returned by PreviewApp on success.
+type PreviewAppResponse struct {
+	// Returns what `deployApp` would change and where the scheduler would place each replica. It changes nothing, except
+	// that with PULL_MISSING the server pulls an image that the cluster lacks.
+	PlanApp *model.AppPlan `json:"planApp"`
+}
+
+// GetPlanApp returns PreviewAppResponse.PlanApp, and is useful for accessing the field via an interface.
+func (v *PreviewAppResponse) GetPlanApp() *model.AppPlan { return v.PlanApp }
+
+// PruneImagesPruneImagesPruneImagesPayload includes the requested fields of the GraphQL type PruneImagesPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `pruneImages`.
+type PruneImagesPruneImagesPruneImagesPayload struct {
+	// The last state of the images, in order of their names.
+	Images []*Image `json:"images"`
+}
+
+// GetImages returns PruneImagesPruneImagesPruneImagesPayload.Images, and is useful for accessing the field via an interface.
+func (v *PruneImagesPruneImagesPruneImagesPayload) GetImages() []*Image { return v.Images }
+
+// PruneImagesResponse is returned by PruneImages on success.
+type PruneImagesResponse struct {
+	// Removes the images that no instance and no retained release of an app uses.
+	PruneImages *PruneImagesPruneImagesPruneImagesPayload `json:"pruneImages"`
+}
+
+// GetPruneImages returns PruneImagesResponse.PruneImages, and is useful for accessing the field via an interface.
+func (v *PruneImagesResponse) GetPruneImages() *PruneImagesPruneImagesPruneImagesPayload {
+	return v.PruneImages
+}
 
 // PullImagePullImagePullImagePayload includes the requested fields of the GraphQL type PullImagePayload.
 // The GraphQL type's documentation follows.
@@ -7509,6 +7552,30 @@ type __AppByIDInput struct {
 // GetId returns __AppByIDInput.Id, and is useful for accessing the field via an interface.
 func (v *__AppByIDInput) GetId() string { return v.Id }
 
+// __AppLogsInput is used internally by genqlient
+type __AppLogsInput struct {
+	Id     string           `json:"id"`
+	Filter *model.LogFilter `json:"filter"`
+	After  *string          `json:"after"`
+	Tail   *int             `json:"tail"`
+	Follow *bool            `json:"follow"`
+}
+
+// GetId returns __AppLogsInput.Id, and is useful for accessing the field via an interface.
+func (v *__AppLogsInput) GetId() string { return v.Id }
+
+// GetFilter returns __AppLogsInput.Filter, and is useful for accessing the field via an interface.
+func (v *__AppLogsInput) GetFilter() *model.LogFilter { return v.Filter }
+
+// GetAfter returns __AppLogsInput.After, and is useful for accessing the field via an interface.
+func (v *__AppLogsInput) GetAfter() *string { return v.After }
+
+// GetTail returns __AppLogsInput.Tail, and is useful for accessing the field via an interface.
+func (v *__AppLogsInput) GetTail() *int { return v.Tail }
+
+// GetFollow returns __AppLogsInput.Follow, and is useful for accessing the field via an interface.
+func (v *__AppLogsInput) GetFollow() *bool { return v.Follow }
+
 // __AppReleasesInput is used internally by genqlient
 type __AppReleasesInput struct {
 	Id string `json:"id"`
@@ -8446,6 +8513,167 @@ type __PlanDrainInput struct {
 
 // GetId returns __PlanDrainInput.Id, and is useful for accessing the field via an interface.
 func (v *__PlanDrainInput) GetId() string { return v.Id }
+
+// __PreviewAppInput is used internally by genqlient
+type __PreviewAppInput struct {
+	Input model.DeployAppInput `json:"-"`
+	Image model.PlanImage      `json:"image"`
+}
+
+// GetInput returns __PreviewAppInput.Input, and is useful for accessing the field via an interface.
+func (v *__PreviewAppInput) GetInput() model.DeployAppInput { return v.Input }
+
+// GetImage returns __PreviewAppInput.Image, and is useful for accessing the field via an interface.
+func (v *__PreviewAppInput) GetImage() model.PlanImage { return v.Image }
+
+func (v *__PreviewAppInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__PreviewAppInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__PreviewAppInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __PreviewAppInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__PreviewAppInput struct {
+	Input json.RawMessage `json:"input"`
+
+	Image model.PlanImage `json:"image"`
+}
+
+func (v *__PreviewAppInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__PreviewAppInput) __premarshalJSON() (*__premarshal__PreviewAppInput, error) {
+	var retval __premarshal__PreviewAppInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalDeployAppInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __PreviewAppInput.Input: %w", err)
+		}
+	}
+	retval.Image = v.Image
+	return &retval, nil
+}
+
+// __PruneImagesInput is used internally by genqlient
+type __PruneImagesInput struct {
+	Imported  bool          `json:"imported"`
+	OlderThan time.Duration `json:"-"`
+	Plan      bool          `json:"plan"`
+}
+
+// GetImported returns __PruneImagesInput.Imported, and is useful for accessing the field via an interface.
+func (v *__PruneImagesInput) GetImported() bool { return v.Imported }
+
+// GetOlderThan returns __PruneImagesInput.OlderThan, and is useful for accessing the field via an interface.
+func (v *__PruneImagesInput) GetOlderThan() time.Duration { return v.OlderThan }
+
+// GetPlan returns __PruneImagesInput.Plan, and is useful for accessing the field via an interface.
+func (v *__PruneImagesInput) GetPlan() bool { return v.Plan }
+
+func (v *__PruneImagesInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__PruneImagesInput
+		OlderThan json.RawMessage `json:"olderThan"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__PruneImagesInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.OlderThan
+		src := firstPass.OlderThan
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __PruneImagesInput.OlderThan: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__PruneImagesInput struct {
+	Imported bool `json:"imported"`
+
+	OlderThan json.RawMessage `json:"olderThan"`
+
+	Plan bool `json:"plan"`
+}
+
+func (v *__PruneImagesInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__PruneImagesInput) __premarshalJSON() (*__premarshal__PruneImagesInput, error) {
+	var retval __premarshal__PruneImagesInput
+
+	retval.Imported = v.Imported
+	{
+
+		dst := &retval.OlderThan
+		src := v.OlderThan
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __PruneImagesInput.OlderThan: %w", err)
+		}
+	}
+	retval.Plan = v.Plan
+	return &retval, nil
+}
 
 // __PullImageInput is used internally by genqlient
 type __PullImageInput struct {
@@ -9500,6 +9728,21 @@ const AgentRequests_Operation = `
 subscription AgentRequests ($uid: ID!, $incarnation: Int64!) {
 	agentRequests(uid: $uid, incarnation: $incarnation) {
 		id
+		appLog {
+			key
+			filter {
+				since
+				until
+				release
+				service
+				stream
+				grep
+			}
+			from
+			back
+			wait
+			processes
+		}
 		log {
 			machine
 			process
@@ -9667,6 +9910,79 @@ func AppByID(
 	)
 
 	return data_, err_
+}
+
+// The subscription executed by AppLogs.
+const AppLogs_Operation = `
+subscription AppLogs ($id: ID!, $filter: LogFilterInput, $after: String, $tail: Int, $follow: Boolean) {
+	appLogs(id: $id, filter: $filter, after: $after, tail: $tail, follow: $follow) {
+		lines {
+			time
+			node
+			replica
+			service
+			release
+			stream
+			text
+		}
+		notes
+		unrecorded
+		place
+	}
+}
+`
+
+// To unsubscribe, use [graphql.WebSocketClient.Unsubscribe]
+func AppLogs(
+	ctx_ context.Context,
+	client_ graphql.WebSocketClient,
+	id string,
+	filter *model.LogFilter,
+	after *string,
+	tail *int,
+	follow *bool,
+) (dataChan_ chan AppLogsWsResponse, subscriptionID_ string, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "AppLogs",
+		Query:  AppLogs_Operation,
+		Variables: &__AppLogsInput{
+			Id:     id,
+			Filter: filter,
+			After:  after,
+			Tail:   tail,
+			Follow: follow,
+		},
+	}
+
+	dataChan_ = make(chan AppLogsWsResponse)
+	subscriptionID_, err_ = client_.Subscribe(req_, dataChan_, AppLogsForwardData)
+
+	return dataChan_, subscriptionID_, err_
+}
+
+type AppLogsWsResponse graphql.BaseResponse[*AppLogsResponse]
+
+func AppLogsForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessage) error {
+	var gqlResp graphql.Response
+	var wsResp AppLogsWsResponse
+	err := json.Unmarshal(jsonRawMsg, &gqlResp)
+	if err != nil {
+		return err
+	}
+	if len(gqlResp.Errors) == 0 {
+		err = json.Unmarshal(jsonRawMsg, &wsResp)
+		if err != nil {
+			return err
+		}
+	} else {
+		wsResp.Errors = gqlResp.Errors
+	}
+	dataChan_, ok := interfaceChan.(chan AppLogsWsResponse)
+	if !ok {
+		return errors.New("failed to cast interface into 'chan AppLogsWsResponse'")
+	}
+	dataChan_ <- wsResp
+	return nil
 }
 
 // The query executed by AppReleases.
@@ -13702,6 +14018,152 @@ func PlanDrain(
 	return data_, err_
 }
 
+// The query executed by PreviewApp.
+const PreviewApp_Operation = `
+query PreviewApp ($input: DeployAppInput!, $image: PlanImage!) {
+	planApp(input: $input, image: $image) {
+		creates
+		release
+		changes {
+			field
+			from
+			to
+		}
+		placements {
+			replica
+			action
+			node
+			reason
+		}
+		volumes {
+			replica
+			path
+			volume
+			use
+			sharedWith
+		}
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
+	}
+}
+`
+
+func PreviewApp(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.DeployAppInput,
+	image model.PlanImage,
+) (data_ *PreviewAppResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "PreviewApp",
+		Query:  PreviewApp_Operation,
+		Variables: &__PreviewAppInput{
+			Input: input,
+			Image: image,
+		},
+	}
+
+	data_ = &PreviewAppResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by PruneImages.
+const PruneImages_Operation = `
+mutation PruneImages ($imported: Boolean!, $olderThan: Duration!, $plan: Boolean!) {
+	pruneImages(input: {imported:$imported,olderThan:$olderThan,plan:$plan}) {
+		images {
+			... Image
+		}
+	}
+}
+fragment Image on Image {
+	name
+	digest
+	size
+	unpackedSize
+	entries
+	boot
+	source
+	importedAt
+	revision
+	sharedSize
+	oci {
+		reference
+		architectures
+		config {
+			entrypoint
+			command
+			envNames
+			user
+			dir
+			stopSignal
+			ports {
+				port
+				protocol
+			}
+			volumes
+			labels
+			check {
+				name
+				kind
+				command
+				interval
+				timeout
+				tries
+				startPeriod
+				failAfter
+				passAfter
+			}
+		}
+		layers {
+			digest
+			size
+		}
+	}
+}
+`
+
+func PruneImages(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	imported bool,
+	olderThan time.Duration,
+	plan bool,
+) (data_ *PruneImagesResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "PruneImages",
+		Query:  PruneImages_Operation,
+		Variables: &__PruneImagesInput{
+			Imported:  imported,
+			OlderThan: olderThan,
+			Plan:      plan,
+		},
+	}
+
+	data_ = &PruneImagesResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by PullImage.
 const PullImage_Operation = `
 mutation PullImage ($reference: String!, $name: String!, $id: String!, $wait: Duration) {
@@ -13947,6 +14409,8 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 				port
 				sharedPort
 				standby
+				appLog
+				release
 				publish {
 					port
 					protocol

@@ -91,10 +91,11 @@ type ComplexityRoot struct {
 	}
 
 	AgentRequest struct {
-		Check func(childComplexity int) int
-		Exec  func(childComplexity int) int
-		ID    func(childComplexity int) int
-		Log   func(childComplexity int) int
+		AppLog func(childComplexity int) int
+		Check  func(childComplexity int) int
+		Exec   func(childComplexity int) int
+		ID     func(childComplexity int) int
+		Log    func(childComplexity int) int
 	}
 
 	AnswerAgentRequestPayload struct {
@@ -152,6 +153,22 @@ type ComplexityRoot struct {
 	AppEdge struct {
 		Cursor func(childComplexity int) int
 		Node   func(childComplexity int) int
+	}
+
+	AppLogPiece struct {
+		Lines      func(childComplexity int) int
+		Notes      func(childComplexity int) int
+		Place      func(childComplexity int) int
+		Unrecorded func(childComplexity int) int
+	}
+
+	AppLogRequest struct {
+		Back      func(childComplexity int) int
+		Filter    func(childComplexity int) int
+		From      func(childComplexity int) int
+		Key       func(childComplexity int) int
+		Processes func(childComplexity int) int
+		Wait      func(childComplexity int) int
 	}
 
 	AppPlan struct {
@@ -708,6 +725,25 @@ type ComplexityRoot struct {
 		Revision func(childComplexity int) int
 	}
 
+	LogFilter struct {
+		Grep    func(childComplexity int) int
+		Release func(childComplexity int) int
+		Service func(childComplexity int) int
+		Since   func(childComplexity int) int
+		Stream  func(childComplexity int) int
+		Until   func(childComplexity int) int
+	}
+
+	LogLine struct {
+		Node    func(childComplexity int) int
+		Release func(childComplexity int) int
+		Replica func(childComplexity int) int
+		Service func(childComplexity int) int
+		Stream  func(childComplexity int) int
+		Text    func(childComplexity int) int
+		Time    func(childComplexity int) int
+	}
+
 	LogPiece struct {
 		End        func(childComplexity int) int
 		Generation func(childComplexity int) int
@@ -769,6 +805,7 @@ type ComplexityRoot struct {
 		LoginRegistry              func(childComplexity int, input model.RegistryLogin) int
 		LogoutRegistry             func(childComplexity int, input LogoutRegistryInput) int
 		PauseRollout               func(childComplexity int, input PauseRolloutInput) int
+		PruneImages                func(childComplexity int, input model.PruneImagesInput) int
 		PullImage                  func(childComplexity int, input model.PullImageInput) int
 		RecoverApp                 func(childComplexity int, input model.RecoverAppInput) int
 		Register                   func(childComplexity int, input model.RegisterInput) int
@@ -964,6 +1001,11 @@ type ComplexityRoot struct {
 		Target   func(childComplexity int) int
 	}
 
+	PruneImagesPayload struct {
+		Images   func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	Published struct {
 		Address  func(childComplexity int) int
 		Port     func(childComplexity int) int
@@ -996,7 +1038,7 @@ type ComplexityRoot struct {
 		Nodes                  func(childComplexity int, filter *model.NodeFilter, first *int, after *string) int
 		PeerChanges            func(childComplexity int, uid string, incarnation int64, since string) int
 		Peers                  func(childComplexity int, uid string, incarnation int64) int
-		PlanApp                func(childComplexity int, input model.DeployAppInput) int
+		PlanApp                func(childComplexity int, input model.DeployAppInput, image model.PlanImage) int
 		PlanDrain              func(childComplexity int, id string) int
 		Registrations          func(childComplexity int, cluster *string, protocol *string, service *string, address *string, preferred *bool) int
 		RegistryLogins         func(childComplexity int) int
@@ -1417,6 +1459,7 @@ type ComplexityRoot struct {
 
 	ServiceAssignment struct {
 		Announced  func(childComplexity int) int
+		AppLog     func(childComplexity int) int
 		Checks     func(childComplexity int) int
 		Command    func(childComplexity int) int
 		DeployURL  func(childComplexity int) int
@@ -1432,6 +1475,7 @@ type ComplexityRoot struct {
 		Port       func(childComplexity int) int
 		Publish    func(childComplexity int) int
 		Record     func(childComplexity int) int
+		Release    func(childComplexity int) int
 		Restart    func(childComplexity int) int
 		Runtime    func(childComplexity int) int
 		SHA256     func(childComplexity int) int
@@ -1529,6 +1573,7 @@ type ComplexityRoot struct {
 	Subscription struct {
 		AgentRequests       func(childComplexity int, uid string, incarnation int64) int
 		AppChanges          func(childComplexity int, since *model.Cursor, initial *bool, filter *model.AppFilter) int
+		AppLogs             func(childComplexity int, id string, filter *model.LogFilter, after *string, tail *int, follow *bool) int
 		HealthChanges       func(childComplexity int, since *model.Cursor, initial *bool, filter *model.HealthFilter) int
 		InstanceChanges     func(childComplexity int, since *model.Cursor, initial *bool, filter *model.InstanceFilter) int
 		InstanceLogs        func(childComplexity int, id string, after *string, tail *int, follow *bool) int
@@ -1844,6 +1889,7 @@ type MutationResolver interface {
 	Deregister(ctx context.Context, input model.DeregisterInput) (*DeregisterPayload, error)
 	VerifyFeed(ctx context.Context, input VerifyFeedInput) (*VerifyFeedPayload, error)
 	RemoveImage(ctx context.Context, input RemoveImageInput) (*RemoveImagePayload, error)
+	PruneImages(ctx context.Context, input model.PruneImagesInput) (*PruneImagesPayload, error)
 	PullImage(ctx context.Context, input model.PullImageInput) (*PullImagePayload, error)
 	LoginRegistry(ctx context.Context, input model.RegistryLogin) (*LoginRegistryPayload, error)
 	LogoutRegistry(ctx context.Context, input LogoutRegistryInput) (*LogoutRegistryPayload, error)
@@ -1900,7 +1946,7 @@ type QueryResolver interface {
 	Changes(ctx context.Context, since *model.Cursor, objectID *string, first *int) (*model.ChangeConnection, error)
 	App(ctx context.Context, id string) (*model.App, error)
 	Apps(ctx context.Context, filter *model.AppFilter, first *int, after *string) (*model.AppConnection, error)
-	PlanApp(ctx context.Context, input model.DeployAppInput) (*model.AppPlan, error)
+	PlanApp(ctx context.Context, input model.DeployAppInput, image model.PlanImage) (*model.AppPlan, error)
 	Registrations(ctx context.Context, cluster *string, protocol *string, service *string, address *string, preferred *bool) (*model.Registrations, error)
 	Image(ctx context.Context, name string) (*model.Image, error)
 	ImageTag(ctx context.Context, name string) (*model.ImageTag, error)
@@ -1974,6 +2020,7 @@ type SubscriptionResolver interface {
 	InstanceLogs(ctx context.Context, id string, after *string, tail *int, follow *bool) (<-chan *model.LogPiece, error)
 	ServiceChanges(ctx context.Context, since *model.Cursor, initial *bool, filter *model.ServiceFilter) (<-chan *model.Event, error)
 	ServiceLogs(ctx context.Context, id string, after *string, tail *int, follow *bool) (<-chan *model.LogPiece, error)
+	AppLogs(ctx context.Context, id string, filter *model.LogFilter, after *string, tail *int, follow *bool) (<-chan *model.AppLogPiece, error)
 	AppChanges(ctx context.Context, since *model.Cursor, initial *bool, filter *model.AppFilter) (<-chan *model.Event, error)
 	RegistrationChanges(ctx context.Context, since *model.Cursor, initial *bool, filter *model.RegistrationFilter) (<-chan *model.Event, error)
 	Overview(ctx context.Context, after *model.Cursor, at *time.Time) (<-chan *model.Overview, error)
@@ -2159,6 +2206,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.AdoptInstancePayload.Revision(childComplexity), true
 
+	case "AgentRequest.appLog":
+		if e.ComplexityRoot.AgentRequest.AppLog == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AgentRequest.AppLog(childComplexity), true
 	case "AgentRequest.check":
 		if e.ComplexityRoot.AgentRequest.Check == nil {
 			break
@@ -2440,6 +2493,68 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.AppEdge.Node(childComplexity), true
+
+	case "AppLogPiece.lines":
+		if e.ComplexityRoot.AppLogPiece.Lines == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppLogPiece.Lines(childComplexity), true
+	case "AppLogPiece.notes":
+		if e.ComplexityRoot.AppLogPiece.Notes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppLogPiece.Notes(childComplexity), true
+	case "AppLogPiece.place":
+		if e.ComplexityRoot.AppLogPiece.Place == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppLogPiece.Place(childComplexity), true
+	case "AppLogPiece.unrecorded":
+		if e.ComplexityRoot.AppLogPiece.Unrecorded == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppLogPiece.Unrecorded(childComplexity), true
+
+	case "AppLogRequest.back":
+		if e.ComplexityRoot.AppLogRequest.Back == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppLogRequest.Back(childComplexity), true
+	case "AppLogRequest.filter":
+		if e.ComplexityRoot.AppLogRequest.Filter == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppLogRequest.Filter(childComplexity), true
+	case "AppLogRequest.from":
+		if e.ComplexityRoot.AppLogRequest.From == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppLogRequest.From(childComplexity), true
+	case "AppLogRequest.key":
+		if e.ComplexityRoot.AppLogRequest.Key == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppLogRequest.Key(childComplexity), true
+	case "AppLogRequest.processes":
+		if e.ComplexityRoot.AppLogRequest.Processes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppLogRequest.Processes(childComplexity), true
+	case "AppLogRequest.wait":
+		if e.ComplexityRoot.AppLogRequest.Wait == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppLogRequest.Wait(childComplexity), true
 
 	case "AppPlan.changes":
 		if e.ComplexityRoot.AppPlan.Changes == nil {
@@ -4704,6 +4819,86 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.LaunchInstancePayload.Revision(childComplexity), true
 
+	case "LogFilter.grep":
+		if e.ComplexityRoot.LogFilter.Grep == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogFilter.Grep(childComplexity), true
+	case "LogFilter.release":
+		if e.ComplexityRoot.LogFilter.Release == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogFilter.Release(childComplexity), true
+	case "LogFilter.service":
+		if e.ComplexityRoot.LogFilter.Service == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogFilter.Service(childComplexity), true
+	case "LogFilter.since":
+		if e.ComplexityRoot.LogFilter.Since == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogFilter.Since(childComplexity), true
+	case "LogFilter.stream":
+		if e.ComplexityRoot.LogFilter.Stream == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogFilter.Stream(childComplexity), true
+	case "LogFilter.until":
+		if e.ComplexityRoot.LogFilter.Until == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogFilter.Until(childComplexity), true
+
+	case "LogLine.node":
+		if e.ComplexityRoot.LogLine.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogLine.Node(childComplexity), true
+	case "LogLine.release":
+		if e.ComplexityRoot.LogLine.Release == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogLine.Release(childComplexity), true
+	case "LogLine.replica":
+		if e.ComplexityRoot.LogLine.Replica == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogLine.Replica(childComplexity), true
+	case "LogLine.service":
+		if e.ComplexityRoot.LogLine.Service == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogLine.Service(childComplexity), true
+	case "LogLine.stream":
+		if e.ComplexityRoot.LogLine.Stream == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogLine.Stream(childComplexity), true
+	case "LogLine.text":
+		if e.ComplexityRoot.LogLine.Text == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogLine.Text(childComplexity), true
+	case "LogLine.time":
+		if e.ComplexityRoot.LogLine.Time == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogLine.Time(childComplexity), true
+
 	case "LogPiece.end":
 		if e.ComplexityRoot.LogPiece.End == nil {
 			break
@@ -5089,6 +5284,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.PauseRollout(childComplexity, args["input"].(PauseRolloutInput)), true
+	case "Mutation.pruneImages":
+		if e.ComplexityRoot.Mutation.PruneImages == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_pruneImages_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.PruneImages(childComplexity, args["input"].(model.PruneImagesInput)), true
 	case "Mutation.pullImage":
 		if e.ComplexityRoot.Mutation.PullImage == nil {
 			break
@@ -6203,6 +6409,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.PortMapping.Target(childComplexity), true
 
+	case "PruneImagesPayload.images":
+		if e.ComplexityRoot.PruneImagesPayload.Images == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PruneImagesPayload.Images(childComplexity), true
+	case "PruneImagesPayload.revision":
+		if e.ComplexityRoot.PruneImagesPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PruneImagesPayload.Revision(childComplexity), true
+
 	case "Published.address":
 		if e.ComplexityRoot.Published.Address == nil {
 			break
@@ -6446,7 +6665,7 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 			return 0, false
 		}
 
-		return e.ComplexityRoot.Query.PlanApp(childComplexity, args["input"].(model.DeployAppInput)), true
+		return e.ComplexityRoot.Query.PlanApp(childComplexity, args["input"].(model.DeployAppInput), args["image"].(model.PlanImage)), true
 	case "Query.planDrain":
 		if e.ComplexityRoot.Query.PlanDrain == nil {
 			break
@@ -8277,6 +8496,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ServiceAssignment.Announced(childComplexity), true
+	case "ServiceAssignment.appLog":
+		if e.ComplexityRoot.ServiceAssignment.AppLog == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ServiceAssignment.AppLog(childComplexity), true
 	case "ServiceAssignment.checks":
 		if e.ComplexityRoot.ServiceAssignment.Checks == nil {
 			break
@@ -8367,6 +8592,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ServiceAssignment.Record(childComplexity), true
+	case "ServiceAssignment.release":
+		if e.ComplexityRoot.ServiceAssignment.Release == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ServiceAssignment.Release(childComplexity), true
 	case "ServiceAssignment.restart":
 		if e.ComplexityRoot.ServiceAssignment.Restart == nil {
 			break
@@ -8803,6 +9034,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Subscription.AppChanges(childComplexity, args["since"].(*model.Cursor), args["initial"].(*bool), args["filter"].(*model.AppFilter)), true
+	case "Subscription.appLogs":
+		if e.ComplexityRoot.Subscription.AppLogs == nil {
+			break
+		}
+
+		args, err := ec.field_Subscription_appLogs_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Subscription.AppLogs(childComplexity, args["id"].(string), args["filter"].(*model.LogFilter), args["after"].(*string), args["tail"].(*int), args["follow"].(*bool)), true
 	case "Subscription.healthChanges":
 		if e.ComplexityRoot.Subscription.HealthChanges == nil {
 			break
@@ -9824,6 +10066,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("AdoptInstanceInput", ec.unmarshalInputAdoptInstanceInput),
 			graphql.NewInputUnmarshaler("AnswerAgentRequestInput", ec.unmarshalInputAnswerAgentRequestInput),
 			graphql.NewInputUnmarshaler("AppFilter", ec.unmarshalInputAppFilter),
+			graphql.NewInputUnmarshaler("AppLogAnswerInput", ec.unmarshalInputAppLogAnswerInput),
 			graphql.NewInputUnmarshaler("AuditFilter", ec.unmarshalInputAuditFilter),
 			graphql.NewInputUnmarshaler("BackUpVolumeInput", ec.unmarshalInputBackUpVolumeInput),
 			graphql.NewInputUnmarshaler("CancelVolumeJobInput", ec.unmarshalInputCancelVolumeJobInput),
@@ -9848,6 +10091,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("LabelInstanceInput", ec.unmarshalInputLabelInstanceInput),
 			graphql.NewInputUnmarshaler("LabelNodeInput", ec.unmarshalInputLabelNodeInput),
 			graphql.NewInputUnmarshaler("LaunchInstanceInput", ec.unmarshalInputLaunchInstanceInput),
+			graphql.NewInputUnmarshaler("LogFilterInput", ec.unmarshalInputLogFilterInput),
 			graphql.NewInputUnmarshaler("LoginRegistryInput", ec.unmarshalInputLoginRegistryInput),
 			graphql.NewInputUnmarshaler("LogoutRegistryInput", ec.unmarshalInputLogoutRegistryInput),
 			graphql.NewInputUnmarshaler("MachineUsageInput", ec.unmarshalInputMachineUsageInput),
@@ -9856,6 +10100,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("NodeFilter", ec.unmarshalInputNodeFilter),
 			graphql.NewInputUnmarshaler("PauseRolloutInput", ec.unmarshalInputPauseRolloutInput),
 			graphql.NewInputUnmarshaler("PortMappingInput", ec.unmarshalInputPortMappingInput),
+			graphql.NewInputUnmarshaler("PruneImagesInput", ec.unmarshalInputPruneImagesInput),
 			graphql.NewInputUnmarshaler("PublishInput", ec.unmarshalInputPublishInput),
 			graphql.NewInputUnmarshaler("PullImageInput", ec.unmarshalInputPullImageInput),
 			graphql.NewInputUnmarshaler("RecoverAppInput", ec.unmarshalInputRecoverAppInput),
@@ -10142,11 +10387,13 @@ type Query {
 
   """
   Returns what ` + "`" + `deployApp` + "`" + ` would change and where the scheduler would place each replica. It changes nothing, except
-  that the server pulls an image that the cluster lacks.
+  that with PULL_MISSING the server pulls an image that the cluster lacks.
   """
   planApp(
     "The input of ` + "`" + `deployApp` + "`" + `."
     input: DeployAppInput!
+    "Where the plan gets the image."
+    image: PlanImage! = PULL_MISSING
   ): AppPlan @auth(requires: OPERATOR)
 
   """
@@ -10596,6 +10843,12 @@ type Mutation {
     input: RemoveImageInput!
   ): RemoveImagePayload @auth(requires: OPERATOR)
 
+  "Removes the images that no instance and no retained release of an app uses."
+  pruneImages(
+    "Which of them to remove."
+    input: PruneImagesInput!
+  ): PruneImagesPayload @auth(requires: OPERATOR)
+
   """
   Pulls an image from its OCI registry, for the architectures of the nodes. It returns the progress after at most 5 s,
   and the pull continues: repeat the call with its ` + "`" + `id` + "`" + ` until ` + "`" + `image` + "`" + ` is set. After a failure or a restart of the
@@ -10863,6 +11116,23 @@ type Subscription {
     "Continue with new output."
     follow: Boolean = false
   ): LogPiece @auth(requires: VIEWER)
+
+  """
+  Streams the output of an app's present and former replicas, merged by time. Each node stores its own lines. A node
+  that does not answer causes a note, and no error.
+  """
+  appLogs(
+    "The id or name of the app."
+    id: ID!
+    "Return only matching lines."
+    filter: LogFilterInput
+    "Resume after this position: the ` + "`" + `place` + "`" + ` of the last piece that was received. Repeat the other arguments."
+    after: String
+    "Start this many matching lines before the end. Absent: all retained lines."
+    tail: Int
+    "Continue with new lines, until the app is removed or the filter's ` + "`" + `until` + "`" + ` has passed."
+    follow: Boolean = false
+  ): AppLogPiece @auth(requires: VIEWER)
 
   "Streams every change of apps, including each step of their rollouts."
   appChanges(
@@ -12921,6 +13191,60 @@ type Replica {
   serving: Boolean!
 }
 
+"The descriptor to which a program wrote a line."
+enum LogStream {
+  "Standard output, or a terminal."
+  STDOUT
+  "Standard error."
+  STDERR
+}
+
+"Selects lines of an app's log."
+input LogFilterInput {
+  "Only lines from this time on."
+  since: Time
+  "Only lines before this time."
+  until: Time
+  "Only lines of this release; 0 for all."
+  release: Int = 0
+  "Only lines of the replica with this service id; empty for all."
+  service: ID = ""
+  "Only lines of this stream."
+  stream: LogStream
+  "Only lines that contain a match of this regular expression, in RE2 syntax."
+  grep: String = ""
+}
+
+"A line of an app's log. Lines of more than 64 KiB are split."
+type LogLine {
+  "When it was written, by the clock of its node."
+  time: Time!
+  "The id of the node."
+  node: ID!
+  "The name of the replica."
+  replica: String!
+  "The id of the replica's service."
+  service: ID!
+  "The release that the replica ran."
+  release: Int!
+  "Where the program wrote it."
+  stream: LogStream!
+  "The text without its line break. Invalid UTF-8 is replaced."
+  text: String!
+}
+
+"The next lines of an app's log."
+type AppLogPiece {
+  "The lines, oldest first."
+  lines: [LogLine!]!
+  "Which lines may be missing and why, for people."
+  notes: [String!]!
+  "The service ids of replicas that an older version has started. Only ` + "`" + `serviceLogs` + "`" + ` has their output."
+  unrecorded: [ID!]!
+  "The position after the piece, for ` + "`" + `after` + "`" + `."
+  place: String!
+}
+
 "The status of a release."
 enum ReleaseStatus {
   "Replicas are being replaced by it."
@@ -13276,6 +13600,16 @@ type AppPlan {
   warnings: [Warning!]!
 }
 
+"Where a plan gets its image. To inspect an image is to read its configuration from its registry, and store nothing."
+enum PlanImage {
+  "The server pulls an image that the cluster lacks."
+  PULL_MISSING
+  "The server inspects an image that the cluster lacks."
+  INSPECT_MISSING
+  "The server inspects the image, for the plan of a deployment after ` + "`" + `pullImage` + "`" + `."
+  INSPECT_ALWAYS
+}
+
 "The data that a path has after a change of an app."
 type PlannedVolume {
   "The name of the replica; empty for all replicas."
@@ -13308,7 +13642,7 @@ enum VolumeUse {
 type Warning {
   """
   Identifies the effect: ` + "`" + `VOLUME_SHARED` + "`" + `, ` + "`" + `VOLUME_LEFT_BEHIND` + "`" + `, ` + "`" + `VOLUME_HIDDEN` + "`" + `, ` + "`" + `VOLUME_NOT_MIGRATED` + "`" + `,
-  ` + "`" + `VOLUME_NOT_BACKED_UP` + "`" + `, ` + "`" + `VOLUME_AT_TMP` + "`" + ` or ` + "`" + `PORT_TARGET` + "`" + `. Later versions may add codes.
+  ` + "`" + `VOLUME_NOT_BACKED_UP` + "`" + `, ` + "`" + `VOLUME_AT_TMP` + "`" + `, ` + "`" + `PORT_TARGET` + "`" + ` or ` + "`" + `TAG_MOVED` + "`" + `. Later versions may add codes.
   """
   code: String!
   "The effect, for people."
@@ -13860,6 +14194,24 @@ type RemoveImagePayload {
   image: Image
   "The number of instances of the image that are not terminated. Its archive is retained until there are none."
   usedBy: Int!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The unused images to remove."
+input PruneImagesInput {
+  "Whether to include images that were imported or built. They cannot be pulled again."
+  imported: Boolean! = false
+  "The minimum time since the image was pulled or imported."
+  olderThan: Duration! = "0s"
+  "Whether to only list the images."
+  plan: Boolean! = false
+}
+
+"The result of ` + "`" + `pruneImages` + "`" + `."
+type PruneImagesPayload {
+  "The last state of the images, in order of their names."
+  images: [Image!]!
   "The revision at which the change was committed."
   revision: Int64!
 }
@@ -15495,7 +15847,7 @@ type ReportInstancesPayload {
 }
 
 """
-A request of the server to an agent. Exactly one of ` + "`" + `log` + "`" + `, ` + "`" + `check` + "`" + ` and ` + "`" + `exec` + "`" + ` is set; if none is, the agent is too old
+A request of the server to an agent. Exactly one field beside ` + "`" + `id` + "`" + ` is set; if none is, the agent is too old
 for the request. An agent with the feature ` + "`" + `moved-port` + "`" + ` also gets requests with the id 0: it then fetches its
 assignments, and sends no response.
 """
@@ -15504,6 +15856,8 @@ type AgentRequest {
   id: Int64!
   "A request to read a log."
   log: LogRequest
+  "A request to read the log of an app."
+  appLog: AppLogRequest
   "The result of a TTL check that a service reported."
   check: CheckRequest
   "A request to run a command in a machine."
@@ -15562,6 +15916,56 @@ type LogRequest {
   wait: Boolean!
 }
 
+"A request to read the log of an app. Positions count bytes; 0 is before all lines."
+type AppLogRequest {
+  "The name of the log, as in ` + "`" + `ServiceAssignment.appLog` + "`" + `."
+  key: String!
+  "The lines to return or count."
+  filter: LogFilter!
+  "The position to start at; negative for the end."
+  from: Int64!
+  "If positive: return the position of this many lines before ` + "`" + `from` + "`" + `, and no records."
+  back: Int!
+  "Whether to wait a few seconds for new lines."
+  wait: Boolean!
+  "Replicas as MACHINE/SERVICE, for ` + "`" + `unrecorded` + "`" + ` in the response."
+  processes: [String!]!
+}
+
+"The lines of an app's log that a request selects."
+type LogFilter {
+  "Only lines from this time on."
+  since: Time
+  "Only lines before this time."
+  until: Time
+  "Only lines of this release; 0 for all."
+  release: Int!
+  "Only lines of the replica with this service id; empty for all."
+  service: ID!
+  "Only lines of this stream."
+  stream: LogStream
+  "Only lines that contain a match of this regular expression, in RE2 syntax."
+  grep: String!
+}
+
+"A part of an app's log on a node."
+input AppLogAnswerInput {
+  "One line for each record: the position after it, time, stream, release, replica, service and text."
+  records: Bytes
+  "The position at which the next request continues."
+  next: Int64!
+  "The position after the newest line."
+  end: Int64!
+  "With ` + "`" + `back` + "`" + `: the number of matching lines between ` + "`" + `next` + "`" + ` and ` + "`" + `from` + "`" + `."
+  count: Int!
+  "Whether the node stopped early, to limit the work and size of one response."
+  more: Boolean!
+  "Whether lines after ` + "`" + `from` + "`" + ` have been deleted."
+  dropped: Boolean!
+  "The processes of the request whose output is not in this log."
+  unrecorded: [String!]
+}
+
 "The response to a request from ` + "`" + `agentRequests` + "`" + `."
 input AnswerAgentRequestInput {
   "The uid of the node."
@@ -15578,6 +15982,8 @@ input AnswerAgentRequestInput {
   end: Int64! = 0
   "Whether the machine has ended and the log is complete."
   ended: Boolean! = false
+  "The response to ` + "`" + `appLog` + "`" + `."
+  appLog: AppLogAnswerInput
   "The error code if the request failed."
   code: ErrorCode
   "The error message if the request failed."
@@ -15743,6 +16149,10 @@ type ServiceAssignment {
   sharedPort: ID!
   "Whether the service is a replica that must get no requests yet."
   standby: Boolean!
+  "The name under which the node stores the log of a replica's app; empty for other services."
+  appLog: String!
+  "The release of a replica; 0 for other services."
+  release: Int!
   "Further settings that the node applies."
   runtime: Runtime!
 }
@@ -15959,6 +16369,8 @@ func (ec *executionContext) childFields_AgentRequest(ctx context.Context, field 
 		return ec.fieldContext_AgentRequest_id(ctx, field)
 	case "log":
 		return ec.fieldContext_AgentRequest_log(ctx, field)
+	case "appLog":
+		return ec.fieldContext_AgentRequest_appLog(ctx, field)
 	case "check":
 		return ec.fieldContext_AgentRequest_check(ctx, field)
 	case "exec":
@@ -16079,6 +16491,38 @@ func (ec *executionContext) childFields_AppEdge(ctx context.Context, field graph
 		return ec.fieldContext_AppEdge_node(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type AppEdge", field.Name)
+}
+
+func (ec *executionContext) childFields_AppLogPiece(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "lines":
+		return ec.fieldContext_AppLogPiece_lines(ctx, field)
+	case "notes":
+		return ec.fieldContext_AppLogPiece_notes(ctx, field)
+	case "unrecorded":
+		return ec.fieldContext_AppLogPiece_unrecorded(ctx, field)
+	case "place":
+		return ec.fieldContext_AppLogPiece_place(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AppLogPiece", field.Name)
+}
+
+func (ec *executionContext) childFields_AppLogRequest(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "key":
+		return ec.fieldContext_AppLogRequest_key(ctx, field)
+	case "filter":
+		return ec.fieldContext_AppLogRequest_filter(ctx, field)
+	case "from":
+		return ec.fieldContext_AppLogRequest_from(ctx, field)
+	case "back":
+		return ec.fieldContext_AppLogRequest_back(ctx, field)
+	case "wait":
+		return ec.fieldContext_AppLogRequest_wait(ctx, field)
+	case "processes":
+		return ec.fieldContext_AppLogRequest_processes(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AppLogRequest", field.Name)
 }
 
 func (ec *executionContext) childFields_AppPlan(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -17189,6 +17633,44 @@ func (ec *executionContext) childFields_LaunchInstancePayload(ctx context.Contex
 	return nil, fmt.Errorf("no field named %q was found under type LaunchInstancePayload", field.Name)
 }
 
+func (ec *executionContext) childFields_LogFilter(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "since":
+		return ec.fieldContext_LogFilter_since(ctx, field)
+	case "until":
+		return ec.fieldContext_LogFilter_until(ctx, field)
+	case "release":
+		return ec.fieldContext_LogFilter_release(ctx, field)
+	case "service":
+		return ec.fieldContext_LogFilter_service(ctx, field)
+	case "stream":
+		return ec.fieldContext_LogFilter_stream(ctx, field)
+	case "grep":
+		return ec.fieldContext_LogFilter_grep(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type LogFilter", field.Name)
+}
+
+func (ec *executionContext) childFields_LogLine(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "time":
+		return ec.fieldContext_LogLine_time(ctx, field)
+	case "node":
+		return ec.fieldContext_LogLine_node(ctx, field)
+	case "replica":
+		return ec.fieldContext_LogLine_replica(ctx, field)
+	case "service":
+		return ec.fieldContext_LogLine_service(ctx, field)
+	case "release":
+		return ec.fieldContext_LogLine_release(ctx, field)
+	case "stream":
+		return ec.fieldContext_LogLine_stream(ctx, field)
+	case "text":
+		return ec.fieldContext_LogLine_text(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type LogLine", field.Name)
+}
+
 func (ec *executionContext) childFields_LogPiece(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "text":
@@ -17569,6 +18051,16 @@ func (ec *executionContext) childFields_PortMapping(ctx context.Context, field g
 		return ec.fieldContext_PortMapping_assigned(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type PortMapping", field.Name)
+}
+
+func (ec *executionContext) childFields_PruneImagesPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "images":
+		return ec.fieldContext_PruneImagesPayload_images(ctx, field)
+	case "revision":
+		return ec.fieldContext_PruneImagesPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type PruneImagesPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_Published(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -18437,6 +18929,10 @@ func (ec *executionContext) childFields_ServiceAssignment(ctx context.Context, f
 		return ec.fieldContext_ServiceAssignment_sharedPort(ctx, field)
 	case "standby":
 		return ec.fieldContext_ServiceAssignment_standby(ctx, field)
+	case "appLog":
+		return ec.fieldContext_ServiceAssignment_appLog(ctx, field)
+	case "release":
+		return ec.fieldContext_ServiceAssignment_release(ctx, field)
 	case "runtime":
 		return ec.fieldContext_ServiceAssignment_runtime(ctx, field)
 	}
@@ -19537,6 +20033,20 @@ func (ec *executionContext) field_Mutation_pauseRollout_args(ctx context.Context
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_pruneImages_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.PruneImagesInput, error) {
+			return ec.unmarshalNPruneImagesInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPruneImagesInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_pullImage_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -20534,6 +21044,14 @@ func (ec *executionContext) field_Query_planApp_args(ctx context.Context, rawArg
 		return nil, err
 	}
 	args["input"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "image",
+		func(ctx context.Context, v any) (model.PlanImage, error) {
+			return ec.unmarshalNPlanImage2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlanImage(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["image"] = arg1
 	return args, nil
 }
 
@@ -21202,6 +21720,52 @@ func (ec *executionContext) field_Subscription_appChanges_args(ctx context.Conte
 		return nil, err
 	}
 	args["filter"] = arg2
+	return args, nil
+}
+
+func (ec *executionContext) field_Subscription_appLogs_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "id",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["id"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "filter",
+		func(ctx context.Context, v any) (*model.LogFilter, error) {
+			return ec.unmarshalOLogFilterInput2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogFilter(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["filter"] = arg1
+	arg2, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg2
+	arg3, err := graphql.ProcessArgField(ctx, rawArgs, "tail",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["tail"] = arg3
+	arg4, err := graphql.ProcessArgField(ctx, rawArgs, "follow",
+		func(ctx context.Context, v any) (*bool, error) {
+			return ec.unmarshalOBoolean2ᚖbool(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["follow"] = arg4
 	return args, nil
 }
 
@@ -22235,6 +22799,39 @@ func (ec *executionContext) fieldContext_AgentRequest_log(_ context.Context, fie
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_LogRequest(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AgentRequest_appLog(ctx context.Context, field graphql.CollectedField, obj *model.AgentRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AgentRequest_appLog(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AppLog, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AppLogRequest) graphql.Marshaler {
+			return ec.marshalOAppLogRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppLogRequest(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_AgentRequest_appLog(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AgentRequest",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AppLogRequest(ctx, field)
 		},
 	}
 	return fc, nil
@@ -23402,6 +23999,264 @@ func (ec *executionContext) fieldContext_AppEdge_node(_ context.Context, field g
 		},
 	}
 	return fc, nil
+}
+
+func (ec *executionContext) _AppLogPiece_lines(ctx context.Context, field graphql.CollectedField, obj *model.AppLogPiece) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppLogPiece_lines(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Lines, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.LogLine) graphql.Marshaler {
+			return ec.marshalNLogLine2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogLineᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppLogPiece_lines(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AppLogPiece",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_LogLine(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AppLogPiece_notes(ctx context.Context, field graphql.CollectedField, obj *model.AppLogPiece) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppLogPiece_notes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Notes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppLogPiece_notes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppLogPiece", field, false, false, "String")
+}
+
+func (ec *executionContext) _AppLogPiece_unrecorded(ctx context.Context, field graphql.CollectedField, obj *model.AppLogPiece) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppLogPiece_unrecorded(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Unrecorded, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.ServiceID) graphql.Marshaler {
+			return ec.marshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceIDᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppLogPiece_unrecorded(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppLogPiece", field, false, false, "ID")
+}
+
+func (ec *executionContext) _AppLogPiece_place(ctx context.Context, field graphql.CollectedField, obj *model.AppLogPiece) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppLogPiece_place(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Place, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppLogPiece_place(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppLogPiece", field, false, false, "String")
+}
+
+func (ec *executionContext) _AppLogRequest_key(ctx context.Context, field graphql.CollectedField, obj *model.AppLogRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppLogRequest_key(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Key, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppLogRequest_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppLogRequest", field, false, false, "String")
+}
+
+func (ec *executionContext) _AppLogRequest_filter(ctx context.Context, field graphql.CollectedField, obj *model.AppLogRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppLogRequest_filter(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Filter, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.LogFilter) graphql.Marshaler {
+			return ec.marshalNLogFilter2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogFilter(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppLogRequest_filter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AppLogRequest",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_LogFilter(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AppLogRequest_from(ctx context.Context, field graphql.CollectedField, obj *model.AppLogRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppLogRequest_from(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.From, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppLogRequest_from(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppLogRequest", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _AppLogRequest_back(ctx context.Context, field graphql.CollectedField, obj *model.AppLogRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppLogRequest_back(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Back, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppLogRequest_back(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppLogRequest", field, false, false, "Int")
+}
+
+func (ec *executionContext) _AppLogRequest_wait(ctx context.Context, field graphql.CollectedField, obj *model.AppLogRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppLogRequest_wait(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Wait, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppLogRequest_wait(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppLogRequest", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _AppLogRequest_processes(ctx context.Context, field graphql.CollectedField, obj *model.AppLogRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppLogRequest_processes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Processes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppLogRequest_processes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppLogRequest", field, false, false, "String")
 }
 
 func (ec *executionContext) _AppPlan_creates(ctx context.Context, field graphql.CollectedField, obj *model.AppPlan) (ret graphql.Marshaler) {
@@ -32908,6 +33763,318 @@ func (ec *executionContext) fieldContext_LaunchInstancePayload_revision(_ contex
 	return graphql.NewScalarFieldContext("LaunchInstancePayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _LogFilter_since(ctx context.Context, field graphql.CollectedField, obj *model.LogFilter) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogFilter_since(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Since, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_LogFilter_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogFilter", field, false, false, "Time")
+}
+
+func (ec *executionContext) _LogFilter_until(ctx context.Context, field graphql.CollectedField, obj *model.LogFilter) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogFilter_until(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Until, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_LogFilter_until(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogFilter", field, false, false, "Time")
+}
+
+func (ec *executionContext) _LogFilter_release(ctx context.Context, field graphql.CollectedField, obj *model.LogFilter) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogFilter_release(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Release, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LogFilter_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogFilter", field, false, false, "Int")
+}
+
+func (ec *executionContext) _LogFilter_service(ctx context.Context, field graphql.CollectedField, obj *model.LogFilter) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogFilter_service(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Service, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.ServiceID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LogFilter_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogFilter", field, false, false, "ID")
+}
+
+func (ec *executionContext) _LogFilter_stream(ctx context.Context, field graphql.CollectedField, obj *model.LogFilter) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogFilter_stream(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Stream, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.LogStream) graphql.Marshaler {
+			return ec.marshalOLogStream2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogStream(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_LogFilter_stream(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogFilter", field, false, false, "LogStream")
+}
+
+func (ec *executionContext) _LogFilter_grep(ctx context.Context, field graphql.CollectedField, obj *model.LogFilter) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogFilter_grep(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Grep, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LogFilter_grep(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogFilter", field, false, false, "String")
+}
+
+func (ec *executionContext) _LogLine_time(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogLine_time(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Time, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LogLine_time(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogLine", field, false, false, "Time")
+}
+
+func (ec *executionContext) _LogLine_node(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogLine_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LogLine_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogLine", field, false, false, "ID")
+}
+
+func (ec *executionContext) _LogLine_replica(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogLine_replica(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Replica, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LogLine_replica(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogLine", field, false, false, "String")
+}
+
+func (ec *executionContext) _LogLine_service(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogLine_service(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Service, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.ServiceID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LogLine_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogLine", field, false, false, "ID")
+}
+
+func (ec *executionContext) _LogLine_release(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogLine_release(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Release, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LogLine_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogLine", field, false, false, "Int")
+}
+
+func (ec *executionContext) _LogLine_stream(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogLine_stream(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Stream, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.LogStream) graphql.Marshaler {
+			return ec.marshalNLogStream2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogStream(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LogLine_stream(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogLine", field, false, false, "LogStream")
+}
+
+func (ec *executionContext) _LogLine_text(ctx context.Context, field graphql.CollectedField, obj *model.LogLine) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogLine_text(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Text, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LogLine_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogLine", field, false, false, "String")
+}
+
 func (ec *executionContext) _LogPiece_text(ctx context.Context, field graphql.CollectedField, obj *model.LogPiece) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -35677,6 +36844,69 @@ func (ec *executionContext) fieldContext_Mutation_removeImage(ctx context.Contex
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Mutation_removeImage_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_pruneImages(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_pruneImages(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().PruneImages(ctx, fc.Args["input"].(model.PruneImagesInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *PruneImagesPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *PruneImagesPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *PruneImagesPayload) graphql.Marshaler {
+			return ec.marshalOPruneImagesPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPruneImagesPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_pruneImages(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PruneImagesPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_pruneImages_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -40207,6 +41437,63 @@ func (ec *executionContext) fieldContext_PortMapping_assigned(_ context.Context,
 	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Boolean")
 }
 
+func (ec *executionContext) _PruneImagesPayload_images(ctx context.Context, field graphql.CollectedField, obj *PruneImagesPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PruneImagesPayload_images(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Images, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.Image) graphql.Marshaler {
+			return ec.marshalNImage2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PruneImagesPayload_images(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "PruneImagesPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Image(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _PruneImagesPayload_revision(ctx context.Context, field graphql.CollectedField, obj *PruneImagesPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PruneImagesPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PruneImagesPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PruneImagesPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _Published_port(ctx context.Context, field graphql.CollectedField, obj *model.Published) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -41027,7 +42314,7 @@ func (ec *executionContext) _Query_planApp(ctx context.Context, field graphql.Co
 		},
 		func(ctx context.Context) (any, error) {
 			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().PlanApp(ctx, fc.Args["input"].(model.DeployAppInput))
+			return ec.Resolvers.Query().PlanApp(ctx, fc.Args["input"].(model.DeployAppInput), fc.Args["image"].(model.PlanImage))
 		},
 		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
 			directive0 := next
@@ -50281,6 +51568,54 @@ func (ec *executionContext) fieldContext_ServiceAssignment_standby(_ context.Con
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Boolean")
 }
 
+func (ec *executionContext) _ServiceAssignment_appLog(ctx context.Context, field graphql.CollectedField, obj *model.ServiceAssignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ServiceAssignment_appLog(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AppLog, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ServiceAssignment_appLog(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
+}
+
+func (ec *executionContext) _ServiceAssignment_release(ctx context.Context, field graphql.CollectedField, obj *model.ServiceAssignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ServiceAssignment_release(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Release, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ServiceAssignment_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Int")
+}
+
 func (ec *executionContext) _ServiceAssignment_runtime(ctx context.Context, field graphql.CollectedField, obj *model.ServiceAssignment) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -52225,6 +53560,69 @@ func (ec *executionContext) fieldContext_Subscription_serviceLogs(ctx context.Co
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Subscription_serviceLogs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Subscription_appLogs(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_appLogs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().AppLogs(ctx, fc.Args["id"].(string), fc.Args["filter"].(*model.LogFilter), fc.Args["after"].(*string), fc.Args["tail"].(*int), fc.Args["follow"].(*bool))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.AppLogPiece
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.AppLogPiece
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AppLogPiece) graphql.Marshaler {
+			return ec.marshalOAppLogPiece2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppLogPiece(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_appLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AppLogPiece(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_appLogs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -57584,7 +58982,7 @@ func (ec *executionContext) unmarshalInputAnswerAgentRequestInput(ctx context.Co
 		asMap["message"] = ""
 	}
 
-	fieldsInOrder := [...]string{"uid", "incarnation", "id", "offset", "data", "end", "ended", "code", "message"}
+	fieldsInOrder := [...]string{"uid", "incarnation", "id", "offset", "data", "end", "ended", "appLog", "code", "message"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -57640,6 +59038,13 @@ func (ec *executionContext) unmarshalInputAnswerAgentRequestInput(ctx context.Co
 				return it, err
 			}
 			it.Ended = data
+		case "appLog":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("appLog"))
+			data, err := ec.unmarshalOAppLogAnswerInput2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppLogAnswerInput(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.AppLog = data
 		case "code":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("code"))
 			data, err := ec.unmarshalOErrorCode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCode(ctx, v)
@@ -57731,6 +59136,90 @@ func (ec *executionContext) unmarshalInputAppFilter(ctx context.Context, obj any
 func UnmarshalAppFilter(ctx context.Context, raw any) (model.AppFilter, error) {
 	var out model.AppFilter
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "AppFilter", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputAppLogAnswerInput(ctx context.Context, obj any) (model.AppLogAnswerInput, error) {
+	var it model.AppLogAnswerInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"records", "next", "end", "count", "more", "dropped", "unrecorded"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "records":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("records"))
+			data, err := ec.unmarshalOBytes2ᚕbyte(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Records = data
+		case "next":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("next"))
+			data, err := ec.unmarshalNInt642int64(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Next = data
+		case "end":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("end"))
+			data, err := ec.unmarshalNInt642int64(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.End = data
+		case "count":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("count"))
+			data, err := ec.unmarshalNInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Count = data
+		case "more":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("more"))
+			data, err := ec.unmarshalNBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.More = data
+		case "dropped":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("dropped"))
+			data, err := ec.unmarshalNBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Dropped = data
+		case "unrecorded":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("unrecorded"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Unrecorded = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalAppLogAnswerInput unmarshals raw into the AppLogAnswerInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalAppLogAnswerInput(ctx context.Context, raw any) (model.AppLogAnswerInput, error) {
+	var out model.AppLogAnswerInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "AppLogAnswerInput", raw, &out)
 	return out, err
 }
 
@@ -60177,6 +61666,93 @@ func UnmarshalLaunchInstanceInput(ctx context.Context, raw any) (model.LaunchIns
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputLogFilterInput(ctx context.Context, obj any) (model.LogFilter, error) {
+	var it model.LogFilter
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["release"]; !present {
+		asMap["release"] = 0
+	}
+	if _, present := asMap["service"]; !present {
+		asMap["service"] = ""
+	}
+	if _, present := asMap["grep"]; !present {
+		asMap["grep"] = ""
+	}
+
+	fieldsInOrder := [...]string{"since", "until", "release", "service", "stream", "grep"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "since":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("since"))
+			data, err := ec.unmarshalOTime2ᚖtimeᚐTime(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Since = data
+		case "until":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("until"))
+			data, err := ec.unmarshalOTime2ᚖtimeᚐTime(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Until = data
+		case "release":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("release"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Release = data
+		case "service":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("service"))
+			data, err := ec.unmarshalOID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Service = data
+		case "stream":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("stream"))
+			data, err := ec.unmarshalOLogStream2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogStream(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Stream = data
+		case "grep":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("grep"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Grep = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalLogFilterInput unmarshals raw into the LogFilterInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalLogFilterInput(ctx context.Context, raw any) (model.LogFilter, error) {
+	var out model.LogFilter
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "LogFilterInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputLoginRegistryInput(ctx context.Context, obj any) (model.RegistryLogin, error) {
 	var it model.RegistryLogin
 	if obj == nil {
@@ -60696,6 +62272,72 @@ func (ec *executionContext) unmarshalInputPortMappingInput(ctx context.Context, 
 func UnmarshalPortMappingInput(ctx context.Context, raw any) (model.PortMapping, error) {
 	var out model.PortMapping
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "PortMappingInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputPruneImagesInput(ctx context.Context, obj any) (model.PruneImagesInput, error) {
+	var it model.PruneImagesInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["imported"]; !present {
+		asMap["imported"] = false
+	}
+	if _, present := asMap["olderThan"]; !present {
+		asMap["olderThan"] = "0s"
+	}
+	if _, present := asMap["plan"]; !present {
+		asMap["plan"] = false
+	}
+
+	fieldsInOrder := [...]string{"imported", "olderThan", "plan"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "imported":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("imported"))
+			data, err := ec.unmarshalNBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Imported = data
+		case "olderThan":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("olderThan"))
+			data, err := ec.unmarshalNDuration2timeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.OlderThan = data
+		case "plan":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("plan"))
+			data, err := ec.unmarshalNBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Plan = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalPruneImagesInput unmarshals raw into the PruneImagesInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalPruneImagesInput(ctx context.Context, raw any) (model.PruneImagesInput, error) {
+	var out model.PruneImagesInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "PruneImagesInput", raw, &out)
 	return out, err
 }
 
@@ -64484,6 +66126,11 @@ func (ec *executionContext) _AgentRequest(ctx context.Context, sel ast.Selection
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "appLog":
+			out.Values[i] = ec._AgentRequest_appLog(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		case "check":
 			out.Values[i] = ec._AgentRequest_check(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
@@ -64846,6 +66493,112 @@ func (ec *executionContext) _AppEdge(ctx context.Context, sel ast.SelectionSet, 
 			}
 		case "node":
 			out.Values[i] = ec._AppEdge_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var appLogPieceImplementors = []string{"AppLogPiece"}
+
+func (ec *executionContext) _AppLogPiece(ctx context.Context, sel ast.SelectionSet, obj *model.AppLogPiece) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, appLogPieceImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AppLogPiece")
+		case "lines":
+			out.Values[i] = ec._AppLogPiece_lines(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "notes":
+			out.Values[i] = ec._AppLogPiece_notes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "unrecorded":
+			out.Values[i] = ec._AppLogPiece_unrecorded(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "place":
+			out.Values[i] = ec._AppLogPiece_place(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var appLogRequestImplementors = []string{"AppLogRequest"}
+
+func (ec *executionContext) _AppLogRequest(ctx context.Context, sel ast.SelectionSet, obj *model.AppLogRequest) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, appLogRequestImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AppLogRequest")
+		case "key":
+			out.Values[i] = ec._AppLogRequest_key(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "filter":
+			out.Values[i] = ec._AppLogRequest_filter(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "from":
+			out.Values[i] = ec._AppLogRequest_from(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "back":
+			out.Values[i] = ec._AppLogRequest_back(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "wait":
+			out.Values[i] = ec._AppLogRequest_wait(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "processes":
+			out.Values[i] = ec._AppLogRequest_processes(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -68465,6 +70218,127 @@ func (ec *executionContext) _LaunchInstancePayload(ctx context.Context, sel ast.
 	return out
 }
 
+var logFilterImplementors = []string{"LogFilter"}
+
+func (ec *executionContext) _LogFilter(ctx context.Context, sel ast.SelectionSet, obj *model.LogFilter) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, logFilterImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("LogFilter")
+		case "since":
+			out.Values[i] = ec._LogFilter_since(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "until":
+			out.Values[i] = ec._LogFilter_until(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "release":
+			out.Values[i] = ec._LogFilter_release(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "service":
+			out.Values[i] = ec._LogFilter_service(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "stream":
+			out.Values[i] = ec._LogFilter_stream(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "grep":
+			out.Values[i] = ec._LogFilter_grep(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var logLineImplementors = []string{"LogLine"}
+
+func (ec *executionContext) _LogLine(ctx context.Context, sel ast.SelectionSet, obj *model.LogLine) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, logLineImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("LogLine")
+		case "time":
+			out.Values[i] = ec._LogLine_time(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._LogLine_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "replica":
+			out.Values[i] = ec._LogLine_replica(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "service":
+			out.Values[i] = ec._LogLine_service(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "release":
+			out.Values[i] = ec._LogLine_release(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "stream":
+			out.Values[i] = ec._LogLine_stream(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "text":
+			out.Values[i] = ec._LogLine_text(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var logPieceImplementors = []string{"LogPiece"}
 
 func (ec *executionContext) _LogPiece(ctx context.Context, sel ast.SelectionSet, obj *model.LogPiece) graphql.Marshaler {
@@ -68980,6 +70854,13 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 		case "removeImage":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_removeImage(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "pruneImages":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_pruneImages(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
@@ -70140,6 +72021,44 @@ func (ec *executionContext) _PortMapping(ctx context.Context, sel ast.SelectionS
 			}
 		case "assigned":
 			out.Values[i] = ec._PortMapping_assigned(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var pruneImagesPayloadImplementors = []string{"PruneImagesPayload"}
+
+func (ec *executionContext) _PruneImagesPayload(ctx context.Context, sel ast.SelectionSet, obj *PruneImagesPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, pruneImagesPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("PruneImagesPayload")
+		case "images":
+			out.Values[i] = ec._PruneImagesPayload_images(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._PruneImagesPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -73225,6 +75144,16 @@ func (ec *executionContext) _ServiceAssignment(ctx context.Context, sel ast.Sele
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "appLog":
+			out.Values[i] = ec._ServiceAssignment_appLog(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "release":
+			out.Values[i] = ec._ServiceAssignment_release(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		case "runtime":
 			out.Values[i] = ec._ServiceAssignment_runtime(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
@@ -73866,6 +75795,8 @@ func (ec *executionContext) _Subscription(ctx context.Context, sel ast.Selection
 		return ec._Subscription_serviceChanges(ctx, fields[0])
 	case "serviceLogs":
 		return ec._Subscription_serviceLogs(ctx, fields[0])
+	case "appLogs":
+		return ec._Subscription_appLogs(ctx, fields[0])
 	case "appChanges":
 		return ec._Subscription_appChanges(ctx, fields[0])
 	case "registrationChanges":
@@ -76661,6 +78592,35 @@ func (ec *executionContext) marshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmuster
 	return ret
 }
 
+func (ec *executionContext) unmarshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceIDᚄ(ctx context.Context, v any) ([]model.ServiceID, error) {
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.ServiceID, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
+func (ec *executionContext) marshalNID2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceIDᚄ(ctx context.Context, sel ast.SelectionSet, v []model.ServiceID) graphql.Marshaler {
+	ret := make(graphql.Array, len(v))
+	for i := range v {
+		ret[i] = ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx, sel, v[i])
+	}
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
 func (ec *executionContext) unmarshalNID2ᚕstringᚄ(ctx context.Context, v any) ([]string, error) {
 	vSlice := graphql.CoerceList(v)
 	var err error
@@ -76680,6 +78640,22 @@ func (ec *executionContext) marshalNID2ᚕstringᚄ(ctx context.Context, sel ast
 	for i := range v {
 		ret[i] = ec.marshalNID2string(ctx, sel, v[i])
 	}
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNImage2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImageᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Image) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐImage(ctx, sel, v[i])
+	})
 
 	for _, e := range ret {
 		if e == graphql.Null {
@@ -77012,6 +78988,45 @@ func (ec *executionContext) unmarshalNLaunchInstanceInput2githubᚗcomᚋmuster�
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) marshalNLogFilter2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogFilter(ctx context.Context, sel ast.SelectionSet, v model.LogFilter) graphql.Marshaler {
+	return ec._LogFilter(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNLogLine2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogLine(ctx context.Context, sel ast.SelectionSet, v model.LogLine) graphql.Marshaler {
+	return ec._LogLine(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNLogLine2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogLineᚄ(ctx context.Context, sel ast.SelectionSet, v []model.LogLine) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNLogLine2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogLine(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalNLogStream2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogStream(ctx context.Context, v any) (model.LogStream, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.LogStream(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNLogStream2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogStream(ctx context.Context, sel ast.SelectionSet, v model.LogStream) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "LogStream!")
+	}
+	return res
+}
+
 func (ec *executionContext) unmarshalNLoginRegistryInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRegistryLogin(ctx context.Context, v any) (model.RegistryLogin, error) {
 	res, err := ec.unmarshalInputLoginRegistryInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -77246,6 +79261,21 @@ func (ec *executionContext) marshalNPlacementAction2githubᚗcomᚋmusterᚑclou
 	return res
 }
 
+func (ec *executionContext) unmarshalNPlanImage2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlanImage(ctx context.Context, v any) (model.PlanImage, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.PlanImage(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNPlanImage2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlanImage(ctx context.Context, sel ast.SelectionSet, v model.PlanImage) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "PlanImage!")
+	}
+	return res
+}
+
 func (ec *executionContext) marshalNPlannedVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolume(ctx context.Context, sel ast.SelectionSet, v model.PlannedVolume) graphql.Marshaler {
 	return ec._PlannedVolume(ctx, sel, &v)
 }
@@ -77328,6 +79358,11 @@ func (ec *executionContext) marshalNPortProtocol2githubᚗcomᚋmusterᚑcloud�
 		graphql.AddInvalidNullFromMarshaler(ctx, "PortProtocol!")
 	}
 	return res
+}
+
+func (ec *executionContext) unmarshalNPruneImagesInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPruneImagesInput(ctx context.Context, v any) (model.PruneImagesInput, error) {
+	res, err := ec.unmarshalInputPruneImagesInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) unmarshalNPullImageInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPullImageInput(ctx context.Context, v any) (model.PullImageInput, error) {
@@ -78666,6 +80701,28 @@ func (ec *executionContext) unmarshalOAppFilter2ᚖgithubᚗcomᚋmusterᚑcloud
 	return &res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalOAppLogAnswerInput2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppLogAnswerInput(ctx context.Context, v any) (*model.AppLogAnswerInput, error) {
+	if v == nil {
+		return nil, nil
+	}
+	res, err := ec.unmarshalInputAppLogAnswerInput(ctx, v)
+	return &res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalOAppLogPiece2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppLogPiece(ctx context.Context, sel ast.SelectionSet, v *model.AppLogPiece) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._AppLogPiece(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOAppLogRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppLogRequest(ctx context.Context, sel ast.SelectionSet, v *model.AppLogRequest) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._AppLogRequest(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOAppPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppPlan(ctx context.Context, sel ast.SelectionSet, v *model.AppPlan) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -79187,6 +81244,19 @@ func (ec *executionContext) marshalOHeartbeatPayload2ᚖgithubᚗcomᚋmusterᚑ
 	return ec._HeartbeatPayload(ctx, sel, v)
 }
 
+func (ec *executionContext) unmarshalOID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx context.Context, v any) (model.ServiceID, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.ServiceID(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalOID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx context.Context, sel ast.SelectionSet, v model.ServiceID) graphql.Marshaler {
+	_ = sel
+	_ = ctx
+	res := graphql.MarshalString(string(v))
+	return res
+}
+
 func (ec *executionContext) unmarshalOID2string(ctx context.Context, v any) (string, error) {
 	res, err := graphql.UnmarshalID(v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -79576,6 +81646,14 @@ func (ec *executionContext) marshalOLaunchInstancePayload2ᚖgithubᚗcomᚋmust
 	return ec._LaunchInstancePayload(ctx, sel, v)
 }
 
+func (ec *executionContext) unmarshalOLogFilterInput2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogFilter(ctx context.Context, v any) (*model.LogFilter, error) {
+	if v == nil {
+		return nil, nil
+	}
+	res, err := ec.unmarshalInputLogFilterInput(ctx, v)
+	return &res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) marshalOLogPiece2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogPiece(ctx context.Context, sel ast.SelectionSet, v *model.LogPiece) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -79588,6 +81666,25 @@ func (ec *executionContext) marshalOLogRequest2ᚖgithubᚗcomᚋmusterᚑcloud�
 		return graphql.Null
 	}
 	return ec._LogRequest(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalOLogStream2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogStream(ctx context.Context, v any) (*model.LogStream, error) {
+	if v == nil {
+		return nil, nil
+	}
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.LogStream(tmp)
+	return &res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalOLogStream2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogStream(ctx context.Context, sel ast.SelectionSet, v *model.LogStream) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	_ = sel
+	_ = ctx
+	res := graphql.MarshalString(string(*v))
+	return res
 }
 
 func (ec *executionContext) marshalOLoginRegistryPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLoginRegistryPayload(ctx context.Context, sel ast.SelectionSet, v *LoginRegistryPayload) graphql.Marshaler {
@@ -79853,6 +81950,13 @@ func (ec *executionContext) marshalOPortProtocol2githubᚗcomᚋmusterᚑcloud�
 	_ = ctx
 	res := graphql.MarshalString(string(v))
 	return res
+}
+
+func (ec *executionContext) marshalOPruneImagesPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPruneImagesPayload(ctx context.Context, sel ast.SelectionSet, v *PruneImagesPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._PruneImagesPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) unmarshalOPublishInput2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPublished(ctx context.Context, v any) (*model.Published, error) {

@@ -238,6 +238,14 @@ type PauseRolloutPayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `pruneImages`.
+type PruneImagesPayload struct {
+	// The last state of the images, in order of their names.
+	Images []*model.Image `json:"images"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The result of `pullImage`.
 type PullImagePayload struct {
 	// The progress of the pull.

@@ -202,6 +202,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.report(ctx) })
 	group.Go(func() error { return a.watch(ctx) })
 	group.Go(func() error { return a.attend(ctx) })
+	group.Go(func() error { return a.trimAppLogs(ctx) })
 	group.Go(func() error { return a.measure(ctx) })
 	group.Go(func() error { return a.measureDisks(ctx) })
 	group.Go(func() error { return a.examine(ctx) })

@@ -119,6 +119,8 @@ func (a *Agent) answerTo(ctx context.Context, logs driver.Logs, request model.Ag
 		return a.answerCheck(*request.Check)
 	case request.Exec != nil:
 		return a.answerExec(ctx, *request.Exec)
+	case request.AppLog != nil:
+		return a.answerAppLog(ctx, *request.AppLog)
 	case request.Log == nil:
 		return unanswered(model.Invalid, "this agent does not support the request: upgrade it")
 	}

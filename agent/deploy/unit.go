@@ -378,6 +378,9 @@ func (u *unit) spec(w wanted) proc.Spec {
 	dir, given := w.given()
 	p := driver.ProcessSpec{ProcessRef: w.ref(), Command: s.Command, Env: map[string]string{}, User: s.User, Dir: dir}
 	p.StopSignal, p.TreeOnly = s.StopSignal, w.treeOnly()
+	if s.AppLog != "" {
+		p.AppLog = driver.AppLog{Key: s.AppLog, Replica: s.Name, Release: s.Release}
+	}
 	maps.Copy(p.Env, s.Env)
 	maps.Copy(p.Env, given)
 	if s.Publish == nil || s.Publish.Protocol == model.TCP {

@@ -2,6 +2,8 @@ package driver
 
 import (
 	"context"
+
+	"github.com/muster-cloud/muster/model"
 )
 
 // Logs is the optional ability to read the console output of machines. A driver retains at least the last LogKept bytes
@@ -33,3 +35,20 @@ type LogPart struct {
 
 // Next returns the offset after the part.
 func (p *LogPart) Next() int64 { return p.Offset + int64(len(p.Data)) }
+
+// AppLogs is the optional ability to store the output of replicas by app, beyond the removal of their processes.
+type AppLogs interface {
+	// ReadAppLog returns a part of a log without waiting. A log that does not exist is empty.
+	ReadAppLog(r model.AppLogRequest) (*model.AppLogAnswerInput, error)
+	// TrimAppLogs deletes the lines that exceed the driver's limits of size and age.
+	TrimAppLogs() error
+	// IsUnrecorded reports whether a process exists that was started without an AppLog.
+	IsUnrecorded(ref ProcessRef) bool
+}
+
+// AppLog says where and as whose output the lines of a process are stored. The zero value means nowhere.
+type AppLog struct {
+	Key     string `json:"key"` // see model.App.LogKey
+	Replica string `json:"replica"`
+	Release int    `json:"release"`
+}

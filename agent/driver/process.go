@@ -74,6 +74,8 @@ type ProcessSpec struct {
 	TreeOnly []string `json:"-"`
 	// StopSignal is the signal that it gets when its machine is stopped, if the machine is from an OCI image.
 	StopSignal string `json:"stopSignal,omitempty"`
+	// AppLog names the log that also gets the output of a replica, if the driver has AppLogs.
+	AppLog AppLog `json:"appLog,omitzero"`
 }
 
 // Validate returns an INVALID error that names the field, if no driver could start the process.

@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/internal/applog"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -27,6 +28,7 @@ type Options struct {
 	Processes    int           // limit of processes and threads in a machine; default 4096
 	Parallel     int           // limit of concurrent launches; default 2 per core
 	StartTimeout time.Duration // time for a payload to start; default 30 s, for a booted image 2 min
+	AppLogs      applog.Limits // of the output of apps; default 100 MiB an app, 1 GiB in all, 7 days
 	HostPaths    []string      // absolute, clean paths that machines may mount, with everything below; default none
 	// DropCapabilities are capabilities that no machine gets; default: none.
 	DropCapabilities model.CapabilitySet

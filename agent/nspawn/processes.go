@@ -82,12 +82,13 @@ func (d *Driver) planService(ctx context.Context, spec driver.ProcessSpec) (serv
 	o := order{Command: spec.Command, Env: spec.Env, User: spec.User, Dir: spec.Dir}
 	o.Kind, o.StopSignal = pid1.Service, spec.StopSignal
 	return serviceRecord{
-		Spec:     spec,
-		Leader:   p.Leader,
-		Group:    r.groupFor(processGroup + spec.Name),
-		Aside:    r.aside(),
-		HostBoot: r.HostBoot,
-		Volumes:  volumes,
+		Spec:      spec,
+		Leader:    p.Leader,
+		Group:     r.groupFor(processGroup + spec.Name),
+		Aside:     r.aside(),
+		HostBoot:  r.HostBoot,
+		Volumes:   volumes,
+		AppLogDir: d.appLogs().Dir,
 	}, d.machine(spec.Machine).inMachine(r, o, spec.TreeOnly...), nil
 }
 

@@ -38,6 +38,8 @@ type serviceRecord struct {
 	Aside    cgroup.Group       `json:"aside"` // group of its supervisor
 	HostBoot string             `json:"hostBoot"`
 	Volumes  []volumeGrant      `json:"volumes,omitempty"`
+	// AppLogDir is the directory of the apps' logs.
+	AppLogDir string `json:"appLogDir,omitempty"`
 }
 
 // order is a command to start in a machine. It is passed in memory, because it has secrets.

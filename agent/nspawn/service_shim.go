@@ -25,9 +25,10 @@ const (
 
 // attendant is the supervisor of a process in a machine.
 type attendant struct {
-	machine // locates the files of the process
-	record  serviceRecord
-	state   serviceState
+	machine  // locates the files of the process
+	record   serviceRecord
+	state    serviceState
+	recorder *recorder // nil: the process writes to its log itself
 }
 
 // serviceState describes a live process. The supervisor stores it.
@@ -35,6 +36,7 @@ type serviceState struct {
 	Supervisor process   `json:"supervisor"`
 	Main       process   `json:"main"`
 	Started    time.Time `json:"started"`
+	Pipes      [2]uint64 `json:"pipes,omitzero"` // inodes of the recorder's pipes
 }
 
 // attend is the main function of a process's supervisor. It starts or adopts the process, limits its log, and records
@@ -62,7 +64,9 @@ func attend(verb, dir string) error {
 
 func (a *attendant) run(ready *os.File) error {
 	c, err := a.start()
+	stop := a.keepLogs()
 	if err != nil {
+		stop()
 		return a.finish(nil, err)
 	}
 	a.state.Main, err = identify(c.pid())
@@ -74,11 +78,11 @@ func (a *attendant) run(ready *os.File) error {
 		err = a.note()
 	}
 	if err != nil {
+		stop()
 		return errors.Join(err, a.finish(nil, err))
 	}
 	_, _ = ready.WriteString("R") // if the agent has ended, the next one finds the process
 	_ = ready.Close()
-	stop := a.keepBound()
 	status, withMachine := c.wait()
 	a.awaitChildren()
 	stop()
@@ -103,20 +107,42 @@ func (a *attendant) start() (child, error) {
 	if err := portIsFree(a.record.Leader, a.record.Spec.Port); err != nil {
 		return nil, err
 	}
-	log, err := os.OpenFile(a.path("console.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	log, err := a.openLog()
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close()
-	a.record.grantVolumes(log)
+	outputs := [2]*os.File{log, log}
+	if a.record.Spec.AppLog.Key != "" {
+		if outputs, err = a.createPipes(); err != nil {
+			return nil, fmt.Errorf("create the pipes for its output: %w", err)
+		}
+		defer outputs[0].Close()
+		defer outputs[1].Close()
+	}
+	a.record.grantVolumes(outputs[1])
 	null, err := os.Open(os.DevNull) // of the host: the machine may have replaced its own
 	if err != nil {
 		return nil, err
 	}
 	defer null.Close()
 	return o.start(a.record.Leader, a.record.Group, a.record.Aside, func() (*exec.Cmd, error) {
-		return &exec.Cmd{Stdin: null, Stdout: log, Stderr: log}, nil
+		return &exec.Cmd{Stdin: null, Stdout: outputs[0], Stderr: outputs[1]}, nil
 	})
+}
+
+func (a *attendant) openLog() (*os.File, error) {
+	return os.OpenFile(a.path("console.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+}
+
+// keepLogs records the output of a replica and limits the process's own log, until the returned function is called.
+func (a *attendant) keepLogs() (stop func()) {
+	stopRecording := a.recorder.start()
+	stopLimiting := a.keepBound()
+	return func() {
+		stopRecording()
+		stopLimiting()
+	}
 }
 
 // adopt waits until the process has ended, which is not a child of the supervisor.
@@ -135,7 +161,8 @@ func (a *attendant) adopt() error {
 		return a.finish(nil, nil)
 	}
 	defer unix.Close(fd)
-	stop := a.keepBound()
+	a.adoptPipes()
+	stop := a.keepLogs()
 	_ = a.state.Main.wait() // if waiting fails, it counts as ended
 	a.awaitChildren()
 	stop()

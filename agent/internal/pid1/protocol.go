@@ -42,6 +42,7 @@ const (
 )
 
 // Request asks for a process. The output of an Entrypoint or a Service is copied to its descriptor 1 through a pipe.
+// If that descriptor of a Service is a pipe itself, the process gets descriptors 1 and 2 as they are.
 type Request struct {
 	Kind       Kind
 	StopSignal byte

@@ -29,6 +29,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/agentport"
+	"github.com/muster-cloud/muster/internal/applog"
 	"github.com/muster-cloud/muster/internal/units"
 	"github.com/muster-cloud/muster/model"
 )
@@ -51,6 +52,7 @@ type agentFlags struct {
 	advertisePort, cpus, memory                   int
 	labels                                        map[string]string
 	images                                        archive.Limits
+	appLogs                                       applog.Limits
 	imageKeep, grace                              time.Duration
 	artifactLimit, artifactKeep                   int64 // bytes
 	nodeRoutes, masquerade                        bool
@@ -146,6 +148,11 @@ func nodeFlags(f *pflag.FlagSet, flags *agentFlags) {
 	flagvalue.SizeVar(f, &flags.artifactKeep, "artifact-keep", units.Byte,
 		"size of the cache of service files; cached services start without downloading; 0: no cache")
 	f.DurationVar(&flags.imageKeep, "image-keep", 24*time.Hour, "time that an unused image stays in this node's cache")
+	flags.appLogs = flags.appLogs.WithDefaults()
+	flagvalue.SizeVar(f, &flags.appLogs.App, "app-log-size", units.Byte, "disk space for one app's log on this node")
+	flagvalue.SizeVar(f, &flags.appLogs.Total, "app-log-total", units.Byte,
+		"disk space for the logs of all apps on this node; the largest log loses its oldest lines first")
+	f.DurationVar(&flags.appLogs.Keep, "app-log-keep", flags.appLogs.Keep, "time that this node keeps an app's lines")
 }
 
 // launcherFlags declares the settings for starting instances.
@@ -193,6 +200,9 @@ func (f *agentFlags) examine(ctx context.Context, log *slog.Logger) (err error) 
 	if _, known := flagvalue.MatchWord(f.role, model.NodeRoles()); f.role != "" && !known {
 		return exit.UsageError("--role %s is not a role; use %s",
 			output.Quote(f.role), output.JoinWords(flagvalue.LowerWords(model.NodeRoles()), "or"))
+	}
+	if l := f.appLogs; min(l.App, l.Total) < applog.MinSize || l.Keep < time.Minute {
+		return exit.UsageError("--app-log-size and --app-log-total must be at least 1M, and --app-log-keep at least 1m")
 	}
 	if f.hostPaths, err = cleanHostPaths(f.hostPaths); err != nil {
 		return err

@@ -17,8 +17,8 @@ func (f *agentFlags) machines(log *slog.Logger) *nspawn.Driver {
 	return nspawn.New(nspawn.Options{
 		StateDir: f.stateDir, CgroupPrefix: f.cgroupPrefix,
 		Launcher: nspawn.Launcher(f.launcher), ResolvConf: f.resolvConf, Logger: log,
-		DropCapabilities: f.dropped,
-		HostPaths:        f.hostPaths, Reached: failpoint.FromEnvironment(), Environ: failpoint.Environ(),
+		DropCapabilities: f.dropped, AppLogs: f.appLogs,
+		HostPaths: f.hostPaths, Reached: failpoint.FromEnvironment(), Environ: failpoint.Environ(),
 	})
 }
 

@@ -41,7 +41,7 @@ func (s *server) reap() {
 func (s *server) reportExit(c *child) {
 	if c == s.speaker {
 		s.speaker = nil
-		redirect(s.consolePipe)
+		redirect(s.consolePipe, s.consolePipe)
 	}
 	c.output.flush()
 	_, _ = c.conn.Write(pid1.Exit{Status: *c.status, Stopping: s.stopping}.Bytes()) // the supervisor may be gone

@@ -81,3 +81,8 @@ func (o *output) flush() {
 		}
 	}
 }
+
+func isPipe(fd int) bool {
+	var info syscall.Stat_t
+	return syscall.Fstat(fd, &info) == nil && info.Mode&syscall.S_IFMT == syscall.S_IFIFO
+}

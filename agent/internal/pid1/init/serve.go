@@ -82,14 +82,14 @@ func (s *server) takeOver() (int, error) {
 	if s.console, s.consolePipe, err = newOutput(int(console)); err != nil {
 		return -1, err
 	}
-	redirect(s.consolePipe)
+	redirect(s.consolePipe, s.consolePipe)
 	return int(listener), errors.Join(syscall.Dup3(null, 0, 0), syscall.Close(null))
 }
 
 // redirect replaces the output of this process. Jobs of cron and others log by writing to /proc/1/fd/1.
-func redirect(pipe int) {
-	_ = syscall.Dup3(pipe, 1, 0) // cannot fail for open descriptors
-	_ = syscall.Dup3(pipe, 2, 0)
+func redirect(stdout, stderr int) {
+	_ = syscall.Dup3(stdout, 1, 0) // cannot fail for open descriptors
+	_ = syscall.Dup3(stderr, 2, 0)
 }
 
 func reserveThreads() {
@@ -173,7 +173,7 @@ func (s *server) fork(c *child, fds []int) error {
 	if c.Kind == pid1.Entrypoint {
 		files[1], files[2] = uintptr(s.consolePipe), uintptr(s.consolePipe)
 	}
-	if c.Kind == pid1.Service || c.Kind == pid1.Entrypoint && s.policy.Terminal {
+	if c.Kind == pid1.Service && !isPipe(int(files[1])) || c.Kind != pid1.Command && s.policy.Terminal {
 		if err := s.connectOutput(c, files); err != nil {
 			return err
 		}
@@ -185,7 +185,7 @@ func (s *server) fork(c *child, fds []int) error {
 	}
 	if c.Kind == pid1.Service && s.speaker == nil && s.leading() == pid1.Service {
 		s.speaker = c
-		redirect(int(files[1]))
+		redirect(int(files[1]), int(files[2]))
 	}
 	s.started++
 	c.number = s.started

@@ -1,0 +1,49 @@
+package agent
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/delay"
+	"github.com/muster-cloud/muster/model"
+)
+
+// trimAppLogs applies the limits of the apps' logs each minute, until ctx ends.
+func (a *Agent) trimAppLogs(ctx context.Context) error {
+	logs, ok := a.o.Driver.(driver.AppLogs)
+	for ; ok; ok = delay.Sleep(ctx, time.Minute) {
+		if err := logs.TrimAppLogs(); err != nil {
+			a.o.Logger.Warn("the limits of the apps' logs cannot be applied; retrying", "node", a.o.ID, "err", err)
+		}
+	}
+	return nil
+}
+
+// answerAppLog reads a part of an app's log. If the request says so, it waits up to logWait for lines.
+func (a *Agent) answerAppLog(ctx context.Context, r model.AppLogRequest) model.AgentAnswerInput {
+	logs, ok := a.o.Driver.(driver.AppLogs)
+	if !ok {
+		return unanswered(model.Invalid, "this node does not store the logs of apps")
+	}
+	looks := delay.Backoff{First: firstLook, Max: longestLook}
+	for until := time.Now().Add(logWait); ; {
+		part, err := logs.ReadAppLog(r)
+		if err != nil {
+			return unanswered(model.Internal, model.Printable(err.Error(), 1000))
+		}
+		idle := len(part.Records) == 0 && !part.More && !part.Dropped
+		if idle && r.Wait && time.Now().Before(until) && delay.Sleep(ctx, looks.Next()) {
+			r.From = part.Next
+			continue
+		}
+		for _, process := range r.Processes {
+			machine, name, _ := strings.Cut(process, "/")
+			if logs.IsUnrecorded(driver.ProcessRef{Machine: machine, Name: name}) {
+				part.Unrecorded = append(part.Unrecorded, process)
+			}
+		}
+		return model.AgentAnswerInput{AppLog: part}
+	}
+}

@@ -1,0 +1,32 @@
+package nspawn
+
+import (
+	"path/filepath"
+	"time"
+
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/applog"
+	"github.com/muster-cloud/muster/model"
+)
+
+func (d *Driver) appLogs() applog.Store {
+	return applog.Store{Dir: filepath.Join(d.opts.StateDir, "logs")}
+}
+
+// ReadAppLog implements driver.AppLogs.
+func (d *Driver) ReadAppLog(r model.AppLogRequest) (*model.AppLogAnswerInput, error) {
+	return d.appLogs().Read(r)
+}
+
+// TrimAppLogs implements driver.AppLogs.
+func (d *Driver) TrimAppLogs() error { return d.appLogs().ApplyLimits(d.opts.AppLogs, time.Now()) }
+
+// IsUnrecorded implements driver.AppLogs.
+func (d *Driver) IsUnrecorded(ref driver.ProcessRef) bool {
+	at := d.serviceAt(ref)
+	if !isName(at.name) {
+		return false
+	}
+	r, _, err := at.service()
+	return err == nil && r.Spec.AppLog.Key == ""
+}

@@ -36,15 +36,19 @@ func (c *Client) ServiceLogs(ctx context.Context, id model.ServiceID, o LogOptio
 }
 
 func (c *Client) readLog(ctx context.Context, l *logReader) error {
+	l.client = c
+	return c.resumeLog(ctx, &l.options, l.connection)
+}
+
+// resumeLog repeats read after each lost connection. read advances o.After.
+func (c *Client) resumeLog(ctx context.Context, o *LogOptions, read func(context.Context) error) error {
 	pauses := &backoff.ExponentialBackOff{
 		InitialInterval: firstPause, MaxInterval: longestPause, Multiplier: 2, RandomizationFactor: 0.5,
 	}
 	pauses.Reset()
-	l.client = c
-	o := l.options
 	for tries := uint(1); ; tries++ {
-		before := l.options.After
-		err := l.connection(ctx)
+		before := o.After
+		err := read(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -52,7 +56,7 @@ func (c *Client) readLog(ctx context.Context, l *logReader) error {
 		if !ok {
 			return unwrapCallback(err)
 		}
-		if l.options.After != before {
+		if o.After != before {
 			pauses.Reset()
 			tries = 1
 		}
@@ -136,6 +140,7 @@ func pull[T any](ctx context.Context, c *Client, what operation, each func(*T) e
 // the connection fails, and UNKNOWN_NODE if the node has to register again. Meanwhile Heartbeat uses that connection.
 func (c *Client) AgentRequests(ctx context.Context, uid model.NodeUID, incarnation int64, each func(model.AgentRequest)) error {
 	variables := map[string]any{"uid": uid, "incarnation": incarnation}
+	c.documents.restore(operations.AgentRequests_Operation) // the server may have been upgraded
 	what := operation{"AgentRequests", operations.AgentRequests_Operation, variables, uid}
 	err := pull(ctx, c, what, func(request *model.AgentRequest) error {
 		each(*request)

@@ -35,3 +35,18 @@ func (r *mutationResolver) AnswerAgentRequest(ctx context.Context, input model.A
 	}
 	return &generated.AnswerAgentRequestPayload{Wanted: wanted}, nil
 }
+
+func (r *subscriptionResolver) AppLogs(
+	ctx context.Context, id string, filter *model.LogFilter, after *string, tail *int, follow *bool,
+) (<-chan *model.AppLogPiece, error) {
+	in := model.AppLogsInput{
+		ID:     model.AppID(id),
+		Filter: value(filter),
+		After:  value(after),
+		Tail:   tail,
+		Follow: value(follow),
+	}
+	return transport.Produce(ctx, func(ctx context.Context, yield func(*model.AppLogPiece) error) error {
+		return r.registry.AppLogs(ctx, in, yield)
+	}), nil
+}

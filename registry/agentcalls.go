@@ -39,3 +39,8 @@ func (r *Registry) ServiceLogs(
 ) error {
 	return r.agentcalls.ServiceLogs(ctx, id, in, yield)
 }
+
+// AppLogs passes the lines of an app's present and former replicas to yield, merged by time.
+func (r *Registry) AppLogs(ctx context.Context, in model.AppLogsInput, yield func(*model.AppLogPiece) error) error {
+	return r.agentcalls.AppLogs(ctx, in, yield)
+}

@@ -1,11 +1,16 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
@@ -14,114 +19,167 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/internal/delay"
+	"github.com/muster-cloud/muster/internal/naming"
 	"github.com/muster-cloud/muster/model"
 )
 
-const appLogsLong = `Print the output of all replicas of an app. Each line starts with the name of its replica.
-Logs have no times, so retained output comes replica by replica, and new output as it
-arrives. With --follow, this includes replicas that start later, until Ctrl-C.`
+const appLogsLong = `Print the output of an app, merged by time. Each line starts with the name of its replica.
+The log includes former replicas and failed releases: by default, each node keeps 100 MiB
+of an app for 7 days. If a node does not answer, a message on standard error says so.
+
+--tail counts the lines that the other flags select. With --follow, new lines are printed
+until the app is removed, or until Ctrl-C. With -o json, each line also has its time,
+node, release and stream.`
+
+const appLogsExamples = `  muster app logs web -f --tail 20
+  muster app logs web --release 3
+  muster app logs web --since 2h --until 1h --grep '(?i)error' --timestamps`
 
 // AppLogsCommand returns `muster app logs`.
 func AppLogsCommand(cli *kit.CLI) *cobra.Command {
 	c := LogsCommand(cli, "APP")
 	c.Short, c.Long = "Print the output of all replicas", appLogsLong
-	c.Example = "  muster app logs web -f --tail 20"
+	c.Example = appLogsExamples
 	return c
 }
 
-// longestLine is the length in bytes after which a line is printed without waiting for its end.
-const longestLine = 64 << 10
+// noAppLogs matches the errors with which an older server refuses the subscription.
+var noAppLogs = regexp.MustCompile(`Cannot query field "appLogs"|Unknown type "LogFilterInput"`)
 
-// mergedLogs prints the logs of several replicas line by line.
-type mergedLogs struct {
+// appLogPrinter prints the log of an app line by line.
+type appLogPrinter struct {
 	*kit.CLI
-	api *client.Client
-	raw bool
-	mu  sync.Mutex // held while lines are printed
+	api     *client.Client
+	flags   *logsFlags
+	options client.LogOptions
+	filter  model.LogFilter
+
+	unrecorded map[model.ServiceID]bool // replicas that are read from their own logs
+	readers    errgroup.Group           // of these logs
+	mu         sync.Mutex               // held while printing
 }
 
-// printAppLogs prints the logs of an app's replicas until their ends, or with Follow until the app is gone or ctx ends.
+// printAppLogs prints the log of an app or of one replica until its end, or until ctx ends.
 func printAppLogs(
-	ctx context.Context, cli *kit.CLI, api *client.Client, id model.AppID, o client.LogOptions, raw bool,
+	ctx context.Context, cli *kit.CLI, api *client.Client, id string, o client.LogOptions, flags *logsFlags,
 ) error {
 	if o.After != "" {
-		return exit.UsageError("--after is a place in one log; give it with the name of a replica")
+		return exit.UsageError("--after is a place in one log; give it with the name of a replica, or use --since")
 	}
-	m := &mergedLogs{CLI: cli, api: api, raw: raw || !output.IsTerminal(cli.Std.Out)}
-	readers, reading := errgroup.WithContext(ctx)
-	seen := map[model.ServiceID]bool{}
-	for first := true; ; first = false {
-		services, err := api.AppServices(reading, id)
-		if err != nil && model.CodeOf(err) != model.Unavailable || err != nil && first {
-			if !first && model.CodeOf(err) == model.NotFound || reading.Err() != nil {
-				err = nil
-			}
-			return ignoreCancel(errors.Join(err, readers.Wait()))
-		}
-		for _, s := range services {
-			if !o.Follow {
-				err = errors.Join(err, m.read(ctx, s, o))
-			} else if o := o; !seen[s.ID] {
-				seen[s.ID] = true
-				readers.Go(func() error { return m.read(reading, s, o) })
-			}
-		}
-		if !o.Follow {
-			return ignoreCancel(err)
-		}
-		o.Tail = nil // all output of a later replica is new
-		delay.Sleep(reading, kit.AppPollInterval/2)
+	filter, err := flags.filter(time.Now())
+	if err != nil {
+		return err
 	}
-}
-
-func ignoreCancel(err error) error {
-	if errors.Is(err, context.Canceled) {
+	p := &appLogPrinter{CLI: cli, api: api, flags: flags, options: o, filter: filter}
+	p.unrecorded = map[model.ServiceID]bool{}
+	app, err := p.selectApp(ctx, id)
+	if err != nil {
+		return err
+	}
+	reading, cancel := context.WithCancel(ctx)
+	defer cancel()
+	err = p.printRecorded(reading, app)
+	if err != nil && noAppLogs.MatchString(err.Error()) {
+		err = p.printFromOlderServer(reading, app)
+	}
+	if err != nil {
+		cancel()
+	}
+	if err = cmp.Or(err, p.readers.Wait()); errors.Is(ctx.Err(), context.Canceled) {
 		return nil
 	}
 	return err
 }
 
-// read prints the log of one replica. A replica that was removed meanwhile is no error.
-func (m *mergedLogs) read(ctx context.Context, s *client.Service, o client.LogOptions) error {
-	rest := ""
-	err := m.api.ServiceLogs(ctx, s.ID, o, func(p model.LogPiece) error {
-		text := rest + p.Text
-		end := strings.LastIndexByte(text, '\n') + 1
-		if len(text)-end > longestLine {
-			end = len(text)
-		}
-		rest = text[end:]
-		return m.print(s, text[:end])
-	})
-	if model.CodeOf(err) == model.NotFound {
-		err = nil
+// selectApp returns the app that an id means. For a replica, it restricts the filter to that.
+func (p *appLogPrinter) selectApp(ctx context.Context, id string) (model.AppID, error) {
+	if naming.IsAppID(id) {
+		return model.AppID(id), nil
 	}
-	return errors.Join(err, m.print(s, rest))
+	if naming.IsServiceID(id) {
+		s, err := p.api.Service(ctx, model.ServiceID(id))
+		if err != nil {
+			return "", err
+		}
+		if s.Replica != nil {
+			p.filter.Service = s.ID
+			return s.Replica.AppID, nil
+		}
+	}
+	return "", exit.UsageError("--since, --until, --release, --stream, --grep and --timestamps need an app or a "+
+		"replica, and %s is neither; omit them", id)
 }
 
-func (m *mergedLogs) print(s *client.Service, text string) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for line := range strings.Lines(text) {
-		line = strings.TrimSuffix(line, "\n")
-		var err error
-		if m.Format == output.AsTable {
-			if !m.raw {
-				line = output.ReplaceControls(strings.TrimSuffix(line, "\r"), "\t")
-			}
-			_, err = fmt.Fprintf(m.Std.Out, "%s | %s\n", s.Name, line)
-		} else {
-			err = m.PrintRecord(struct {
-				Replica string          `json:"replica"`
-				Service model.ServiceID `json:"service"`
-				Release int             `json:"release"`
-				Text    string          `json:"text"`
-			}{s.Name, s.ID, s.Replica.Release, line})
-		}
-		if err != nil {
-			return err
+func (p *appLogPrinter) printRecorded(ctx context.Context, app model.AppID) error {
+	o, lost := p.options, false
+	o.OnDisconnect = func(err error, _ time.Duration) {
+		if o.Follow && !lost {
+			p.printNote(err.Error() + "; reconnecting")
+			lost = true
 		}
 	}
-	return nil
+	return p.api.AppLogs(ctx, app, p.filter, o, func(piece model.AppLogPiece) error {
+		if lost {
+			p.printNote("reconnected")
+			lost = false
+		}
+		for _, note := range piece.Notes {
+			p.printNote(note)
+		}
+		for _, id := range piece.Unrecorded {
+			s, err := p.api.Service(ctx, id)
+			if err == nil {
+				err = p.printUnrecorded(ctx, s)
+			}
+			if err != nil && model.CodeOf(err) != model.NotFound {
+				return err
+			}
+		}
+		p.options.Tail = nil // all output of a later replica is new
+		// After a restart of its process, both logs have the lines of such a replica.
+		return p.printLines(slices.DeleteFunc(piece.Lines, func(l model.LogLine) bool {
+			return p.unrecorded[l.Service]
+		}))
+	})
+}
+
+func (p *appLogPrinter) printNote(text string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.Notify("%s", output.OneLine(text))
+}
+
+// lineRecord is a line in -o json and -o yaml. A line of an unrecorded replica has neither time nor stream.
+type lineRecord struct {
+	Time    time.Time       `json:"time,omitzero"`
+	Node    model.NodeID    `json:"node"`
+	Replica string          `json:"replica"`
+	Service model.ServiceID `json:"service"`
+	Release int             `json:"release"`
+	Stream  model.LogStream `json:"stream,omitempty"`
+	Text    string          `json:"text"`
+}
+
+func (p *appLogPrinter) printLines(lines []model.LogLine) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var text strings.Builder
+	raw := p.flags.raw || !output.IsTerminal(p.Std.Out)
+	for _, l := range lines {
+		if p.Format != output.AsTable {
+			if err := p.PrintRecord(lineRecord(l)); err != nil {
+				return err
+			}
+			continue
+		}
+		if !raw {
+			l.Text = output.ReplaceControls(strings.TrimSuffix(l.Text, "\r"), "\t")
+		}
+		if p.flags.timestamps && !l.Time.IsZero() {
+			l.Text = l.Time.UTC().Format("2006-01-02T15:04:05.000Z ") + l.Text
+		}
+		fmt.Fprintf(&text, "%s | %s\n", output.OneLine(l.Replica), l.Text)
+	}
+	_, err := io.WriteString(p.Std.Out, text.String())
+	return err
 }

@@ -15,11 +15,15 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const logsLong = `Print the console output of an instance, or the standard output and error of a service.
-The node keeps at least the last 256 KiB until the instance is terminated or the service
-removed, also after they have stopped. If a service and its own instance share a name,
-muster logs NAME means the service, and muster instance logs NAME the instance. For an
-app, muster logs merges the output of its replicas, as muster app logs does.
+const logsLong = `Print the output of an app, a service or an instance.
+
+The log of an app has the lines of its present and former replicas, merged by time; see
+muster app logs --help. Only apps and replicas support --since, --until, --release,
+--stream, --grep and --timestamps.
+
+Of a service or an instance, the node keeps at least the last 256 KiB until it is removed,
+also after it has stopped. If a service and its own instance share a name, muster logs
+NAME means the service, and muster instance logs NAME the instance.
 
 With --follow, new output is printed until the instance or service is removed, or until
 Ctrl-C. This continues across restarts and lost connections, without printing anything
@@ -28,10 +32,12 @@ twice. A message on standard error says where output is missing.
 On a terminal, control characters are replaced; --raw prints them unchanged. With -o
 json, each piece of output is one line of JSON; with -o yaml, one document.`
 
-const logsExamples = `  muster logs i-7
+const logsExamples = `  muster logs web --since 1h --grep error
+  muster logs i-7
   muster logs -f --tail 20 bakery`
 
 type logsFlags struct {
+	lineFlags
 	follow, raw bool
 	tail        int
 	after       string
@@ -47,7 +53,8 @@ func LogsCommand(cli *kit.CLI, of string) *cobra.Command {
 		what = "the id or name of an instance, a service or an app"
 	}
 	c := &cobra.Command{
-		Use: "logs " + of, Short: "Print the output of an instance or a service", Long: logsLong, Example: logsExamples,
+		Use: "logs " + of, Short: "Print the output of an app, a service or an instance",
+		Long: logsLong, Example: logsExamples,
 		Args:        kit.ExactArgs(1, what),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -55,15 +62,18 @@ func LogsCommand(cli *kit.CLI, of string) *cobra.Command {
 			if c.Flags().Changed("tail") {
 				o.Tail = &flags.tail
 			}
-			return printLogs(c.Context(), cli, logOf{args[0], of}, o, flags.raw)
+			return printLogs(c.Context(), cli, logOf{args[0], of}, o, &flags)
 		},
 	}
 	f := c.Flags()
-	f.BoolVarP(&flags.follow, "follow", "f", false, "print new output until the instance or service is removed")
+	f.BoolVarP(&flags.follow, "follow", "f", false, "continue with new output")
 	f.IntVarP(&flags.tail, "tail", "n", 0,
 		"start `LINES` before the end; if unset, with the oldest output that is kept")
 	f.StringVar(&flags.after, "after", "", "continue after this `PLACE`, the value of place in -o json")
 	f.BoolVar(&flags.raw, "raw", false, "print control characters unchanged on a terminal")
+	if of != "INSTANCE" {
+		flags.declare(f)
+	}
 	return c
 }
 
@@ -74,7 +84,7 @@ type logOf struct {
 }
 
 // printLogs prints a log until its end, or until ctx ends.
-func printLogs(ctx context.Context, cli *kit.CLI, of logOf, o client.LogOptions, raw bool) error {
+func printLogs(ctx context.Context, cli *kit.CLI, of logOf, o client.LogOptions, flags *logsFlags) error {
 	api, err := cli.Connect()
 	if err != nil {
 		return err
@@ -82,8 +92,8 @@ func printLogs(ctx context.Context, cli *kit.CLI, of logOf, o client.LogOptions,
 	if of.id, err = logID(ctx, api, of.kinds, of.id); err != nil {
 		return err
 	}
-	if naming.IsAppID(of.id) {
-		return printAppLogs(ctx, cli, api, model.AppID(of.id), o, raw)
+	if naming.IsAppID(of.id) || flags.lineFlags != (lineFlags{}) {
+		return printAppLogs(ctx, cli, api, of.id, o, flags)
 	}
 	lost := false
 	if o.Follow {
@@ -94,7 +104,7 @@ func printLogs(ctx context.Context, cli *kit.CLI, of logOf, o client.LogOptions,
 			lost = true
 		}
 	}
-	raw = raw || !output.IsTerminal(cli.Std.Out)
+	raw := flags.raw || !output.IsTerminal(cli.Std.Out)
 	generation, dropped, said := int64(0), int64(0), time.Time{}
 	err = readLogs(ctx, api, of, o, func(p model.LogPiece) error {
 		if lost {

@@ -82,7 +82,7 @@ func serviceAssignments(v View, services []*model.Service, now time.Time) []*mod
 			continue
 		}
 		standby := s.Replica != nil && !s.Replica.Serving || v.AnyInstance(s.InstanceID).Isolated
-		out = append(out, &model.ServiceAssignment{
+		assigned := &model.ServiceAssignment{
 			ID: s.ProcessID(), Generation: s.Generation, Name: s.Name, Desired: s.Desired, Announced: onlyWatched(s),
 			Drain: fleet.DrainTimeLeft(s.DrainUntil, s.DrainFor, now),
 			Ended: s.Desired == model.WantRunning &&
@@ -92,7 +92,14 @@ func serviceAssignments(v View, services []*model.Service, now time.Time) []*mod
 			Record: recordOf(v, s), MissingEnv: missingEnv(s),
 			SharedPort: s.SharedPort(), Standby: standby,
 			Runtime: s.Runtime,
-		})
+		}
+		if s.Replica != nil {
+			assigned.Release = s.Replica.Release
+			if app := v.App(s.Replica.AppID); app != nil {
+				assigned.AppLog = app.LogKey()
+			}
+		}
+		out = append(out, assigned)
 	}
 	return out
 }

@@ -108,6 +108,19 @@ func (c *Client) PlanApp(ctx context.Context, input model.DeployAppInput) (*mode
 	})
 }
 
+// PreviewApp is PlanApp with a choice of where the image comes from. An older server refuses it as INVALID.
+func (c *Client) PreviewApp(
+	ctx context.Context, input model.DeployAppInput, image model.PlanImage,
+) (*model.AppPlan, error) {
+	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*model.AppPlan, error) {
+		answer, err := operations.PreviewApp(ctx, api, input, image)
+		if err != nil {
+			return nil, err
+		}
+		return answer.PlanApp, nil
+	})
+}
+
 // DeployApp creates an app or changes it, and returns while its release is rolled out. If input has no RequestID, the
 // client sets one, so that the call can be retried safely while the server is UNAVAILABLE.
 func (c *Client) DeployApp(ctx context.Context, input model.DeployAppInput) (*Deployment, error) {

@@ -163,3 +163,14 @@ func (c *Client) notPart(response *http.Response) error {
 	return &model.Error{Code: model.Internal, Message: c.address().Host + " answered " +
 		strconv.Itoa(response.StatusCode) + " where it should send a part: check the URL"}
 }
+
+// PruneImages removes the selected images that nothing uses, and returns them. It makes one attempt.
+func (c *Client) PruneImages(ctx context.Context, in model.PruneImagesInput) ([]*Image, error) {
+	answer, err := once(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.PruneImagesResponse, error) {
+		return operations.PruneImages(ctx, api, in.Imported, in.OlderThan, in.Plan)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return orZero(answer.PruneImages).Images, nil
+}

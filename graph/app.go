@@ -31,11 +31,13 @@ func (r *queryResolver) Apps(
 	return r.registry.Seen(ctx).Apps(filter, model.PageInput{First: first, After: after})
 }
 
-func (r *queryResolver) PlanApp(ctx context.Context, input model.DeployAppInput) (*model.AppPlan, error) {
+func (r *queryResolver) PlanApp(
+	ctx context.Context, input model.DeployAppInput, image model.PlanImage,
+) (*model.AppPlan, error) {
 	if err := asked(input.Checks); err != nil {
 		return nil, err
 	}
-	return r.registry.PlanApp(ctx, input)
+	return r.registry.PreviewApp(ctx, input, image)
 }
 
 func (r *subscriptionResolver) AppChanges(

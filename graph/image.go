@@ -78,3 +78,13 @@ func (r *mutationResolver) LogoutRegistry(
 	}
 	return &generated.LogoutRegistryPayload{Login: login, Revision: revision}, nil
 }
+
+func (r *mutationResolver) PruneImages(
+	ctx context.Context, input model.PruneImagesInput,
+) (*generated.PruneImagesPayload, error) {
+	images, revision, err := r.registry.PruneImages(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.PruneImagesPayload{Images: images, Revision: revision}, nil
+}

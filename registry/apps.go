@@ -74,7 +74,14 @@ func (r *Registry) DeployApp(ctx context.Context, in model.DeployAppInput) (*Dep
 
 // PlanApp returns what DeployApp would do.
 func (r *Registry) PlanApp(ctx context.Context, in model.DeployAppInput) (*model.AppPlan, error) {
-	return r.apps.PlanApp(ctx, in)
+	return r.apps.PlanApp(ctx, in, model.PullMissing)
+}
+
+// PreviewApp is PlanApp with a choice of where the image comes from.
+func (r *Registry) PreviewApp(
+	ctx context.Context, in model.DeployAppInput, image model.PlanImage,
+) (*model.AppPlan, error) {
+	return r.apps.PlanApp(ctx, in, image)
 }
 
 // RollbackApp rolls an earlier release out again, without its beforeDeploy.

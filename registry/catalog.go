@@ -39,6 +39,11 @@ func (r *Registry) RemoveImage(
 	return r.catalog.RemoveImage(ctx, name)
 }
 
+// PruneImages removes the selected images that no instance and no retained release uses, and returns them.
+func (r *Registry) PruneImages(ctx context.Context, in model.PruneImagesInput) ([]*model.Image, int64, error) {
+	return r.catalog.PruneImages(ctx, in)
+}
+
 // ImageDigests returns the digests of all archives in use: those of images, of instances that are not terminated, and
 // of the releases that apps run or can roll back to.
 func (r *Registry) ImageDigests() map[string]bool { return r.catalog.ImageDigests() }

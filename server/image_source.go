@@ -51,6 +51,26 @@ func (s imageSource) Pull(ctx context.Context, order registry.PullOrder) error {
 	return nil
 }
 
+func (imageSource) Inspect(
+	ctx context.Context, reference string, login model.RegistryLogin, architectures []string,
+) (model.Image, error) {
+	repository, err := openRepository(ctx, reference, login)
+	if err != nil {
+		return model.Image{}, err
+	}
+	defer repository.Close()
+	img, err := repository.Image(ctx, architectures)
+	if err != nil {
+		return model.Image{}, err
+	}
+	manifest := model.ImageManifest{Digest: img.Digest}
+	for _, p := range img.Platforms {
+		p.Boot = model.IsSystemd(p.Config.Run(nil, nil)) // without the layers, only the command can tell
+		manifest.Platforms = append(manifest.Platforms, p.ImagePlatform)
+	}
+	return manifest.Image(), nil
+}
+
 func (imageSource) Digest(ctx context.Context, reference string, login model.RegistryLogin) (string, error) {
 	repository, err := openRepository(ctx, reference, login)
 	if err != nil {

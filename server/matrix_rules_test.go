@@ -179,6 +179,7 @@ func mutations() map[string]rule {
 		"pullImage":             none(admin+operator, plain(`pullImage(input: {reference: "127.0.0.1:1/none"}) { revision }`)),
 		"loginRegistry":         only(admin+operator, plain(`loginRegistry(input: {host: "127.0.0.1:1"}) { revision }`)),
 		"logoutRegistry":        none(admin+operator, plain(`logoutRegistry(input: {host: "none.example"}) { revision }`)),
+		"pruneImages":           only(admin+operator, plain(`pruneImages(input: {plan: true}) { revision }`)),
 		"removeImage":           none(admin+operator, plain(`removeImage(input: {name: "none"}) { revision }`)),
 		"removeVolume":          operating(plain(`removeVolume(input: {name: "on-a1"}) { revision }`), plain(`removeVolume(input: {name: "on-b1"}) { revision }`)),
 		"acceptVolume":          none(admin+operator, plain(`acceptVolume(input: {name: "none"}) { revision }`)),
@@ -249,6 +250,7 @@ func subscriptions() map[string]rule {
 		"overview":            reading(plain(`overview { reset }`), nil, ""),
 		"usageHistory":        reading(plain(`usageHistory(id: "a1") { step }`), plain(`usageHistory(id: "b1") { step }`), "NOT_FOUND"),
 		"instanceLogs":        reading(about(`instanceLogs(id: %q) { text }`, "own instance"), about(`instanceLogs(id: %q) { text }`, "foreign instance"), "NOT_FOUND"),
+		"appLogs":             none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`appLogs(id: "none") { place }`)),
 		"serviceLogs":         reading(about(`serviceLogs(id: %q) { text }`, "own service"), about(`serviceLogs(id: %q) { text }`, "foreign service"), "NOT_FOUND"),
 		"agentRequests":       ofAgents(`agentRequests(uid: %q, incarnation: 1) { id }`),
 	}

@@ -63,6 +63,7 @@ type Options struct {
 	RetainFor     time.Duration // age of retained changes; default: 72 h
 	RequestTTL    time.Duration // how long a requestId is retained; default: 24 h
 	TerminatedTTL time.Duration // how long a terminated instance is retained; default: 1 h
+	RetainImages  time.Duration // age at which a pulled image is removed if it is unused; default: never
 	RetainAudit   time.Duration // how long audit entries, and invalid keys and tokens, are retained; default: 90 days
 	FlushInterval time.Duration // interval of storing the last heartbeats and compacting the change log; default: 1 min
 
@@ -118,6 +119,7 @@ func (o Options) registry() registry.Options {
 		MaxPending:      o.QueueMax,
 		PublishFrom:     o.PublishFrom,
 		PublishTo:       o.PublishTo,
+		KeepImages:      o.RetainImages,
 		KeepAudit:       o.RetainAudit,
 		LogReaders:      o.LogReaders, LogReadersPerNode: o.LogReadersPerNode,
 		RequestTTL:     o.RequestTTL,
@@ -203,6 +205,9 @@ func (o Options) Validate() error {
 		if n.value <= 0 {
 			return model.InvalidField(n.flag, "it must be positive; omit it for the default")
 		}
+	}
+	if o.RetainImages < 0 {
+		return model.InvalidField("retain-images", "it is negative; omit it to retain all images")
 	}
 	if o.CPUOvercommit < 1 {
 		return model.InvalidField("cpu-overcommit",

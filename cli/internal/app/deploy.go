@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -85,7 +86,7 @@ func deployApp(ctx context.Context, cli *kit.CLI, api *client.Client, d *appFlag
 		imageName = *in.Image
 	}
 	plan, err := image.CallAfterPull(ctx, cli, api, imageName, func() (*model.AppPlan, error) {
-		return api.PlanApp(ctx, in)
+		return planApp(ctx, api, d, in)
 	})
 	if d.plan && err == nil {
 		defer volume.PrintWarnings(cli, plan.Warnings)
@@ -108,7 +109,31 @@ func deployApp(ctx context.Context, cli *kit.CLI, api *client.Client, d *appFlag
 	if plan != nil && !d.service.Wait.Wanted {
 		warnOfWaiting(cli, plan)
 	}
-	return finishDeployment(ctx, cli, api, deployed, d.service.Wait)
+	unchanged := plan != nil && plan.Release == 0 && len(plan.Changes)+len(deployed.Changes) == 0
+	return finishOutcome(ctx, cli, api, outcome{Deployment: deployed, Unchanged: unchanged}, d.service.Wait)
+}
+
+// noPreview matches the errors with which an older server refuses to inspect an image.
+var noPreview = regexp.MustCompile(`Unknown (type "PlanImage"|argument "image")`)
+
+// planApp returns the plan of a deployment. With --plan, the server stores no image for it.
+func planApp(ctx context.Context, api *client.Client, d *appFlags, in model.DeployAppInput) (*model.AppPlan, error) {
+	if !d.plan || in.Image == nil {
+		return api.PlanApp(ctx, in)
+	}
+	source := model.InspectMissing
+	if d.pull {
+		source = model.InspectAlways
+	}
+	plan, err := api.PreviewApp(ctx, in, source)
+	switch {
+	case err == nil || !noPreview.MatchString(err.Error()):
+		return plan, err
+	case d.pull:
+		return nil, exit.UsageError("this server cannot plan --pull without pulling: upgrade it, "+
+			"or run muster image pull %s and omit --pull", *in.Image)
+	}
+	return api.PlanApp(ctx, in)
 }
 
 // completeApp adds to an input what needs the server: the upload, a newer image, and the rest of the restart policy.
@@ -130,7 +155,9 @@ func completeApp(ctx context.Context, cli *kit.CLI, api *client.Client, d *appFl
 		if in.Image == nil {
 			return exit.UsageError("--pull has no image to pull; give --image")
 		}
-		if _, err := image.Pull(ctx, cli, api, model.PullImageInput{Reference: *in.Image}); err != nil {
+	}
+	if d.pull && !d.plan {
+		if err := image.PullAgain(ctx, cli, api, *in.Image); err != nil {
 			return err
 		}
 	}

@@ -29,10 +29,26 @@ func declareAppWait(f *pflag.FlagSet, w *kit.WaitFlags) {
 	f.DurationVar(&w.Timeout, "wait-timeout", 30*time.Minute, "maximum time for --wait")
 }
 
-// finishDeployment prints what a deployment changes, waits if --wait is set, and prints the app.
+// outcome is the result that a deployment prints.
+type outcome struct {
+	*client.Deployment
+	Unchanged bool     `json:"unchanged,omitempty"`
+	Addresses []string `json:"addresses"`
+}
+
+// finishDeployment is finishOutcome for a rollback or a restart.
 func finishDeployment(
 	ctx context.Context, cli *kit.CLI, api *client.Client, d *client.Deployment, w kit.WaitFlags,
 ) error {
+	return finishOutcome(ctx, cli, api, outcome{Deployment: d}, w)
+}
+
+// finishOutcome prints what a deployment changes, waits if --wait is set, and prints the app with its address.
+func finishOutcome(ctx context.Context, cli *kit.CLI, api *client.Client, o outcome, w kit.WaitFlags) error {
+	d, name := o.Deployment, output.AppPath(o.App)
+	if cli.Format == output.AsTable && o.Unchanged {
+		_, _ = fmt.Fprintf(cli.Std.Err, "%s is unchanged: it keeps release %d\n", name, d.Release.Number)
+	}
 	if cli.Format == output.AsTable && (d.Release.Number > 1 || d.App.CurrentRelease != 0) { // at first, all is new
 		printChanges(cli.Std.Err, d.Changes)
 	}
@@ -45,8 +61,15 @@ func finishDeployment(
 	d.App, d.Release = wait.App, wait.release
 	if failure != nil && d.Release.Status == model.ReleaseFailed {
 		printOutput(cli.Std.Err, d.Release)
+		if d.Release.Output != "" {
+			_, _ = fmt.Fprintf(cli.Std.Err, "  the whole log: muster logs %s --release %d\n", name, d.Release.Number)
+		}
 	}
-	return errors.Join(failure, cli.PrintResult(d, func(out io.Writer) { printApps(cli, out, []*client.App{d.App}) }))
+	o.Addresses = readAddresses(ctx, api, d)
+	if text := describeAddresses(d, o.Addresses); text != "" && failure == nil && cli.Format == output.AsTable {
+		_, _ = fmt.Fprintf(cli.Std.Err, "address: %s\n", output.OneLine(text))
+	}
+	return errors.Join(failure, cli.PrintResult(o, func(out io.Writer) { printApps(cli, out, []*client.App{d.App}) }))
 }
 
 // finishApp waits if --wait is set, and prints the app.

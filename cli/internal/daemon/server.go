@@ -135,6 +135,8 @@ func retentionFlags(f *pflag.FlagSet, o *server.Options) {
 	f.DurationVar(&o.RetainFor, "retain-for", o.RetainFor, "time to retain changes, so that watches can resume")
 	f.DurationVar(&o.RetainAudit, "retain-audit", o.RetainAudit,
 		"time to retain audit entries, and access keys and tokens that have ended")
+	f.DurationVar(&o.RetainImages, "retain-images", o.RetainImages,
+		"time after its pull at which an image is removed, unless an instance or a release uses it; 0: never")
 	f.DurationVar(&o.RequestTTL, "request-ttl", o.RequestTTL, "time to remember a request id")
 	f.DurationVar(&o.TerminatedTTL, "terminated-ttl", o.TerminatedTTL, "time that a terminated instance stays listed")
 	f.DurationVar(&o.FlushInterval, "flush-interval", o.FlushInterval,

@@ -26,7 +26,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 	cli.SetCompletion("IMAGE", completeImages)
 	return kit.NewGroup("image", "Images: root file systems for instances",
 		imagePullCommand(cli), imageImportCommand(cli), imageBuildCommand(cli), imageListCommand(cli),
-		imageShowCommand(cli),
+		imageShowCommand(cli), imagePruneCommand(cli),
 		imageRemoveCommand(cli), imageLoginCommand(cli), imageLoginsCommand(cli), imageLogoutCommand(cli),
 		buildMinimalCommand(cli))
 }

@@ -88,6 +88,22 @@ func Pull(ctx context.Context, cli *kit.CLI, api *client.Client, in model.PullIm
 	}
 }
 
+// PullAgain pulls the present version of an image. The name may be one that --as has given to it.
+func PullAgain(ctx context.Context, cli *kit.CLI, api *client.Client, name string) error {
+	in := model.PullImageInput{Reference: name}
+	if model.CheckName("image", name) == nil {
+		known, err := api.Image(ctx, name)
+		if err != nil && model.CodeOf(err) != model.NotFound {
+			return err
+		}
+		if err == nil && known.Name == name && known.OCI != nil && known.OCI.Reference != "" {
+			in = model.PullImageInput{Reference: known.OCI.Reference, Name: name}
+		}
+	}
+	_, err := Pull(ctx, cli, api, in)
+	return err
+}
+
 // pullText describes a pull. Without a terminal each new text is a line, so it counts in tenths.
 func pullText(reference string, p *client.ImagePull, live bool) string {
 	text := "pulling " + reference

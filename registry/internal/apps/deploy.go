@@ -32,7 +32,8 @@ func (r *Area) DeployApp(ctx context.Context, in model.DeployAppInput) (*Deploym
 		return nil, err
 	}
 	request := r.NewRequest(model.PrincipalOf(ctx), in.RequestID, in)
-	if earlier, err := request.EarlierResult(r.View()); earlier == "" && err == nil {
+	earlier, err := request.EarlierResult(r.View())
+	if earlier == "" && err == nil {
 		if err := r.provideFiles(ctx, &in); err != nil {
 			return nil, err
 		}
@@ -41,12 +42,16 @@ func (r *Area) DeployApp(ctx context.Context, in model.DeployAppInput) (*Deploym
 	if noFile == nil {
 		noFile = r.catalog.RetainMountedFiles(in.Runtime.MountFiles)
 	}
-	return r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
+	d, err := r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
 		if noFile != nil { // only here, because a repeated requestId needs no file
 			return nil, noFile
 		}
 		return r.deployApp(v, w, &in, model.PrincipalOf(ctx).Actor().Name)
 	})
+	if err == nil && earlier == "" {
+		d.Warnings = append(d.Warnings, r.tagWarnings(ctx, &in, d)...)
+	}
+	return d, err
 }
 
 func (r *Area) checkDeployment(ctx context.Context, in *model.DeployAppInput) error {

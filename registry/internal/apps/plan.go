@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -10,23 +11,23 @@ import (
 )
 
 // PlanApp returns what DeployApp would do. It runs the deployment and the placement of each replica on a copy of the
-// state. Its only effect is to pull an image that the cluster lacks. An upload does not have to exist yet.
-func (r *Area) PlanApp(ctx context.Context, in model.DeployAppInput) (*model.AppPlan, error) {
+// state. Its only effect is the pull of model.PullMissing. An upload does not have to exist yet.
+func (r *Area) PlanApp(ctx context.Context, in model.DeployAppInput, source model.PlanImage) (*model.AppPlan, error) {
 	if err := r.checkDeployment(ctx, &in); err != nil {
 		return nil, err
 	}
 	if err := r.identifyMountedFiles(ctx, &in); err != nil {
 		return nil, err
 	}
-	files := in
-	files.DeployURL = nil
-	if err := r.provideFiles(ctx, &files); err != nil {
+	inspected, err := r.providePlanImage(ctx, in.Image, source)
+	if err != nil {
 		return nil, err
 	}
 	plan := &model.AppPlan{Changes: []model.FieldChange{}, Placements: []model.Placement{}}
-	err := r.Commits.Try(func(v View, w *Writes) error {
+	var d *Deployment
+	deploy := func(v View, w *Writes) error {
 		before := v.AppAt(model.AppPath(in.Project, in.Name))
-		d, err := r.deployApp(v, w, &in, "")
+		d, err = r.deployApp(v, w, &in, "")
 		if err != nil {
 			return err
 		}
@@ -37,11 +38,32 @@ func (r *Area) PlanApp(ctx context.Context, in model.DeployAppInput) (*model.App
 		plan.Volumes, plan.Warnings = d.Volumes, d.Warnings
 		r.planReplicas(v, w, d, plan)
 		return nil
+	}
+	failed := r.Commits.Try(func(_ View, w *Writes) error {
+		if inspected != nil {
+			w.Image(inspected, "planned")
+		}
+		w.Then(deploy)
+		return nil
 	})
-	if err != nil {
+	if err = cmp.Or(err, failed); err != nil {
 		return nil, err
 	}
+	if inspected == nil {
+		plan.Warnings = append(plan.Warnings, r.tagWarnings(ctx, &in, d)...)
+	}
 	return plan, nil
+}
+
+// providePlanImage pulls or inspects an image as far as a plan needs it. It returns only an inspected one.
+func (r *Area) providePlanImage(ctx context.Context, name *string, source model.PlanImage) (*model.Image, error) {
+	switch {
+	case name == nil:
+		return nil, nil
+	case source == model.PullMissing:
+		return nil, r.catalog.ProvideImage(ctx, &model.LaunchInstanceInput{Image: *name})
+	}
+	return r.catalog.InspectImage(ctx, *name, source == model.InspectAlways)
 }
 
 // planReplicas replaces the replicas in the order of a rollout, as if each new one became ready and each old one ended

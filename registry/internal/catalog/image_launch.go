@@ -60,17 +60,12 @@ func IsLocalImage(v View, name string) bool {
 // the detail "pulling".
 func (r *Area) ProvideImage(ctx context.Context, in *model.LaunchInstanceInput) error {
 	v, plain := r.View(), model.CheckName("image", in.Image) == nil
-	if in.Image == model.DefaultImage || r.FindImage(v, in.Image) != nil || IsLocalImage(v, in.Image) {
-		return nil
-	}
-	// With Queue or without nodes, a plain name waits for an import or for a node that has it.
-	_, bad := imageref.Parse(in.Image)
-	if plain && (bad != nil || in.Queue || core.Count(v.LiveNodes()) == 0 || r.Opts.DefaultRegistry == "") {
+	if !r.needsPull(v, in) {
 		return nil
 	}
 	pulled, _, err := r.pullImage(ctx, model.PullImageInput{Reference: in.Image, Wait: new(launchWait)}, true)
 	if known, ok := errors.AsType[*model.Error](err); ok && plain {
-		return model.InvalidField("image", "%s; it cannot be pulled either: %s", noImage(v, in.Image), known.Message)
+		return notPullable(v, in.Image, known)
 	}
 	if err != nil || pulled.Image != nil {
 		return err
@@ -81,6 +76,21 @@ func (r *Area) ProvideImage(ctx context.Context, in *model.LaunchInstanceInput) 
 			pulled.Reference, pulled.Bytes>>20, pulled.Total>>20),
 		Details: map[string]any{"pulling": pulled.ID},
 	}
+}
+
+// needsPull reports whether the image of a launch has to come from a registry.
+func (r *Area) needsPull(v View, in *model.LaunchInstanceInput) bool {
+	if in.Image == model.DefaultImage || r.FindImage(v, in.Image) != nil || IsLocalImage(v, in.Image) {
+		return false
+	}
+	// With Queue or without nodes, a plain name waits for an import or for a node that has it.
+	_, bad := imageref.Parse(in.Image)
+	return model.CheckName("image", in.Image) != nil ||
+		bad == nil && !in.Queue && core.Count(v.LiveNodes()) > 0 && r.Opts.DefaultRegistry != ""
+}
+
+func notPullable(v View, name string, cause *model.Error) error {
+	return model.InvalidField("image", "%s; it cannot be pulled either: %s", noImage(v, name), cause.Message)
 }
 
 // CheckImage refuses an image that neither the server nor a node has. With Queue it accepts any name, because the image

@@ -24,16 +24,29 @@ type tags struct {
 type tagLookup struct {
 	get     func() *model.ImageTag
 	expires time.Time // zero while it runs
+	found   bool
 }
 
 // ImageTag asks the registry of an image for the present digest of its tag. It returns nil if the image does not exist,
 // or was not pulled by a tag.
 func (r *Area) ImageTag(ctx context.Context, name string) *model.ImageTag {
-	image := r.Image(name)
-	if image == nil || image.OCI == nil || r.ImageSource == nil || r.Logins == nil {
+	return r.readTag(ctx, pulledFrom(r.Image(name)), false)
+}
+
+// CurrentDigest returns the digest of a reference's tag, even if that was pushed a moment ago; "" if it is unknown.
+func (r *Area) CurrentDigest(ctx context.Context, reference string) string {
+	if tag := r.readTag(ctx, reference, true); tag != nil {
+		return tag.Digest
+	}
+	return ""
+}
+
+// readTag returns nil for a reference without a tag. With fresh, it takes only a failure from the cache.
+func (r *Area) readTag(ctx context.Context, reference string, fresh bool) *model.ImageTag {
+	if reference == "" || r.ImageSource == nil || r.Logins == nil {
 		return nil
 	}
-	ref, err := imageref.Parse(image.OCI.Reference)
+	ref, err := imageref.Parse(reference)
 	if err != nil || ref.Digest != "" {
 		return nil
 	}
@@ -44,7 +57,7 @@ func (r *Area) ImageTag(ctx context.Context, name string) *model.ImageTag {
 		}
 	}
 	l := r.tags.latest[ref.String()]
-	if l == nil {
+	if l == nil || fresh && l.found {
 		l = &tagLookup{}
 		l.get = sync.OnceValue(func() *model.ImageTag { return r.lookUpTag(context.WithoutCancel(ctx), ref, l) })
 		r.tags.latest[ref.String()] = l
@@ -67,5 +80,6 @@ func (r *Area) lookUpTag(ctx context.Context, ref imageref.Ref, l *tagLookup) *m
 	r.tags.mu.Lock()
 	defer r.tags.mu.Unlock()
 	l.expires = time.Now().Add(tagKept)
+	l.found = err == nil
 	return &tag
 }

@@ -44,12 +44,18 @@ type pull struct {
 	fetched  bool // a caller has the result
 }
 
-// Run runs the pulls until ctx ends. They continue when their callers leave.
+// Run runs the pulls and the retention of images until ctx ends. Pulls continue when their callers leave.
 func (r *Area) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
+	var expiry <-chan time.Time
+	if r.Opts.KeepImages > 0 {
+		expiry = time.Tick(expiryInterval)
+	}
 	for {
 		select {
+		case <-expiry:
+			r.expireImages(ctx)
 		case <-ctx.Done():
 			return nil
 		case job := <-r.Pulls.queue:
@@ -75,15 +81,11 @@ func (r *Area) PullImage(ctx context.Context, in model.PullImageInput) (*model.I
 func (r *Area) pullImage(
 	ctx context.Context, in model.PullImageInput, noID bool,
 ) (*model.ImagePull, int64, error) {
-	if err := cmp.Or(in.Validate(), r.mayPull(ctx)); err != nil {
+	ref, name, err := r.checkPull(ctx, in)
+	if err != nil {
 		return nil, 0, err
 	}
-	ref, _ := imageref.Parse(in.Reference) // validated
-	if ref.Registry == "" && r.Opts.DefaultRegistry == "" {
-		return nil, 0, model.InvalidField("reference", "%s names no registry, and the server has no "+
-			"--default-registry; put the registry before it, as in %s", ref, ref.In(imageref.DockerHub))
-	}
-	job, err := r.joinPull(ctx, cmp.Or(in.Name, imageName(ref, r.Opts.DefaultRegistry)), ref, in.ID, noID)
+	job, err := r.joinPull(ctx, name, ref, in.ID, noID)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -98,6 +100,19 @@ func (r *Area) pullImage(
 		return nil, 0, job.err
 	}
 	return new(job.state), cmp.Or(job.revision, r.View().Head().Revision), nil
+}
+
+// checkPull returns the reference of a valid pull, and the name that its image gets.
+func (r *Area) checkPull(ctx context.Context, in model.PullImageInput) (ref imageref.Ref, name string, err error) {
+	if err := cmp.Or(in.Validate(), r.mayPull(ctx)); err != nil {
+		return ref, "", err
+	}
+	ref, _ = imageref.Parse(in.Reference) // validated
+	if ref.Registry == "" && r.Opts.DefaultRegistry == "" {
+		return ref, "", model.InvalidField("reference", "%s names no registry, and the server has no "+
+			"--default-registry; put the registry before it, as in %s", ref, ref.In(imageref.DockerHub))
+	}
+	return ref, cmp.Or(in.Name, imageName(ref, r.Opts.DefaultRegistry)), nil
 }
 
 // imageName returns the name under which the image of a reference is stored: without the default registry, and with a

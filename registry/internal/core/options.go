@@ -53,6 +53,7 @@ type Options struct {
 	PublishFrom     int           // first node port assigned automatically; 0: DefaultPublishFrom
 	PublishTo       int           // last node port assigned automatically; 0: DefaultPublishTo
 	KeepAudit       time.Duration // retention of the audit and of ended keys and tokens; 0: DefaultKeepAudit
+	KeepImages      time.Duration // age at which a pulled image is removed if it is unused; 0: never
 	LogReaders      int           // log streams open at the same time; 0: DefaultLogReaders
 	Now             func() time.Time
 	// LogReadersPerNode limits the log streams of one node that are open at the same time; 0: DefaultLogReadersNode.

@@ -1,0 +1,92 @@
+package app
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+// shownAddresses is the number of addresses after which a deployment only counts the others.
+const shownAddresses = 6
+
+// readAddresses returns the published addresses of a deployment's replicas that get requests.
+func readAddresses(ctx context.Context, api *client.Client, d *client.Deployment) []string {
+	services, _ := api.AppServices(ctx, d.App.ID) // the deployment has succeeded in any case
+	addresses := []string{}
+	for _, s := range services {
+		if s.Node == nil || s.Status != model.ServiceRunning || !s.Replica.Serving ||
+			s.Replica.Release != d.Release.Number {
+			continue
+		}
+		published := model.Service{Port: s.Port, Publish: s.Publish, Runtime: s.Runtime}
+		for _, m := range published.Ports() {
+			if address := formatAddress(s, m); !slices.Contains(addresses, address) {
+				addresses = append(addresses, address)
+			}
+		}
+	}
+	return addresses
+}
+
+// formatAddress returns a URL if the port is known to speak HTTP, and HOST:PORT otherwise.
+func formatAddress(s *client.Service, m model.PortMapping) string {
+	address := net.JoinHostPort(new(m.Published()).At(s.Node.Addr), formatNodePorts(m))
+	if m.Protocol == model.UDP || m.Size() > 1 {
+		return address
+	}
+	checked := slices.IndexFunc(s.Checks, func(c model.Check) bool {
+		return c.Kind == model.HTTPCheck && (c.Port == m.Target || c.Port == 0 && s.Port == m.Target)
+	})
+	switch {
+	case checked >= 0 && s.Checks[checked].TLS, checked < 0 && m.Target == 443:
+		return "https://" + address + "/"
+	case checked >= 0, m.Port == 80, m.Target == 80:
+		return "http://" + address + "/"
+	}
+	return address
+}
+
+func formatNodePorts(m model.PortMapping) string {
+	last := m.NodePort()
+	if m.Size() == 1 {
+		return last.String()
+	}
+	last.Port += m.Size() - 1
+	return strconv.Itoa(m.Port) + "-" + last.String()
+}
+
+// describeAddresses says where an app is reached, or will be. It returns "" for an app without a port or replicas.
+func describeAddresses(d *client.Deployment, addresses []string) string {
+	if more := len(addresses) - shownAddresses; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(addresses[:shownAddresses], ", "), more)
+	}
+	spec := &d.Release.Spec
+	ports := spec.Runtime.Ports
+	if p := spec.Publish; p != nil && len(ports) == 0 {
+		ports = []model.PortMapping{{Port: p.Port, Protocol: p.Protocol}}
+	}
+	var fixed []string
+	for _, m := range ports {
+		if m.Fixed() {
+			fixed = append(fixed, formatNodePorts(m))
+		}
+	}
+	switch {
+	case len(addresses) > 0 || d.App.Replicas == 0:
+		return strings.Join(addresses, ", ")
+	case len(fixed) > 0:
+		return "port " + strings.Join(fixed, ", ") + " of each node that runs it"
+	case len(ports) > 0:
+		return "assigned when a replica starts; see muster app show " + output.AppPath(d.App)
+	case spec.Port != 0:
+		return "none; --publish PORT makes it reachable"
+	}
+	return ""
+}

@@ -1,0 +1,89 @@
+package e2e_test
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/muster-cloud/muster/internal/oci/ocitest"
+)
+
+func TestOCI_DeploymentsAndTheirLogs(t *testing.T) {
+	h := newHarboured(t)
+	h.run("a deployment says what happened", h.describeDeployments)
+	h.run("the log outlives supervisor, agent and replica", h.keepAppLog)
+	h.muster("app", "remove", "web", "--wait")
+}
+
+func (h *harboured) deployWeb(args ...string) string {
+	h.t.Helper()
+	out, err := h.fed("", append([]string{"deploy", "web", "--stable-for", "0s", "--drain-for", "0s"}, args...)...)
+	check(h.t, err)
+	return out
+}
+
+func (h *harboured) describeDeployments(t *testing.T) {
+	plan := func(args ...string) string {
+		before := h.muster("image", "list")
+		out := h.deployWeb(append(args, "--plan")...)
+		if after := h.muster("image", "list"); after != before {
+			t.Errorf("the plan has changed the images from\n%s to\n%s", before, after)
+		}
+		return out
+	}
+	h.push("web", h.shell())
+	says(t, plan("--image", "web:latest"), "would be created")
+	h.muster("image", "pull", "web", "--as", "site")
+	out := h.deployWeb("--image", "site", "--publish", "8088:80", "--wait", "--", "sh", "-c",
+		`httpd -p 80; echo out >/dev/stdout; echo err >/dev/stderr; printf prompt; exec sleep 1000000`)
+	says(t, out, "address: http://127.0.0.1:8088/")
+
+	moved := h.push("web", h.shell(ocitest.Layer(t, ocitest.File("new", ""))))[len("sha256:"):][:12]
+	says(t, h.deployWeb("--image", "site"), "web is unchanged", "has moved to "+moved, "--pull")
+	says(t, plan("--pull"), "would get release 2", moved)
+	if out += h.deployWeb("--pull", "--wait"); strings.Contains(out, "has moved") || strings.Contains(out, "unchanged") {
+		t.Errorf("deployments of the newest image say:\n%s", out)
+	}
+	says(t, h.muster("app", "history", "web", "-o", "json"), moved)
+	h.killRegistry()
+	says(t, h.deployWeb("--image", "site"), "web is unchanged")
+}
+
+func (h *harboured) keepAppLog(t *testing.T) {
+	h.until("an unfinished line appears", func() bool { return strings.Count(h.muster("logs", "web"), "prompt") == 2 })
+	got := h.muster("logs", "web", "--release", "1", "--stream", "stderr", "--timestamps")
+	if !regexp.MustCompile(`^web-1 \| \d{4}-\S+Z err\n$`).MatchString(got) {
+		t.Errorf("the errors of the former replica are %q", got)
+	}
+	f := h.followLogs("web")
+
+	killProcess(h.agent)
+	for _, record := range h.stored("agent/processes/machines/*/state.json") {
+		text, err := os.ReadFile(record)
+		check(t, err)
+		var supervisor int
+		_, err = fmt.Sscanf(string(text), `{"supervisor":{"pid":%d`, &supervisor)
+		check(t, err)
+		check(t, syscall.Kill(supervisor, syscall.SIGKILL))
+		main := regexp.MustCompile(`"main":\{"pid":(\d+)`).FindSubmatch(text)[1]
+		out, err := h.fed("", "logs", "web")
+		check(t, err)
+		says(t, out, "are missing")
+		check(t, os.WriteFile(fmt.Sprintf("/proc/%s/fd/1", main), []byte("unattended\n"), 0))
+	}
+	h.startAgent()
+	h.until("the line is followed", func() bool { return strings.Contains(f.text(), "unattended") })
+	check(t, f.process.Process.Signal(os.Interrupt))
+	check(t, f.process.Wait())
+	if all := h.muster("logs", "web"); all != f.text() {
+		t.Errorf("the log is\n%s but --follow printed\n%s", all, f.text())
+	}
+
+	h.refused([]string{
+		"deploy", "web", "--image", "minimal", "--wait", "--", "sh", "-c", "seq 30000; printf fatal >&2; exit 1",
+	}, "30000 | fatal", "muster logs web --release 3")
+	says(t, h.muster("logs", "web", "--grep", "^(1|30000|fatal)$"), "web-1 | 1\nweb-1 | 30000\nweb-1 | fatal\n")
+}

@@ -1,0 +1,30 @@
+package apps
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// tagWarnings asks the registry whether the tag of a deployment's image has moved. It does so only if the sender may
+// expect the newest version: the input names the image, or changes nothing.
+func (r *Area) tagWarnings(ctx context.Context, in *model.DeployAppInput, d *Deployment) []model.Warning {
+	release := d.Release
+	if release.OCI == nil || in.Image == nil && len(d.Changes) > 0 ||
+		slices.Contains(in.Acknowledge, model.WarnTagMoved) {
+		return nil
+	}
+	digest := r.catalog.CurrentDigest(ctx, release.OCI.Reference)
+	if model.CheckDigest("digest", digest) != nil || digest == release.ImageDigest {
+		return nil
+	}
+	return []model.Warning{{
+		Code: model.WarnTagMoved,
+		Message: fmt.Sprintf("the tag %s has moved to %s, but %s uses the version that was pulled earlier, %s",
+			release.OCI.Reference, model.ShortDigest(digest), d.App.Name, model.ShortDigest(release.ImageDigest)),
+		Avoid:       "deploy with --pull, which follows the tag",
+		Acknowledge: "deploy with --acknowledge " + model.WarnTagMoved,
+	}}
+}

@@ -1,0 +1,90 @@
+package catalog
+
+import (
+	"context"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// expiryInterval is the time between two searches for images whose retention has ended.
+const expiryInterval = time.Minute
+
+// PruneImages removes the selected images that no instance and no retained release uses, and returns them.
+func (r *Area) PruneImages(
+	ctx context.Context, in model.PruneImagesInput,
+) (removed []*model.Image, revision int64, err error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return nil, 0, err
+	}
+	if in.OlderThan < 0 {
+		return nil, 0, model.InvalidField("olderThan", "%s is negative; give an age such as 24h", in.OlderThan)
+	}
+	if v := r.View(); in.Plan {
+		return r.unusedImages(v, in), v.Head().Revision, nil
+	}
+	revision, err = r.Mutate(ctx, func(v View, w *Writes) error {
+		removed = r.unusedImages(v, in)
+		forgetImages(w, removed, "pruned")
+		return nil
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return removed, revision, nil
+}
+
+// expireImages removes the unused images that were pulled before the retention.
+func (r *Area) expireImages(ctx context.Context) {
+	r.CommitIfChanged(ctx, func(v View, w *Writes) error {
+		expired := r.unusedImages(v, model.PruneImagesInput{OlderThan: r.Opts.KeepImages})
+		forgetImages(w, expired, "unused, and older than --retain-images")
+		return nil
+	})
+}
+
+func forgetImages(w *Writes, images []*model.Image, reason string) {
+	for _, i := range images {
+		w.ForgetImage(new(*i), reason)
+	}
+}
+
+// unusedImages returns the images to prune. A name counts as a use too: a waiting instance has no digest yet, and a
+// newer version may have been pulled for the next deployment.
+func (r *Area) unusedImages(v View, in model.PruneImagesInput) []*model.Image {
+	names, digests := map[string]bool{}, map[string]bool{}
+	for a := range v.Apps() {
+		for _, release := range v.Releases(a.ID) {
+			names[release.Spec.Image] = true
+			digests[release.ImageDigest] = true
+		}
+	}
+	for i := range v.Instances() {
+		if i.Status != model.Terminated {
+			names[i.BaseImage] = true
+			digests[i.ImageDigest] = true
+		}
+	}
+	for name := range names {
+		if i := r.namedImage(v, name); i != nil {
+			digests[i.Digest] = true
+		}
+	}
+	unused := []*model.Image{}
+	for i := range v.Images() {
+		selected := in.Imported || pulledFrom(i) != ""
+		if selected && !digests[i.Digest] && r.Opts.Now().Sub(i.ImportedAt) >= in.OlderThan {
+			unused = append(unused, i)
+		}
+	}
+	return unused
+}
+
+// pulledFrom returns the reference of an image; "" if it was imported, or is nil.
+func pulledFrom(i *model.Image) string {
+	if i == nil || i.OCI == nil {
+		return ""
+	}
+	return i.OCI.Reference
+}

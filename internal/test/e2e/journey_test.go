@@ -20,6 +20,7 @@ func TestJourney(t *testing.T) {
 	j.step("a bad release", j.breakBlog)
 	j.step("slips with volumes", j.misuseVolumes)
 	j.step("logs", j.readLogs)
+	j.step("look back", j.lookBack)
 	j.step("exec", j.runCommands)
 	if testing.Short() {
 		return

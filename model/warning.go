@@ -19,7 +19,7 @@ type Warning struct {
 const (
 	// WarnPortTarget: a node port leads to the image's default port, although the image exposes its number too.
 	WarnPortTarget = "PORT_TARGET"
-	// WarnTagMoved: the tag of the image names another version in its registry than the one that the app runs.
+	// WarnTagMoved: in its registry, the image's tag no longer names the version that the app runs.
 	WarnTagMoved = "TAG_MOVED"
 	// WarnVolumeShared: a volume has more than one writer, or has the data of another app.
 	WarnVolumeShared = "VOLUME_SHARED"

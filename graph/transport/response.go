@@ -36,9 +36,12 @@ func encodeJSON(v any) []byte {
 	return b
 }
 
-// mayBeLarge reports whether the operation carries the inventory of a node or the settings of a workload.
+// mayBeLarge reports whether the operation carries the inventory of a node, a log, or the settings of a workload.
 func mayBeLarge(operation *graphql.OperationContext) bool {
-	large := []string{"registerNode", "reportInstances", "launchInstance", "deployService", "deployApp", "planApp"}
+	large := []string{
+		"registerNode", "reportInstances", "answerAgentRequest",
+		"launchInstance", "deployService", "deployApp", "planApp",
+	}
 	for _, selection := range operation.Operation.SelectionSet {
 		field, ok := selection.(*ast.Field)
 		if !ok || !slices.Contains(large, field.Name) {

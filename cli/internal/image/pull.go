@@ -88,7 +88,7 @@ func Pull(ctx context.Context, cli *kit.CLI, api *client.Client, in model.PullIm
 	}
 }
 
-// PullAgain pulls the present version of an image. The name may be one that --as has given to it.
+// PullAgain pulls the present version of an image. It also accepts a name from --as.
 func PullAgain(ctx context.Context, cli *kit.CLI, api *client.Client, name string) error {
 	in := model.PullImageInput{Reference: name}
 	if model.CheckName("image", name) == nil {

@@ -83,7 +83,10 @@ func (h *harboured) keepAppLog(t *testing.T) {
 	}
 
 	h.refused([]string{
-		"deploy", "web", "--image", "minimal", "--wait", "--", "sh", "-c", "seq 30000; printf fatal >&2; exit 1",
-	}, "30000 | fatal", "muster logs web --release 3")
-	says(t, h.muster("logs", "web", "--grep", "^(1|30000|fatal)$"), "web-1 | 1\nweb-1 | 30000\nweb-1 | fatal\n")
+		"deploy", "web", "--image", "minimal", "--wait", "--", "sh", "-c", "seq 3000; printf '%70000s\\n' x; printf fatal >&2; exit 1",
+	}, "muster logs web --release 3")
+	if lines := strings.Count(h.muster("logs", "web", "--release", "3", "--tail", "3003"), "\n"); lines != 3003 {
+		t.Errorf("a log that needs several answers of the node has %d lines", lines)
+	}
+	says(t, h.muster("logs", "web", "--grep", "^(1|3000|fatal)$"), "web-1 | 1\nweb-1 | 3000\nweb-1 | fatal\n")
 }

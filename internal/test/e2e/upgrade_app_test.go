@@ -26,7 +26,9 @@ func (u *upgrade) keepApps() func() {
 		u.succeeds(u.api.SetVolumeBackupKey(ctx, "", false))
 		u.awaitJob(u.api.BackUpVolume(ctx, "running"))
 	}
+	u.awaitLog("running-1 | up")
 	return func() {
+		u.awaitLog("running-1 | up")
 		for _, a := range []*client.App{u.awaitApp(running, model.AppRunning), u.awaitApp(stopped, model.AppStopped)} {
 			if starts := u.startsIn(a.Name); starts != 1 || a.LatestRelease != 1 {
 				u.t.Fatalf("the %s app has %d starts and %d releases, want one of each", a.Name, starts, a.LatestRelease)
@@ -36,6 +38,7 @@ func (u *upgrade) keepApps() func() {
 		u.succeeds(u.api.StartApp(ctx, stopped.ID))
 		u.awaitStarts(running, 2)
 		u.awaitStarts(stopped, 2)
+		u.awaitLog("Z up")
 		if load.IsFull() {
 			u.awaitJob(u.api.RestoreVolume(ctx, model.RestoreVolumeInput{Name: "running", As: "restored"}))
 			if starts := u.startsIn("restored"); starts != 1 {
@@ -45,6 +48,15 @@ func (u *upgrade) keepApps() func() {
 		u.succeeds(u.api.RemoveApp(ctx, running.ID))
 		u.succeeds(u.api.RemoveApp(ctx, stopped.ID))
 	}
+}
+
+// awaitLog reads the log of the running app with the command line of this version.
+func (u *upgrade) awaitLog(want string) {
+	u.t.Helper()
+	until(u.t, "the log has "+want, func() bool {
+		out, _ := u.cli("logs", "running", "--timestamps")
+		return strings.Contains(out, want)
+	})
 }
 
 func (u *upgrade) succeeds(_ any, err error) {
@@ -59,7 +71,7 @@ func (u *upgrade) deployWithVolume(name string) *client.App {
 	made, err := u.api.DeployApp(u.t.Context(), model.DeployAppInput{Name: name, AppSettings: model.AppSettings{
 		Type:      new(model.Nano),
 		Volumes:   []model.VolumeMount{{Name: name, Path: "/data"}},
-		Command:   []string{"/bin/sh", "-ec", "echo start >>/data/starts; exec sleep 3600"},
+		Command:   []string{"/bin/sh", "-ec", "echo up; echo start >>/data/starts; exec sleep 3600"},
 		StableFor: new(100 * time.Millisecond),
 		DrainFor:  new(100 * time.Millisecond),
 	}})

@@ -160,7 +160,7 @@ func (l *appLog) readFirstParts(ctx context.Context) []*logPart {
 // sendStored sends the lines that the nodes have now. It holds one part for each node in memory.
 func (l *appLog) sendStored(ctx context.Context) error {
 	parts := l.readFirstParts(ctx)
-	surplus := 0 // each node has found a tail of its own
+	surplus := 0 // each node returns up to Tail lines
 	if l.in.After == "" && l.in.Tail != nil {
 		surplus = -*l.in.Tail
 		for _, p := range parts {

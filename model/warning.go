@@ -23,6 +23,8 @@ const (
 	WarnPortTarget = "PORT_TARGET"
 	// WarnReplicaMayReturn: a recovery gives up a replica that its node can run without the server.
 	WarnReplicaMayReturn = "REPLICA_MAY_RETURN"
+	// WarnTagMoved: in its registry, the image's tag no longer names the version that the app runs.
+	WarnTagMoved = "TAG_MOVED"
 	// WarnVolumeShared: a volume has more than one writer, or has the data of another app.
 	WarnVolumeShared = "VOLUME_SHARED"
 	// WarnVolumeLeftBehind: a path no longer has the volume or host directory that it had.
@@ -40,7 +42,7 @@ const (
 // WarningCodes returns the codes that DeployAppInput.Acknowledge accepts.
 func WarningCodes() []string {
 	return []string{
-		WarnFileUnmounted, WarnPortTarget,
+		WarnFileUnmounted, WarnPortTarget, WarnTagMoved,
 		WarnVolumeAtTmp, WarnVolumeHidden, WarnVolumeLeftBehind, WarnVolumeNotBackedUp, WarnVolumeNotMigrated,
 		WarnVolumeShared,
 	}

@@ -12,12 +12,13 @@ import (
 // pages returns the text of the documentation by path.
 func pages(t *testing.T) map[string]string {
 	t.Helper()
-	paths, err := filepath.Glob("../docs/*.md")
-	if err != nil || len(paths) < 8 {
+	paths, err := filepath.Glob("../docs/*/*.md")
+	paths = slices.DeleteFunc(paths, func(path string) bool { return strings.Contains(path, "/decisions/") })
+	if err != nil || len(paths) < 20 {
 		t.Fatalf("there are %d pages: %v", len(paths), err)
 	}
 	all := map[string]string{}
-	for _, path := range append(paths, "../README.md", "../examples/README.md") {
+	for _, path := range append(paths, "../README.md", "../docs/architecture.md", "../examples/README.md") {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)

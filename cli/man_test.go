@@ -14,11 +14,11 @@ func TestDocs_NameEveryCommandAndExitCode(t *testing.T) {
 	if code, _, said := run(nil, "man", dir); code != 0 {
 		t.Fatalf("it ended with %d and said %q", code, said)
 	}
-	commands, err := os.ReadFile("../docs/commands.md")
+	commands, err := os.ReadFile("../docs/reference/commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile("../docs/cli.md")
+	page, err := os.ReadFile("../docs/reference/command-line.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,13 +37,13 @@ func TestDocs_NameEveryCommandAndExitCode(t *testing.T) {
 		case found == nil:
 			t.Errorf("%s has no synopsis", filepath.Base(file))
 		case found[2] == "" && !strings.Contains(string(commands), "`"+found[1]+"`") && found[1] != "muster exit-codes":
-			t.Errorf("docs/commands.md does not name `%s`", found[1])
+			t.Errorf("docs/reference/commands.md does not name `%s`", found[1])
 		}
 	}
 	_, codes, _ := run(nil, "help", "exit-codes")
 	for _, code := range regexp.MustCompile(`(?m)^ {2,}(\d+)  `).FindAllStringSubmatch(codes, -1) {
 		if !strings.Contains(string(page), "\n| "+code[1]+" | ") {
-			t.Errorf("docs/cli.md does not name the exit code %s", code[1])
+			t.Errorf("docs/reference/command-line.md does not name the exit code %s", code[1])
 		}
 	}
 	if strings.Count(codes, "\n") < 10 {

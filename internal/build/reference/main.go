@@ -1,5 +1,5 @@
-// Command reference generates the reference pages of the manual from the source: docs/commands.md, docs/settings.md and
-// docs/metrics.md. Run it at the top of the repository:
+// Command reference generates commands.md, settings.md and metrics.md in docs/reference from the source.
+// Run it at the top of the repository:
 //
 //	go run ./internal/build/reference
 //
@@ -41,7 +41,7 @@ func generate(root string) (map[string]string, error) {
 	for name, generated := range map[string]string{
 		"commands.md": cli.CommandReference(), "settings.md": cli.SettingReference(), "metrics.md": metrics,
 	} {
-		path := filepath.Join(root, "docs", name)
+		path := filepath.Join(root, "docs", "reference", name)
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return nil, err

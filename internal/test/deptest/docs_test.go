@@ -232,7 +232,7 @@ func TestDocs_ConditionsAreComplete(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(filepath.Join(root, "docs/conditions.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs/reference/conditions.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -245,6 +245,52 @@ func TestDocs_ConditionsAreComplete(t *testing.T) {
 	}
 	want, have := codes(code, declared), codes(row, page)
 	if len(want) < 20 || !slices.Equal(want, have) {
-		t.Errorf("docs/conditions.md has\n%q\ncluster.go has\n%q", have, want)
+		t.Errorf("docs/reference/conditions.md has\n%q\ncluster.go has\n%q", have, want)
+	}
+}
+
+func TestDocs_IndexHasEveryPage(t *testing.T) {
+	index, err := os.ReadFile(filepath.Join(root, "docs/README.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	eachPage(t, func(path, _ string) {
+		page, inManual := strings.CutPrefix(path, "docs/")
+		if !inManual || page == "README.md" || strings.HasPrefix(page, "decisions/0") {
+			return
+		}
+		if !strings.Contains(string(index), "]("+page+")") {
+			t.Errorf("docs/README.md does not link to %s", page)
+		}
+	})
+}
+
+// Messages, comments and scripts name pages by their path from the top of the repository.
+func TestDocs_NamedPagesExist(t *testing.T) {
+	page := regexp.MustCompile(`docs/[\w/-]+\.md`)
+	eachFile(t, func(path string, data []byte) {
+		for _, name := range page.FindAll(data, -1) {
+			if _, err := os.Stat(filepath.Join(root, string(name))); err != nil {
+				t.Errorf("%s names %s, which does not exist", path, name)
+			}
+		}
+	})
+}
+
+func TestDocs_AppFileHasEverySetting(t *testing.T) {
+	var text string
+	for _, page := range []string{"docs/reference/app-file.md", "docs/reference/containers.md"} {
+		data, err := os.ReadFile(filepath.Join(root, page))
+		if err != nil {
+			t.Fatal(err)
+		}
+		text += strings.ReplaceAll(string(data), "`runtime.", "`")
+	}
+	ofRequest := []string{"removeEnv", "reset", "replace", "requestId", "acknowledge"}
+	types := loadSchema(t).Types
+	for _, field := range slices.Concat(types["DeployAppInput"].Fields, types["RuntimeInput"].Fields) {
+		if !slices.Contains(ofRequest, field.Name) && !strings.Contains(text, "`"+field.Name+"`") {
+			t.Errorf("docs/reference/app-file.md lacks the key `%s`", field.Name)
+		}
 	}
 }

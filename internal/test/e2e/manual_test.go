@@ -18,19 +18,16 @@ import (
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
 )
 
-// TestManual_README runs the commands and GraphQL operations of the README, with a local registry for Docker Hub.
+// TestManual_README runs the commands and GraphQL operations of the README.
 func TestManual_README(t *testing.T) {
-	serveDockerHub(t)
 	followPage(t, "README.md")
-	says(t, command(t, "curl", "-sS", "http://127.0.0.1:8080/"), "Hello from the shop")
 }
 
-// TestManual_Quickstart runs the commands of the quickstart.
-func TestManual_Quickstart(t *testing.T) {
-	followPage(t, "docs/quickstart.md")
-	until(t, "the killed service was restarted", func() bool {
-		return strings.Contains(command(t, "muster", "service", "show", "hello", "-o", "json"), `"restarts": 1`)
-	})
+// TestManual_FirstApp runs the commands of the first page, with a local registry for Docker Hub. The tests of packages
+// run those of the page on installing.
+func TestManual_FirstApp(t *testing.T) {
+	serveDockerHub(t)
+	followPage(t, "docs/start/first-app.md")
 }
 
 var fencedBlock = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```")
@@ -94,8 +91,6 @@ func (c *checkout) runCommand(e pageCommand) {
 	case "make run":
 		c.startCluster()
 		c.awaitOutput(e, "Ctrl-C stops it")
-	case "bin/muster watch":
-		c.awaitOutput(e, "")
 	default:
 		err := c.tryCommand(e)
 		if err != nil && looksAtState.MatchString(e.command) { // a reader types more slowly than the state settles
@@ -105,7 +100,7 @@ func (c *checkout) runCommand(e pageCommand) {
 	}
 }
 
-var looksAtState = regexp.MustCompile(`^bin/muster (why|registration query)`)
+var looksAtState = regexp.MustCompile(`^bin/muster (why|logs|ps)`)
 
 // tryCommand runs a command. It must print the lines of the page, and fail only if one of them is an error.
 func (c *checkout) tryCommand(e pageCommand) error {
@@ -119,8 +114,7 @@ func (c *checkout) tryCommand(e pageCommand) error {
 	return nil
 }
 
-// startCluster runs the last line of the recipe of `make run`, whose other lines install and build. It also opens the
-// watch that the quickstart shows later.
+// startCluster runs the last line of the recipe of `make run`, whose other lines install and build.
 func (c *checkout) startCluster() {
 	if len(c.terminals) > 0 {
 		return
@@ -129,9 +123,6 @@ func (c *checkout) startCluster() {
 	check(c.t, err)
 	recipe := regexp.MustCompile(`(?s)\nrun:.*?@exec \$\(BIN\)(.*?)\n`).FindSubmatch(makefile)
 	c.openTerminal("make run", "bin/muster"+string(recipe[1]))
-	c.awaitOutput(pageCommand{command: "make run"}, "Ctrl-C stops it")
-	c.openTerminal("bin/muster watch", "bin/muster watch")
-	c.awaitOutput(pageCommand{command: "bin/muster watch"}, "svc-1")
 }
 
 func (c *checkout) openTerminal(name, line string) {
@@ -164,9 +155,8 @@ func (c *checkout) awaitOutput(e pageCommand, text string) {
 var (
 	// varying matches the words that differ between runs: those with a number, a path, a user or a secret.
 	varying = regexp.MustCompile(`\S*[0-9/@…]\S*`)
-	// transient matches the lines of states that a command may skip. A watch also skips a change of status that leaves
-	// the health as it is.
-	transient = regexp.MustCompile(`PROVISIONING|PENDING|DEPLOYING|RESTARTING`)
+	// transient matches the lines of states that a command may skip.
+	transient = regexp.MustCompile(`PROVISIONING|PENDING|DEPLOYING`)
 )
 
 // missingLine returns the first line of a page that the output lacks, or "".

@@ -11,7 +11,7 @@ import (
 	"github.com/muster-cloud/muster/internal/test/testhost"
 )
 
-// packaged is a host on which docs/install.md is followed. Its commands run in /opt/packages.
+// packaged is a host on which docs/start/install.md is followed. Its commands run in /opt/packages.
 type packaged struct {
 	*testhost.Host
 	page map[string][]string // the blocks of commands in each section, by its heading
@@ -19,10 +19,10 @@ type packaged struct {
 
 var shellBlock = regexp.MustCompile("(?ms)^```sh\n(.*?)^```")
 
-// readPage returns the commands of each section of docs/install.md.
+// readPage returns the commands of each section of docs/start/install.md.
 func readPage(t *testing.T) map[string][]string {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/install.md")
+	text, err := os.ReadFile("../../../docs/start/install.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func (h packaged) follow(t *testing.T, heading string, block int, replace ...str
 	t.Helper()
 	blocks := h.page[heading]
 	if block >= len(blocks) {
-		t.Fatalf("under %q, docs/install.md has %d blocks of commands", heading, len(blocks))
+		t.Fatalf("under %q, docs/start/install.md has %d blocks of commands", heading, len(blocks))
 	}
 	commands := strings.NewReplacer(replace...).Replace(blocks[block])
 	out, err := h.Try(t.Context(), "sh", "-exc", "cd /opt/packages\n"+commands)
@@ -93,7 +93,7 @@ func within(t *testing.T, what string, ok func() bool) {
 	}
 }
 
-// TestPackages_Debian installs, uses, upgrades and removes the package by the commands in docs/install.md. A second
+// TestPackages_Debian installs, uses, upgrades and removes the package by the commands in docs/start/install.md. A second
 // host joins the first.
 func TestPackages_Debian(t *testing.T) {
 	packages := buildTwoVersions(t)
@@ -116,8 +116,8 @@ func followInstallPage(t *testing.T, release, packages string) {
 	first.startCluster(t)
 	first.keepsInstance(t, "needrestart", func() { first.updateLibrary(t) })
 
-	token := regexp.MustCompile(`muster-join_\S+@\S+`).FindString(first.follow(t, "Join other machines", 0))
-	second.follow(t, "Join other machines", 1, "TOKEN@HOST", token)
+	token := regexp.MustCompile(`muster-join_\S+@\S+`).FindString(first.follow(t, "Add machines", 0))
+	second.follow(t, "Add machines", 1, "TOKEN@HOST", token)
 	first.awaitUse(t, second)
 
 	first.upgrade(t)
@@ -133,7 +133,7 @@ func followInstallPage(t *testing.T, release, packages string) {
 	first.purge(t)
 }
 
-// startCluster starts the server, the agent and a service, whose unit refuses a restart.
+// startCluster starts the server, the agent and an app, whose unit refuses a restart.
 func (h packaged) startCluster(t *testing.T) {
 	t.Helper()
 	out, _ := h.Try(t.Context(), "systemctl", "is-active", "muster-server", "muster-agent")
@@ -143,7 +143,7 @@ func (h packaged) startCluster(t *testing.T) {
 	h.follow(t, "Start a server", 0)
 	h.follow(t, "Start an agent", 0)
 	if out := h.follow(t, "Start an agent", 1); !strings.HasSuffix(out, "\nhello\n") {
-		t.Errorf("the first service answers %q", out)
+		t.Errorf("the first app answers %q", out)
 	}
 	h.keepsInstance(t, "systemctl restart", func() {
 		if _, err := h.Try(t.Context(), "systemctl", "restart", h.instanceUnit(t)); err == nil {
@@ -180,14 +180,14 @@ func (h packaged) purge(t *testing.T) {
 		test "$(systemctl --no-legend list-units 'muster-*.service' | wc -l)" = 1`)
 }
 
-// awaitUse waits until both nodes are HEALTHY, and the service of the first host answers the second.
+// awaitUse waits until both nodes are HEALTHY, and the app of the first host answers the second.
 func (h packaged) awaitUse(t *testing.T, second packaged) {
 	t.Helper()
 	within(t, "both nodes are HEALTHY", func() bool {
 		out, err := h.Try(t.Context(), "muster", "node", "list")
 		return err == nil && strings.Count(out, " HEALTHY ") == 2
 	})
-	within(t, "the service answers the other host", func() bool {
+	within(t, "the app answers the other host", func() bool {
 		out, err := second.Try(t.Context(), "curl", "-s", "http://10.0.0.1:30080/")
 		return err == nil && out == "hello\n"
 	})

@@ -40,8 +40,8 @@ http {
 // documented returns the code blocks of a section of the page.
 func documented(t *testing.T, section string) (blocks []string) {
 	t.Helper()
-	_, text, _ := strings.Cut(read(t, "../../../docs/proxy.md"), "\n## "+section+"\n")
-	text, _, _ = strings.Cut(text, "\n## ")
+	_, text, _ := strings.Cut(read(t, "../../../docs/reference/http.md"), "\n### "+section+"\n")
+	text, _, _ = strings.Cut(text, "\n### ")
 	for _, match := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		blocks = append(blocks, match[1])
 	}

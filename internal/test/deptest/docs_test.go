@@ -226,9 +226,13 @@ func TestDocs_SourceFilesExist(t *testing.T) {
 	}
 }
 
-// The reference of conditions has a row for each code, and no others.
+// The reference of conditions has a row for the code of each condition and warning, and no others.
 func TestDocs_ConditionsAreComplete(t *testing.T) {
 	declared, err := os.ReadFile(filepath.Join(root, "model/cluster.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	warnings, err := os.ReadFile(filepath.Join(root, "model/warning.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -243,9 +247,9 @@ func TestDocs_ConditionsAreComplete(t *testing.T) {
 		slices.Sort(found)
 		return found
 	}
-	want, have := codes(code, declared), codes(row, page)
+	want, have := codes(code, slices.Concat(declared, warnings)), codes(row, page)
 	if len(want) < 20 || !slices.Equal(want, have) {
-		t.Errorf("docs/reference/conditions.md has\n%q\ncluster.go has\n%q", have, want)
+		t.Errorf("docs/reference/conditions.md has\n%q\npackage model has\n%q", have, want)
 	}
 }
 

@@ -103,6 +103,9 @@ func TestDocs_CommandsAreThere(t *testing.T) {
 				continue // COMMAND stands for any
 			}
 			count++
+			if args[0] == "exec" || args[0] == "run" { // a flag at the end may belong to their command
+				args = slices.Insert(args, 1, "--help")
+			}
 			code, out, said := run(nil, append(args, "--help", "--help")...) // a last flag may take one as its value
 			usage := regexp.MustCompile(`(?m)^Usage:\n  (muster.*)$`).FindStringSubmatch(out)
 			switch {

@@ -72,7 +72,7 @@ test-upgrade: ## upgrade running clusters of both releases in place, agents firs
 	@internal/build/setup.sh ci
 	TEST_LOAD=full $(E2E) -run='^TestUpgrade'
 
-test-packages: ## install the program in the ways that docs/install.md describes: as root
+test-packages: ## install the program in the ways that docs/start/install.md describes: as root
 	@internal/build/setup.sh all
 	$(E2E) -run='^TestPackages_'
 

@@ -16,7 +16,7 @@ import (
 	"github.com/muster-cloud/muster/server"
 )
 
-// docs/go-client.md shows the functions up to TestExamples; internal/test/deptest compares them.
+// docs/api/graphql.md shows some of the functions up to TestExamples; internal/test/deptest compares them.
 
 func connect(url string) (*client.Client, error) {
 	return client.New(client.Options{

@@ -41,7 +41,7 @@ func Choose(f Facts, packages string) (Payload, error) {
 	switch {
 	case f.Systemd == 0:
 		return Payload{}, model.Errorf(model.Conflict,
-			"%s is not run by systemd; install muster there as docs/install.md says", f.System)
+			"%s is not run by systemd; install muster there as docs/reference/nodes.md says", f.System)
 	case f.Systemd < minSystemd:
 		return Payload{}, model.Errorf(model.Conflict,
 			"%s has systemd %d, and muster needs %d or later; upgrade the machine", f.System, f.Systemd, minSystemd)

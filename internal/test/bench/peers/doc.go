@@ -1,4 +1,4 @@
 // Peers measures muster beside etcd and nats-server: the same jobs by the same loops, one server at a time, with the
-// CPU time of the server's process. `make bench-peers` builds the three servers and runs it. docs/performance.md
-// describes the jobs.
+// CPU time of the server's process. `make bench-peers` builds the three servers and runs it.
+// docs/reference/performance.md describes the jobs.
 package main

@@ -399,6 +399,17 @@ export type HealthFilter = {
 export type AppStatus =
   'DEPLOYING' | 'RUNNING' | 'DEGRADED' | 'PAUSED' | 'FAILED' | 'STOPPING' | 'STOPPED' | 'REMOVING';
 
+export type LogStream = 'STDOUT' | 'STDERR';
+
+export type LogFilterInput = {
+  since?: InputMaybe<Scalars['Time']['input']>;
+  until?: InputMaybe<Scalars['Time']['input']>;
+  release?: InputMaybe<Scalars['Int']['input']>;
+  service?: InputMaybe<Scalars['ID']['input']>;
+  stream?: InputMaybe<LogStream>;
+  grep?: InputMaybe<Scalars['String']['input']>;
+};
+
 export type ReleaseStatus = 'ROLLING_OUT' | 'CURRENT' | 'REPLACED' | 'SUPERSEDED' | 'FAILED';
 
 export type AppFilter = {
@@ -465,6 +476,8 @@ export type DeployAppInput = {
 
 export type PlacementAction = 'KEEP' | 'START' | 'REPLACE' | 'STOP_FIRST' | 'REMOVE' | 'WAIT';
 
+export type PlanImage = 'PULL_MISSING' | 'INSPECT_MISSING' | 'INSPECT_ALWAYS';
+
 export type VolumeUse = 'KEPT' | 'NEW' | 'SHARED' | 'LEFT_BEHIND' | 'TEMPORARY';
 
 export type ScaleAppInput = {
@@ -476,6 +489,10 @@ export type RollbackAppInput = {
   id: Scalars['ID']['input'];
   release?: InputMaybe<Scalars['Int']['input']>;
   requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type LaunchOneOffInput = {
+  id: Scalars['ID']['input'];
 };
 
 export type RestartAppInput = {
@@ -557,6 +574,12 @@ export type LogoutRegistryInput = {
 
 export type RemoveImageInput = {
   name: Scalars['String']['input'];
+};
+
+export type PruneImagesInput = {
+  imported?: Scalars['Boolean']['input'];
+  olderThan?: Scalars['Duration']['input'];
+  plan?: Scalars['Boolean']['input'];
 };
 
 export type VolumeMountInput = {
@@ -816,6 +839,16 @@ export type CheckResultInput = {
   at?: InputMaybe<Scalars['Time']['input']>;
 };
 
+export type AppLogAnswerInput = {
+  records?: InputMaybe<Scalars['Bytes']['input']>;
+  next: Scalars['Int64']['input'];
+  end: Scalars['Int64']['input'];
+  count: Scalars['Int']['input'];
+  more: Scalars['Boolean']['input'];
+  dropped: Scalars['Boolean']['input'];
+  unrecorded?: InputMaybe<Array<Scalars['String']['input']>>;
+};
+
 export type AnswerAgentRequestInput = {
   uid: Scalars['ID']['input'];
   incarnation: Scalars['Int64']['input'];
@@ -824,6 +857,7 @@ export type AnswerAgentRequestInput = {
   data?: InputMaybe<Scalars['Bytes']['input']>;
   end?: Scalars['Int64']['input'];
   ended?: Scalars['Boolean']['input'];
+  appLog?: InputMaybe<AppLogAnswerInput>;
   code?: InputMaybe<ErrorCode>;
   message?: Scalars['String']['input'];
 };

@@ -30,7 +30,7 @@ func ExplainFlagError(c *cobra.Command, err error) error {
 	return exit.UsageError("%s; see %s --help", err.Error(), c.CommandPath())
 }
 
-// dockerEquivalents maps flags of docker run to those that muster has for the same purpose.
+// dockerEquivalents maps flags of docker run to muster's flags for the same purpose.
 func dockerEquivalents() map[string]string {
 	return map[string]string{
 		"cap-add":      "capability",

@@ -167,7 +167,7 @@ func (c *Review) warnOfHidingFile(m model.FileMount) {
 	})
 }
 
-// warnOfUnmountedFiles warns a user who has passed only the files that changed. An empty list is deliberate.
+// warnOfUnmountedFiles warns when a deployment lists only some of the files. An empty list is deliberate.
 func (c *Review) warnOfUnmountedFiles() {
 	files := c.release.Spec.Runtime.MountFiles
 	var paths []string

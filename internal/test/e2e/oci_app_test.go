@@ -85,6 +85,12 @@ func (h *harboured) keepAppLog(t *testing.T) {
 	h.refused([]string{
 		"deploy", "web", "--image", "minimal", "--wait", "--", "sh", "-c", "seq 3000; printf '%70000s\\n' x; printf fatal >&2; exit 1",
 	}, "muster logs web --release 3")
+	says(t, h.muster("app", "list"), "release 3 has failed")
+	if out := h.deployWeb("--image", "site", "--wait") + h.muster("app", "list"); strings.Contains(out, "has failed") {
+		t.Errorf("after deploying the good release again:\n%s", out)
+	}
+	says(t, h.muster("app", "history", "web"), "FAILED")
+	h.muster("app", "stop", "web", "--wait")
 	if lines := strings.Count(h.muster("logs", "web", "--release", "3", "--tail", "3003"), "\n"); lines != 3003 {
 		t.Errorf("a log that needs several answers of the node has %d lines", lines)
 	}

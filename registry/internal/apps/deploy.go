@@ -157,13 +157,18 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 		return out, nil
 	}
 	out.Release = base
-	if !sameJSON(base.Settings, release.Settings) { // such as a default that is now given, and so outlasts the image
+	resolves := v.UnresolvedFailure(a) != nil
+	// Settings can differ by a default that is now given, and so outlasts the image.
+	if resolves || !sameJSON(base.Settings, release.Settings) {
 		out.Release = base.Clone()
 		out.Release.Settings = release.Settings
 		w.Release(out.Release, "deployed again")
 	}
 	if len(out.Changes) > 0 || !sameJSON(before.Requested, a.Requested) {
 		r.WriteChangedApp(w, a, "its settings were changed")
+	} else if resolves && a.Status == model.AppRunning {
+		a.StatusReason = ""
+		w.App(a, fmt.Sprintf("release %d was deployed again", base.Number))
 	}
 	return out, nil
 }

@@ -41,8 +41,7 @@ func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 	if a.Status == model.AppRunning {
 		a.Rollout = a.Requested.For(o.target) // failRollout may have changed it
 	}
-	latest := v.Release(a.ID, a.LatestRelease)
-	if latest.Status == model.ReleaseFailed && a.Status == model.AppRunning && !a.RollsOut() {
+	if latest := v.UnresolvedFailure(a); latest != nil && a.Status == model.AppRunning && !a.RollsOut() {
 		a.StatusReason = fmt.Sprintf("release %d has failed, and release %d runs", latest.Number, a.TargetRelease)
 	}
 	a.StatusReason = model.Printable(a.StatusReason, model.MaxReasonBytes)

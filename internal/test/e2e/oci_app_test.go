@@ -90,6 +90,9 @@ func (h *harboured) keepAppLog(t *testing.T) {
 		t.Errorf("after deploying the good release again:\n%s", out)
 	}
 	says(t, h.muster("app", "history", "web"), "FAILED")
+	if why, _, _ := strings.Cut(h.muster("why", "web"), "its last changes"); strings.Contains(why, "failed") {
+		t.Errorf("the problem remains:\n%s", why)
+	}
 	h.muster("app", "stop", "web", "--wait")
 	if lines := strings.Count(h.muster("logs", "web", "--release", "3", "--tail", "3003"), "\n"); lines != 3003 {
 		t.Errorf("a log that needs several answers of the node has %d lines", lines)

@@ -228,11 +228,7 @@ func (e Explainer) sickReplicas(a *model.App) (sick []*model.Service, works int)
 	return sick, works
 }
 
-// failedRelease returns the latest release of an app if it has failed, and no other rollout has begun.
+// failedRelease returns the latest release of an app if it has failed, and nothing was deployed since.
 func (e Explainer) failedRelease(a *model.App) *model.Release {
-	latest := e.View.Release(a.ID, a.LatestRelease)
-	if latest == nil || latest.Status != model.ReleaseFailed {
-		return nil
-	}
-	return latest
+	return e.View.UnresolvedFailure(a)
 }

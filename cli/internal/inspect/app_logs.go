@@ -27,9 +27,9 @@ const appLogsLong = `Print the output of an app, merged by time. Each line start
 The log includes former replicas and failed releases: by default, each node keeps 100 MiB
 of an app for 7 days. If a node does not answer, a message on standard error says so.
 
---tail counts the lines that the other flags select. With --follow, new lines are printed
-until the app is removed, or until Ctrl-C. With -o json, each line also has its time,
-node, release and stream.`
+--tail counts the lines of each replica, or with a filter such as --grep the matching
+lines of the app. With --follow, new lines are printed until the app is removed, or until
+Ctrl-C. With -o json, each line also has its time, node, release and stream.`
 
 const appLogsExamples = `  muster app logs web -f --tail 20
   muster app logs web --release 3
@@ -54,6 +54,8 @@ type appLogPrinter struct {
 	options client.LogOptions
 	filter  model.LogFilter
 
+	tailEnds map[model.ServiceID]time.Time // the time of the last line that printTails has printed
+
 	unrecorded map[model.ServiceID]bool // replicas that are read from their own logs
 	readers    errgroup.Group           // of these logs
 	mu         sync.Mutex               // held while printing
@@ -72,6 +74,7 @@ func printAppLogs(
 	}
 	p := &appLogPrinter{CLI: cli, api: api, flags: flags, options: o, filter: filter}
 	p.unrecorded = map[model.ServiceID]bool{}
+	p.tailEnds = map[model.ServiceID]time.Time{}
 	app, err := p.selectApp(ctx, id)
 	if err != nil {
 		return err
@@ -112,6 +115,13 @@ func (p *appLogPrinter) selectApp(ctx context.Context, id string) (model.AppID, 
 
 func (p *appLogPrinter) printRecorded(ctx context.Context, app model.AppID) error {
 	o, lost := p.options, false
+	tailed, err := p.tailedReplicas(ctx, app)
+	if err != nil {
+		return err
+	}
+	if tailed != nil {
+		o.Tail = new(0)
+	}
 	o.OnDisconnect = func(err error, _ time.Duration) {
 		if o.Follow && !lost {
 			p.printNote(err.Error() + "; reconnecting")
@@ -135,10 +145,14 @@ func (p *appLogPrinter) printRecorded(ctx context.Context, app model.AppID) erro
 				return err
 			}
 		}
+		if err := p.printTails(ctx, app, tailed); err != nil {
+			return err
+		}
+		tailed = nil
 		p.options.Tail = nil // all output of a later replica is new
 		// After a restart of its process, both logs have the lines of such a replica.
 		return p.printLines(slices.DeleteFunc(piece.Lines, func(l model.LogLine) bool {
-			return p.unrecorded[l.Service]
+			return p.unrecorded[l.Service] || p.isInTail(l)
 		}))
 	})
 }

@@ -98,4 +98,10 @@ func (h *harboured) keepAppLog(t *testing.T) {
 		t.Errorf("a log that needs several answers of the node has %d lines", lines)
 	}
 	says(t, h.muster("logs", "web", "--grep", "^(1|3000|fatal)$"), "web-1 | 1\nweb-1 | 3000\nweb-1 | fatal\n")
+
+	h.muster("deploy", "pair", "--replicas", "2", "--stable-for", "0s", "--wait", "--", "sh", "-c", "seq 3; exec sleep 999")
+	h.until("--tail counts for each replica", func() bool {
+		out := h.muster("logs", "pair", "--tail", "1")
+		return out == "pair-1 | 3\npair-2 | 3\n" || out == "pair-2 | 3\npair-1 | 3\n"
+	})
 }

@@ -5,9 +5,9 @@ import "cmp"
 const (
 	// NoLimit is the CPU or memory limit of an app whose replicas may use all that their node offers.
 	NoLimit = -1
-	// DefaultCPUReservation is what a replica without a given CPU limit reserves, in percent of one core.
+	// DefaultCPUReservation applies to a replica without a given CPU limit, in percent of one core.
 	DefaultCPUReservation = 5
-	// DefaultMemReservationMB is what a replica without a given memory limit reserves.
+	// DefaultMemReservationMB applies to a replica without a given memory limit.
 	DefaultMemReservationMB = 64
 )
 
@@ -66,7 +66,8 @@ func (r *Release) applySize(app *App) error {
 	r.MemReservationMB = resolve(&r.Spec.MemLimitMB, s.MemLimitMB, s.MemReservationMB, DefaultMemReservationMB)
 	if limit := r.Spec.CPULimit; limit != NoLimit && r.CPUReservation > limit {
 		return InvalidField("cpuReservation",
-			"%d %% of a core is above the CPU limit of %d %%; reserve less, or raise the limit", r.CPUReservation, limit)
+			"%d %% of a core is above the CPU limit of %d %%; reserve less, or raise the limit",
+			r.CPUReservation, limit)
 	}
 	if limit := r.Spec.MemLimitMB; limit != NoLimit && r.MemReservationMB > limit {
 		return InvalidField("memReservationMb",

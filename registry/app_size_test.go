@@ -107,7 +107,7 @@ func TestSizes_OutOfMemoryNamesTheRemedy(t *testing.T) {
 		f.runs(webApp(1))
 		for reason, want := range map[string]string{
 			"out of memory: its last line":        "muster deploy web --memory 512M",
-			model.ReasonNodeOutOfMemory:           "muster top",
+			model.ReasonNodeOutOfMemory:           "muster instance top",
 			"exited with status 1: out of memory": "muster why svc-1",
 		} {
 			f.alter = func(_ *model.Node, m *model.InstanceReportInput) {

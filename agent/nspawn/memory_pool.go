@@ -14,7 +14,7 @@ import (
 )
 
 // supervisorsMB is the allowance for the supervisors of a machine, where they run beside its group.
-const supervisorsMB = 32
+const supervisorsMB = 8
 
 // memoryPool is the limit of the group that contains all machines.
 type memoryPool struct {

@@ -2,8 +2,10 @@ package nspawn_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
+	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/model"
 )
@@ -22,4 +24,18 @@ func TestLimits_MemoryOfAllMachines(t *testing.T) {
 		}
 		remove(t, d)
 	}
+}
+
+func TestStats_ATmpfsIsNoPageCache(t *testing.T) {
+	h := newHost(t)
+	d := h.open()
+	spec := h.spec("m", "for f in /file /dev/shm/file; do dd if=/dev/zero of=$f bs=1M count=30; done; echo ready; sleep 600")
+	spec.CPUPercent = 200
+	run(t, d, spec)
+	await(t, d, spec.Machine, func(driver.Status) bool { // the kernel updates its statistics late
+		all, _ := d.Stats(t.Context())
+		u := all[spec.Machine]
+		return strings.Contains(h.console(spec.Machine), "ready") && u.Cache > 20<<20 && u.Memory-u.Cache > 25<<20
+	})
+	remove(t, d)
 }

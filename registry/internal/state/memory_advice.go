@@ -20,7 +20,8 @@ func (v View) MemoryAdvice(i *model.Instance, reason string) (text, command stri
 		}
 	}
 	if unlimited || strings.Contains(reason, "node ran out of memory") {
-		return "its node has no memory left; see muster top, and add a node or lower the limits of apps", "muster top"
+		command = "muster instance top"
+		return "its node is full; see " + command + ", and add a node or lower the limits of apps", command
 	}
 	text = fmt.Sprintf("the limit is %d MiB; to raise it, ", i.MemLimitMB)
 	flag := fmt.Sprintf("--memory %dM", 2*i.MemLimitMB)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -177,7 +178,8 @@ func portCheck() Check {
 
 // PortCheckAdvice returns what to do about a new replica that fails the default check of its port, or "".
 func (s *Service) PortCheckAdvice() string {
-	failed := len(s.CheckResults) == 1 && s.CheckResults[0].Status == CheckCritical
+	failed := len(s.CheckResults) == 1 && s.CheckResults[0].Status == CheckCritical &&
+		!strings.Contains(s.CheckResults[0].Output, "listens only on") // the port is right, and the address is not
 	isNew := s.Replica != nil && !s.Replica.Serving
 	if !failed || !isNew || len(s.Checks) != 1 || !reflect.DeepEqual(s.Checks[0], portCheck().WithDefaults()) {
 		return ""

@@ -21,8 +21,16 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// mountPatience is the time for which a wait tolerates a missing volume, whose disk may just have been mounted.
-const mountPatience = 15 * time.Second
+// patienceFor returns how long a wait tolerates that an app is DEGRADED for a reason.
+func patienceFor(reason string) time.Duration {
+	switch {
+	case strings.Contains(reason, " is missing on node "): // the disk of the volume may just have been mounted
+		return 15 * time.Second
+	case strings.Contains(reason, ", which is being removed"): // the instance that had the volume, as after muster run
+		return time.Minute
+	}
+	return 0
+}
 
 func declareAppWait(f *pflag.FlagSet, w *kit.WaitFlags) {
 	f.BoolVar(&w.Wanted, "wait", false, "show each step until the app is as requested, or its release has failed")
@@ -160,37 +168,36 @@ func (w *Wait) late(err error, timeout time.Duration) error {
 		return err
 	}
 	return &exit.WaitError{Text: fmt.Sprintf(
-		"%s is still %s after %s: %s; the operation continues, see muster app show %s",
-		w.App.Name, w.App.Status, output.FormatDuration(timeout), w.App.StatusReason, output.AppPath(w.App))}
+		"%s is still %s after %s: %s; the operation continues, see muster app show %[1]s",
+		output.AppPath(w.App), w.App.Status, output.FormatDuration(timeout), w.App.StatusReason)}
 }
 
 // judge reports whether the wait is decided, with a *WaitError if it has missed its goal.
 func (w *Wait) judge(ctx context.Context, requested *client.App) (done bool, err error) {
-	o := w.App
+	o, name := w.App, output.AppPath(w.App)
 	switch {
 	case w.gone && requested.Desired == model.WantTerminated:
 		return true, nil
 	case w.gone:
-		return true, &exit.WaitError{Text: o.Name + " was removed meanwhile"}
+		return true, &exit.WaitError{Text: name + " was removed meanwhile"}
 	case o.Desired != requested.Desired:
-		return true, &exit.WaitError{Text: fmt.Sprintf("%s is %s because of a later request", o.Name, o.Status)}
+		return true, &exit.WaitError{Text: fmt.Sprintf("%s is %s because of a later request", name, o.Status)}
 	case w.release != nil && (o.TargetRelease != w.release.Number || o.Status == model.AppRunning):
 		return w.judgeRelease(ctx)
-	case o.Status == model.AppDegraded && strings.Contains(o.StatusReason, " is missing on node ") &&
-		time.Since(w.began) < mountPatience:
+	case o.Status == model.AppDegraded && time.Since(w.began) < patienceFor(o.StatusReason):
 		return false, nil
 	case o.Status == model.AppDegraded && o.WaitingReplicas > 0 && !waitsForRoom(o):
-		return true, &exit.WaitError{Text: o.Name + " is DEGRADED: " + o.StatusReason}
+		return true, &exit.WaitError{Text: name + " is DEGRADED: " + o.StatusReason}
 	case o.Status == model.AppDegraded && o.WaitingReplicas > 0:
 		return true, &exit.WaitError{
-			Text: fmt.Sprintf("%s is DEGRADED: %s; add room, or scale it down", o.Name, o.StatusReason),
+			Text: fmt.Sprintf("%s is DEGRADED: %s; add room, or scale it down", name, o.StatusReason),
 		}
 	case o.Status == model.AppPaused && requested.Paused && !w.pauses:
 		return true, &exit.WaitError{
 			Text: fmt.Sprintf("%s: see muster app resume %s", o.StatusReason, output.AppPath(o)),
 		}
 	case o.Status == model.AppFailed:
-		return true, &exit.WaitError{Text: o.Name + " is FAILED: " + o.StatusReason}
+		return true, &exit.WaitError{Text: name + " is FAILED: " + o.StatusReason}
 	}
 	paused := o.Status == model.AppPaused && w.pauses
 	return o.Status == model.AppRunning || o.Status == model.AppStopped || paused, nil
@@ -206,7 +213,7 @@ func (w *Wait) judgeRelease(ctx context.Context) (done bool, err error) {
 	if i >= 0 {
 		w.release = releases[i]
 	}
-	name := fmt.Sprintf("release %d of %s", w.release.Number, w.App.Name)
+	name := fmt.Sprintf("release %d of %s", w.release.Number, output.AppPath(w.App))
 	switch r := w.release; {
 	case r.Status == model.ReleaseCurrent, r.Status == model.ReleaseReplaced:
 		return true, nil

@@ -106,11 +106,22 @@ func (p *appLogPrinter) selectApp(ctx context.Context, id string) (model.AppID, 
 		}
 		if s.Replica != nil {
 			p.filter.Service = s.ID
+			p.noteFormerReplicas(s)
 			return s.Replica.AppID, nil
 		}
 	}
 	return "", exit.UsageError("--since, --until, --release, --stream, --grep and --timestamps need an app or a "+
 		"replica, and %s is neither; omit them", id)
+}
+
+// noteFormerReplicas says where the lines are if the filter reaches back before the start of a replica.
+func (p *appLogPrinter) noteFormerReplicas(s *client.Service) {
+	f := p.filter
+	from := cmp.Or(f.Since, f.Until)
+	if f.Release != 0 && f.Release != s.Replica.Release || from != nil && from.Before(s.CreatedAt) {
+		p.printNote(fmt.Sprintf("%s is the replica %s of release %d; for the lines of former replicas, name the app",
+			s.Name, s.ID, s.Replica.Release))
+	}
 }
 
 func (p *appLogPrinter) printRecorded(ctx context.Context, app model.AppID) error {

@@ -89,7 +89,7 @@ func why(ctx context.Context, api *client.Client, id string) (*answer, error) {
 	said, err := api.Why(ctx, id, whyChanges)
 	if model.CodeOf(err) == model.NotFound {
 		w := &answer{ID: id, Because: []string{}, Advice: []string{}, Changes: []client.Change{}}
-		return w, w.gone(ctx, api, neverThere(id))
+		return w, w.gone(ctx, api, neverThere(ctx, api, id))
 	}
 	if err != nil && strings.Contains(err.Error(), `Cannot query field "why"`) {
 		return nil, fmt.Errorf("the server is older than this program, and explains nothing itself: upgrade it, or " +
@@ -118,12 +118,15 @@ func answerOf(e *client.Explanation) *answer {
 }
 
 // neverThere returns the error for an object of which the server knows nothing.
-func neverThere(id string) error {
+func neverThere(ctx context.Context, api *client.Client, id string) error {
 	switch {
 	case naming.IsServiceID(id):
 		return model.Errorf(model.NotFound, "there is no service %q: see muster service list", id)
 	case isInstance(id):
 		return model.Errorf(model.NotFound, "there is no instance %q: see muster instance list", id)
+	}
+	if question := kit.SuggestApps(ctx, api, id); question != "" {
+		return model.Errorf(model.NotFound, "there is no app %s: %s", output.Quote(id), question)
 	}
 	return model.Errorf(model.NotFound, "there is no service, instance or node %s: see muster service list, "+
 		"muster instance list and muster node list", output.Quote(id))

@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -77,6 +78,12 @@ func findServiceOrInstance(ctx context.Context, api *client.Client, given string
 
 // unknownName returns NOT_FOUND, with the apps that have the name in other projects.
 func unknownName(ctx context.Context, api *client.Client, given string) error {
+	next := cmp.Or(SuggestApps(ctx, api, given), "see muster app list, muster service list and muster instance list")
+	return model.Errorf(model.NotFound, "there is no app, service or instance %s: %s", output.Quote(given), next)
+}
+
+// SuggestApps returns a question that lists the apps with a name in all projects, or "" if there are none.
+func SuggestApps(ctx context.Context, api *client.Client, given string) string {
 	const most = 5
 	var similar []string
 	name := given[strings.LastIndexByte(given, '/')+1:]
@@ -86,9 +93,8 @@ func unknownName(ctx context.Context, api *client.Client, given string) error {
 		}
 		similar = append(similar, output.AppPath(o))
 	}
-	next := "see muster app list, muster service list and muster instance list"
-	if len(similar) > 0 {
-		next = "did you mean " + output.JoinWords(similar, "or") + "?"
+	if len(similar) == 0 {
+		return ""
 	}
-	return model.Errorf(model.NotFound, "there is no app, service or instance %s: %s", output.Quote(given), next)
+	return "did you mean " + output.JoinWords(similar, "or") + "?"
 }

@@ -197,6 +197,9 @@ func (p *copier) runTool(ctx context.Context, user string, streams client.ExecSt
 	}
 	first, _, _ := strings.Cut(strings.TrimPrefix(string(complaints), "tar: "), "\n")
 	reason := cmp.Or(exited.Failure, first, fmt.Sprintf("%s exited with status %d", command[0], exited.Code))
+	if strings.Contains(reason, "resource busy") || strings.Contains(reason, "Read-only file system") {
+		reason += "; to change a file of the release, use muster deploy --mount-file"
+	}
 	return fmt.Errorf("the copy has failed in %s: %s", p.target.instance, output.OneLine(reason))
 }
 

@@ -32,3 +32,10 @@ func (j *journey) workInApps() {
 	check(j.t, err)
 	says(j.t, answer, "shop")
 }
+
+// maintainDatabase runs a command on the volume of a stopped app, and starts the app while that instance still ends.
+func (j *journey) maintainDatabase() {
+	j.muster("app", "stop", j.shop.db, "--wait")
+	says(j.t, j.muster("run", j.shop.db, "--", "sh", "-c", "echo /data/*"), "PG_VERSION")
+	j.muster("app", "start", j.shop.db, "--wait")
+}

@@ -29,6 +29,7 @@ func TestJourney(t *testing.T) {
 	j.step("more ports", j.addPorts)
 	j.step("mount a file", j.mountVersionFile)
 	j.step("a wrong size and port", j.misjudgeAnApp)
+	j.outage("work on a stopped database", j.maintainDatabase)
 	j.outage("reboot", func() { j.reboot(j.first, true) })
 	j.outage("power failure", j.bootWithoutServer)
 	j.step("drain", j.drainFirstHost)

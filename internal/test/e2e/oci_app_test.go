@@ -58,6 +58,9 @@ func (h *harboured) keepAppLog(t *testing.T) {
 	if !regexp.MustCompile(`^web-1 \| \d{4}-\S+Z err\n$`).MatchString(got) {
 		t.Errorf("the errors of the former replica are %q", got)
 	}
+	former, err := h.fed("", "logs", "web-1", "--release", "1")
+	check(t, err)
+	says(t, former, "for the lines of former replicas, name the app")
 	f := h.followLogs("web")
 
 	killProcess(h.agent)

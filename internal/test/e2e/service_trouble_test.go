@@ -29,6 +29,10 @@ func (v *town) secretsStay(t *testing.T) {
 		}
 		fmt.Fprintf(&said, "%+v %+v %s", v.seen(n, s.Name), changes, v.written(s.ID))
 	}
+	offline := filepath.Join(n.state, "offline.json") // a start without the server needs the values
+	if info, err := os.Stat(offline); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("%s is not for root alone: %v, %v", offline, info, err)
+	}
 	var own []string
 	for _, name := range []string{"program", "lone"} {
 		own = append(own, fmt.Sprintf("a value in /proc/%d/environ", *v.running[n][name].PID))
@@ -37,7 +41,9 @@ func (v *town) secretsStay(t *testing.T) {
 		search  func([]planted) []string
 		control string
 	}{
-		"the agent's files": {func(of []planted) []string { return inFiles(t, n.state, of) }, sitePage},
+		"the agent's files": {func(of []planted) []string {
+			return slices.DeleteFunc(inFiles(t, n.state, of), func(found string) bool { return strings.HasSuffix(found, offline) })
+		}, sitePage},
 		"the database": {func(of []planted) []string {
 			return inTables(t, filepath.Join(v.dir, "server", "muster.db"), of, "services.env")
 		}, "SECRET"},

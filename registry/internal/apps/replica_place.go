@@ -79,7 +79,7 @@ func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*
 	}
 	for _, path := range release.OwnVolumes() {
 		if _, err := catalog.ImageVolume(v, volumes.ReplicaPrefix(p.app, number), path); err != nil && number > 0 {
-			return nil, err.Error()
+			return nil, notRoom + err.Error()
 		}
 	}
 	need := p.need(v, release, s, i)

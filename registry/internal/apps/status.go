@@ -46,7 +46,11 @@ func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 	}
 	a.StatusReason = model.Printable(a.StatusReason, model.MaxReasonBytes)
 	if !reflect.DeepEqual(a, o.app) {
-		w.App(a, cmp.Or(a.StatusReason, "all of its replicas are ready"))
+		done := "all of its replicas are ready"
+		if a.Status == model.AppStopped {
+			done = "all of its replicas have ended"
+		}
+		w.App(a, cmp.Or(a.StatusReason, done))
 	}
 }
 

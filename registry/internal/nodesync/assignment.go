@@ -78,7 +78,7 @@ func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
 // replicas which must never run twice, and commands that run once.
 func startsOffline(v View, i *model.Instance, services []*model.Service) bool {
 	for _, s := range services {
-		if s.Announced && s.OwnsInstance { // its instance exists for one session
+		if s.OneOff() {
 			return false
 		}
 		if s.Replica == nil {

@@ -59,7 +59,7 @@ func TestCommandBreaks_FindsWhatWasRemoved(t *testing.T) {
 	}{
 		{"a command", "command muster node count", program.Command{Command: "muster node count"}},
 		{"a command at the top", "command muster count", program.Command{Command: "muster count"}},
-		{"an alias", "alias ls of muster node list", program.Command{Command: "muster node list", Aliases: []string{"ls"}}},
+		{"an alias", "alias dir of muster node list", program.Command{Command: "muster node list", Aliases: []string{"dir"}}},
 		{"a flag", "flag --zone of muster node list", flag(program.Flag{Name: "zone", Accepts: []string{"any text"}})},
 		{"a short form", "flag --watch of muster node list", flag(program.Flag{Name: "watch", Short: "W", Accepts: []string{"true"}})},
 		{"values of a flag", "flag --watch of muster node list", flag(program.Flag{Name: "watch", Accepts: []string{"any text"}})},

@@ -107,4 +107,5 @@ func (h *harboured) keepAppLog(t *testing.T) {
 		out := h.muster("logs", "pair", "--tail", "1")
 		return out == "pair-1 | 3\npair-2 | 3\n" || out == "pair-2 | 3\npair-1 | 3\n"
 	})
+	h.muster("app", "remove", "pair", "--wait")
 }

@@ -1,0 +1,98 @@
+package directory
+
+import (
+	"net/netip"
+	"slices"
+)
+
+// App is the record of an app. Records are shared and must not be modified. Their names are in lower case.
+type App struct {
+	ID      string `json:"id"`
+	Project string `json:"project"`
+	Name    string `json:"name"`
+	// Address is the stable address. It is invalid if none was free.
+	Address  netip.Addr `json:"address,omitzero"`
+	Aliases  []string   `json:"aliases,omitempty"`
+	Networks []string   `json:"networks,omitempty"`
+}
+
+// Member is the record of an instance, from its placement until its termination.
+type Member struct {
+	ID      string     `json:"id"`
+	Node    string     `json:"node"` // uid
+	Machine string     `json:"machine"`
+	Address netip.Addr `json:"address"`
+	Project string     `json:"project"`
+	// Names has the names of an instance outside of apps: its own, and those of its services with their aliases.
+	Names []Name `json:"names,omitempty"`
+
+	// App is the id of a replica's app, Number its number from 1, and Port its port or 0.
+	App    string `json:"app,omitempty"`
+	Number int    `json:"number,omitempty"`
+	Port   int    `json:"port,omitempty"`
+	State  State  `json:"state,omitempty"`
+
+	// Groups lists the sets of senders that the instance belongs to: its project, its app and its networks.
+	Groups []string `json:"groups,omitempty"`
+	// Closed reports that the instance accepts connections only from instances with one of the groups in Accepts.
+	Closed  bool     `json:"closed,omitempty"`
+	Accepts []string `json:"accepts,omitempty"`
+	// Routes reports that the instance may configure its network, and so may send from other addresses than its own.
+	Routes bool `json:"routes,omitempty"`
+}
+
+// Name is a name of an instance outside of apps.
+type Name struct {
+	Name  string `json:"name"`
+	Port  int    `json:"port,omitempty"`
+	State State  `json:"state,omitempty"`
+}
+
+// State ranks the instances that share a name. A higher state is preferred.
+type State int
+
+// The states. Their numbers are part of the format.
+const (
+	Down      State = 0 // has ended, is ending, or its node is silent
+	Starting  State = 1 // does not run yet, or its release is not admitted yet
+	Running   State = 2 // gets connections while no other is published
+	Published State = 3
+)
+
+// Admits reports whether the filter lets a sender connect to m.
+func (m *Member) Admits(sender *Member) bool {
+	return !m.Closed || sender.inAny(m.Accepts)
+}
+
+func (m *Member) inAny(groups []string) bool {
+	return slices.ContainsFunc(groups, func(g string) bool { return slices.Contains(m.Groups, g) })
+}
+
+// Cluster has the facts that belong to no record.
+type Cluster struct {
+	Network netip.Prefix `json:"network,omitzero"` // of all instances
+	// Blocks lists the /24 networks of the stable addresses.
+	Blocks []netip.Prefix `json:"blocks,omitempty"`
+	// Filtered reports that at least one project is closed.
+	Filtered bool `json:"filtered,omitempty"`
+}
+
+// Update is a change of a directory.
+type Update struct {
+	// Complete reports that the update has all records, and replaces the directory.
+	Complete    bool      `json:"complete,omitempty"`
+	Cluster     *Cluster  `json:"cluster,omitempty"` // nil: unchanged
+	Apps        []*App    `json:"apps,omitempty"`
+	Members     []*Member `json:"members,omitempty"`
+	GoneApps    []string  `json:"goneApps,omitempty"`
+	GoneMembers []string  `json:"goneMembers,omitempty"`
+}
+
+// Len returns the number of records in the update. Cluster counts as one.
+func (u *Update) Len() int {
+	n := len(u.Apps) + len(u.Members) + len(u.GoneApps) + len(u.GoneMembers)
+	if u.Cluster != nil {
+		n++
+	}
+	return n
+}

@@ -1,10 +1,13 @@
 package network
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/vishvananda/netlink"
+
+	"github.com/muster-cloud/muster/agent/network/internal/ruleset"
 )
 
 // Keys returns the keys of all networks that have a bridge on this machine, sorted. Bridges of earlier versions of
@@ -36,5 +39,6 @@ func (n *Network) Discard() error {
 		return err
 	}
 	n.want, n.done = desired{knowsMasquerade: true, knowsPorts: true}, settled{}
-	return n.settleRules()
+	_, err := ruleset.NewWriter(n.table().Name).Write(nil, nil)
+	return errors.Join(err, n.settleRules())
 }

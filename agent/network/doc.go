@@ -12,5 +12,8 @@
 //
 // A Publisher forwards ports of the node to instances, in a second table.
 //
-// Network.Repair restores all of this after other programs have changed it.
+// Router.ApplyDirectory translates the addresses of apps and filters connections to closed projects, in further tables
+// that a firewall reload does not interrupt.
+//
+// Router.Repair restores all of this after other programs have changed it.
 package network

@@ -8,6 +8,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/network/internal/traffic"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -88,6 +89,24 @@ func (f openFlows) MatchConntrackFlow(flow *netlink.ConntrackFlow) bool {
 	if slices.ContainsFunc(f.inside, func(p netip.Prefix) bool { return p.Contains(to.Unmap()) }) || isOwn(flow.Forward.DstIP) {
 		return false
 	}
+	return canRestart(flow)
+}
+
+// strayFlows selects the flows to some apps that lead to none of their targets, except established TCP connections.
+type strayFlows struct {
+	apps map[netip.Addr]bool
+	plan *traffic.Plan
+}
+
+// MatchConntrackFlow implements netlink.CustomConntrackFilter.
+func (f strayFlows) MatchConntrackFlow(flow *netlink.ConntrackFlow) bool {
+	app, _ := netip.AddrFromSlice(flow.Forward.DstIP)
+	target, _ := netip.AddrFromSlice(flow.Reverse.SrcIP)
+	return f.apps[app.Unmap()] && canRestart(flow) && !slices.Contains(f.plan.Targets(app.Unmap()), target.Unmap())
+}
+
+// canRestart reports whether the next packet of a flow can begin a new one.
+func canRestart(flow *netlink.ConntrackFlow) bool {
 	const synSent = 1 // TCP_CONNTRACK_SYN_SENT
 	tcp, ok := flow.ProtoInfo.(*netlink.ProtoInfoTCP)
 	return flow.Forward.Protocol != unix.IPPROTO_TCP || ok && tcp.State == synSent

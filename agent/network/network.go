@@ -29,6 +29,7 @@ type Network struct {
 	want      desired
 	done      settled
 	confirmed confirmedPorts
+	traffic   *trafficState // nil without a Router
 
 	firewall firewall
 	kept     *netlink.Bridge // the bridge whose MAC address has been fixed; nil: not done yet
@@ -107,6 +108,9 @@ func (n *Network) add(machine string, addr netip.Prefix, gateway netip.Addr) err
 		return fmt.Errorf("add the veth pair %s: %w", pair.Name, err)
 	}
 	n.made("pair", machine)
+	if err := n.guardPort(machine, addr.Addr()); err != nil {
+		return err
+	}
 	if err := netlink.LinkSetUp(pair); err != nil {
 		return fmt.Errorf("set %s up: %w", pair.Name, err)
 	}
@@ -153,10 +157,18 @@ func (n *Network) remove(machine string) error {
 	return errors.Join(append(errs, deleteNamespace(machine))...)
 }
 
-// Clear removes the bridge and its rules. It does nothing if the bridge is missing or still has instances.
+// Clear removes the bridge and its rules. It does nothing if the bridge is missing or still has instances, or while a
+// Router needs it for the addresses of apps.
 func (n *Network) Clear() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.traffic != nil && n.traffic.holdsBridge {
+		return nil
+	}
+	return n.removeEmptyBridge()
+}
+
+func (n *Network) removeEmptyBridge() error {
 	bridge, err := netlink.LinkByName(n.Bridge())
 	if isNotFound(err) {
 		return nil
@@ -176,7 +188,7 @@ func (n *Network) Clear() error {
 	if err := netlink.LinkDel(bridge); err != nil && !errors.Is(err, unix.ENODEV) {
 		return fmt.Errorf("delete bridge %s: %w", n.Bridge(), err)
 	}
-	return n.settleRules()
+	return errors.Join(n.settleRules(), n.settleTraffic())
 }
 
 func isNotFound(err error) bool {

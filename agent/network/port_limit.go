@@ -10,6 +10,8 @@ import (
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
+
+	"github.com/muster-cloud/muster/agent/network/internal/ruleset"
 )
 
 // portLimit lists the published ports that other hosts reach at one address only.
@@ -30,7 +32,7 @@ func (n *Network) limits() (all []portLimit) {
 	}
 	for _, at := range slices.SortedFunc(maps.Keys(gates), netip.Addr.Compare) {
 		slices.SortFunc(gates[at], func(a, b gate) int { return strings.Compare(a.String(), b.String()) })
-		for part := range slices.Chunk(gates[at], elementsPerMessage) {
+		for part := range slices.Chunk(gates[at], ruleset.ElementsPerMessage) {
 			all = append(all, portLimit{at, part})
 		}
 	}

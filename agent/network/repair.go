@@ -35,6 +35,9 @@ func (n *Network) Repair() (repaired []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if n.traffic != nil {
+		n.traffic.setMachines(machines)
+	}
 	if len(machines) > 0 {
 		if repaired, err = n.repairLinks(machines, bridge); err != nil {
 			return repaired, errors.Join(err, n.settleRules())

@@ -36,6 +36,7 @@ func routes() (ours map[netip.Prefix]hop, others []foreign, err error) {
 		dst, ok := destination(route)
 		switch {
 		case !ok:
+		case route.Protocol == Protocol && route.Gw == nil: // a block of app addresses
 		case route.Protocol == Protocol:
 			gateway, _ := netip.AddrFromSlice(route.Gw)
 			ours[dst] = hop{gateway: gateway.Unmap(), link: route.LinkIndex}

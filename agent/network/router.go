@@ -7,10 +7,13 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/muster-cloud/muster/agent/network/internal/ruleset"
+	"github.com/muster-cloud/muster/agent/network/internal/traffic"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -20,6 +23,18 @@ type RouterOptions struct {
 	NoMasquerade bool         // packets that leave the cluster keep their address; default: they get the node's
 	Logger       *slog.Logger // default: none
 	Publisher    *Publisher   // its ports are probed; default: none are
+
+	// Keeper holds the socket of the anchor, the tables that a firewall reload cannot remove. Default: there is no
+	// anchor, and a reload resets translated connections.
+	Keeper Keeper
+	// FirewallFiles are searched for a saved copy of the anchor, which is then renamed; default: see SavedRulesets.
+	FirewallFiles []string
+}
+
+// Keeper holds files open in a process that outlives the agent.
+type Keeper interface {
+	// Keep holds a duplicate of f in place of the file with the same name. If f is nil, it only closes that file.
+	Keep(name string, f *os.File) error
 }
 
 // Router connects the instances of a node with those of other nodes, by routes, and with everything outside of the
@@ -44,7 +59,29 @@ func NewRouter(n *Network, o RouterOptions) *Router {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
+	writer := ruleset.NewWriter(n.table().Name)
+	if o.Keeper != nil {
+		writer.Keep = func(socket *os.File) error { return o.Keeper.Keep("anchor", socket) }
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.traffic = &trafficState{plan: traffic.NewPlan(), writer: writer, redirected: map[netip.Addr]bool{}}
 	return &Router{network: n, o: o, made: map[netip.Prefix]bool{}, told: map[string]string{}}
+}
+
+// Close leaves the anchor to the Keeper, and removes a bridge that was only kept for the addresses of apps.
+func (r *Router) Close() error {
+	n := r.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return errors.Join(n.releaseBridge(), n.traffic.writer.Close())
+}
+
+// RouteProblem returns why this node has set no route to the instances of another; "": no reason is known.
+func (r *Router) RouteProblem(node model.NodeID) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.told[string(node)]
 }
 
 // Route sets the routes and the masquerading rules for these peers, and leaves alone what is already correct. A peer
@@ -66,6 +103,7 @@ func (r *Router) Route(_ context.Context, p *model.Peers) error {
 	if failed := r.masquerade(p, own, cluster); failed != nil { // such as on an old kernel; routes work without
 		complaints[hiding] = failed.Error()
 	}
+	r.network.setSubnets(own.Masked(), p.Nodes)
 	r.tell(complaints)
 	return err
 }
@@ -76,7 +114,13 @@ func (r *Router) Route(_ context.Context, p *model.Peers) error {
 func (r *Router) Repair(ctx context.Context, address string) []model.NodeConditionInput {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	broken, dropped := r.repair(), r.dropped(ctx)
+	repaired, err := r.network.Repair()
+	dropped := r.dropped(ctx) // before repairTraffic, which depends on the firewalls
+	restored, trafficErr := r.network.repairTraffic(SavedRulesets(r.o.FirewallFiles...))
+	if restored {
+		repaired = append(repaired, "the rules for apps and projects")
+	}
+	broken := r.reportRepair(repaired, errors.Join(err, trafficErr))
 	return slices.Concat(broken, dropped, r.unreachable(address, dropped))
 }
 
@@ -100,8 +144,8 @@ func (r *Router) dropped(ctx context.Context) (conditions []model.NodeConditionI
 	return conditions
 }
 
-func (r *Router) repair() []model.NodeConditionInput {
-	repaired, err := r.network.Repair()
+// reportRepair logs the result of a repair, and returns a condition for its error.
+func (r *Router) reportRepair(repaired []string, err error) []model.NodeConditionInput {
 	if len(repaired) > 0 {
 		r.o.Logger.Warn("another program changed the network of the instances; the agent repaired it",
 			"repaired", strings.Join(repaired, ", "))

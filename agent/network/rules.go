@@ -10,6 +10,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/network/internal/ruleset"
 )
 
 // settled records when the rules were last found correct: the generation of the kernel's ruleset, which each change
@@ -93,7 +95,7 @@ type transaction struct {
 
 // transact calls parts, which queue changes, and applies all of the changes in one transaction.
 func transact(parts ...func(*transaction) error) (changed bool, err error) {
-	conn, err := nftables.New(nftables.WithSockOptions(widenBuffers))
+	conn, err := nftables.New(nftables.WithSockOptions(ruleset.WidenBuffers))
 	if err != nil {
 		return false, fmt.Errorf("connect to nftables: %w", err)
 	}

@@ -1,0 +1,111 @@
+package ruleset
+
+import (
+	"github.com/google/nftables"
+	"github.com/google/nftables/expr"
+)
+
+// Table is the desired content of the table of one family.
+type Table struct {
+	Family nftables.TableFamily
+	Sets   []*Set
+	Chains []Chain
+}
+
+// Chain is a chain with its rules. Its policy is to accept.
+type Chain struct {
+	Name     string
+	Type     nftables.ChainType
+	Hook     *nftables.ChainHook // nil: only other chains lead to it
+	Priority nftables.ChainPriority
+	Rules    []Rule
+}
+
+// Rule is a rule or a part of one. It refers to sets by name.
+type Rule = []expr.Any
+
+// Set is a set or a map that tracks its changes. Keys and values are in the kernel's encoding.
+type Set struct {
+	definition nftables.Set
+	elements   map[string]string
+	written    map[string]element // of each changed key, the state at the last write; nil: never written
+}
+
+type element struct {
+	value   string
+	present bool
+}
+
+// NewSet returns an empty set. The table and the ID of the definition are ignored.
+func NewSet(definition nftables.Set) *Set {
+	return &Set{definition: definition, elements: map[string]string{}}
+}
+
+// Name returns the name of the set.
+func (s *Set) Name() string { return s.definition.Name }
+
+// Len returns the number of elements.
+func (s *Set) Len() int { return len(s.elements) }
+
+// Put adds a key to a map, or replaces its value.
+func (s *Set) Put(key, value string) { s.setElement(key, element{value, true}) }
+
+// Include adds a key without a value, or removes a key.
+func (s *Set) Include(key string, present bool) { s.setElement(key, element{present: present}) }
+
+// Replace makes these keys the only ones.
+func (s *Set) Replace(keys []string) {
+	wanted := make(map[string]bool, len(keys))
+	for _, key := range keys {
+		wanted[key] = true
+		s.Include(key, true)
+	}
+	for key := range s.elements {
+		s.Include(key, wanted[key])
+	}
+}
+
+func (s *Set) setElement(key string, next element) {
+	value, present := s.elements[key]
+	now := element{value, present}
+	if now == next {
+		return
+	}
+	if written, changed := s.written[key]; changed && written == next {
+		delete(s.written, key)
+	} else if !changed && s.written != nil {
+		s.written[key] = now
+	}
+	if next.present {
+		s.elements[key] = next.value
+	} else {
+		delete(s.elements, key)
+	}
+}
+
+func (s *Set) allElements() (all []nftables.SetElement) {
+	for key, value := range s.elements {
+		all = append(all, nftables.SetElement{Key: []byte(key), Val: []byte(value)})
+	}
+	return all
+}
+
+func (s *Set) changedElements() (deleted, added []nftables.SetElement) {
+	for key, written := range s.written {
+		if written.present {
+			deleted = append(deleted, nftables.SetElement{Key: []byte(key)})
+		}
+		if value, present := s.elements[key]; present {
+			added = append(added, nftables.SetElement{Key: []byte(key), Val: []byte(value)})
+		}
+	}
+	return deleted, added
+}
+
+// in returns the definition of the set in a table.
+func (s *Set) in(table *nftables.Table) *nftables.Set {
+	set := s.definition
+	set.Table = table
+	set.ID = 1 // the kernel finds it by name; for 0, the library would increment a global without a lock
+	return &set
+}

@@ -1,0 +1,255 @@
+package network
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+
+	"github.com/google/nftables"
+	"github.com/vishvananda/netlink"
+
+	"github.com/muster-cloud/muster/agent/network/internal/ruleset"
+	"github.com/muster-cloud/muster/agent/network/internal/traffic"
+	"github.com/muster-cloud/muster/internal/directory"
+	"github.com/muster-cloud/muster/model"
+)
+
+// trafficState is the state of the tables that translate the addresses of apps and filter closed projects.
+type trafficState struct {
+	plan   *traffic.Plan
+	writer *ruleset.Writer
+
+	hasDirectory bool
+	subnet       netip.Prefix   // of this node; zero: the peers are not known yet
+	peers        []netip.Prefix // the subnets of other nodes
+	inCharge     bool           // the tables are no longer those of an earlier agent
+
+	machines    map[string]net.HardwareAddr // those with an interface, and their MAC address once it has been read
+	blocks      routedBlocks
+	holdsBridge bool                // the bridge stays without instances, so that the node reaches apps
+	redirected  map[netip.Addr]bool // apps whose flows are checked after the next write
+}
+
+// ApplyDirectory updates the translation of app addresses and the filter of closed projects. The first update must be
+// complete. After an error the update is not lost: Repair writes it.
+func (r *Router) ApplyDirectory(ctx context.Context, _ string, u *directory.Update) error {
+	n := r.network
+	if u.Complete {
+		_, _ = n.Droppers(ctx) // for keepsBridging; Repair retries
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, app := range n.traffic.plan.Apply(u) {
+		n.traffic.redirected[app] = true
+	}
+	n.traffic.hasDirectory = true
+	return errors.Join(n.holdBridge(), n.settleTraffic())
+}
+
+// Refused reports whether this node's filter has refused a connection from one instance to a TCP or UDP port of another
+// in the last 10 minutes.
+func (r *Router) Refused(_ context.Context, from, to netip.Addr, port int) (bool, error) {
+	n := r.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	t := n.traffic
+	if !t.plan.Directory().Cluster().Filtered || len(t.machines) == 0 {
+		return false, nil
+	}
+	all, err := t.writer.ReadElements(nftables.TableFamilyIPv4, t.plan.Refusals())
+	if err != nil {
+		return false, fmt.Errorf("read the refused connections: %w", err)
+	}
+	key := traffic.RefusalKey(from, to, port)
+	return slices.ContainsFunc(all, func(e nftables.SetElement) bool { return string(e.Key) == key }), nil
+}
+
+// setSubnets records the subnets of all nodes.
+func (n *Network) setSubnets(own netip.Prefix, nodes []*model.Peer) {
+	var peers []netip.Prefix
+	for _, peer := range nodes {
+		if subnet, err := netip.ParsePrefix(peer.Subnet); err == nil && subnet.Addr().Is4() {
+			peers = append(peers, subnet.Masked())
+		}
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	t := n.traffic
+	if t.subnet == own && slices.Equal(t.peers, peers) {
+		return
+	}
+	// Repair retries each step, and reports its error.
+	if t.subnet != own {
+		_ = n.releaseBridge()
+	}
+	t.subnet = own
+	t.peers = peers
+	_ = n.holdBridge()
+	_ = n.settleTraffic()
+}
+
+// repairTraffic restores the tables and the routes of app addresses, and renames an anchor that a saved ruleset has.
+func (n *Network) repairTraffic(saved []SavedRuleset) (repaired bool, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	t := n.traffic
+	for _, file := range saved {
+		for _, name := range file.Tables {
+			t.writer.AvoidName(name)
+		}
+	}
+	t.blocks = routedBlocks{}
+	repaired = t.writer.DetectDamage()
+	if repaired {
+		for app := range t.plan.Directory().Apps() { // without an anchor, flows began untranslated
+			t.redirected[app.Address] = true
+		}
+	}
+	err = errors.Join(n.holdBridge(), n.settleTraffic())
+	return repaired, errors.Join(err, t.blocks.err)
+}
+
+// takeCharge reports whether this agent knows enough to replace the tables of an earlier one.
+func (t *trafficState) takeCharge() bool {
+	if !t.inCharge {
+		anchored, plain := t.writer.FindCopies(nftables.TableFamilyBridge)
+		t.inCharge = !anchored && !plain || t.hasDirectory && (t.subnet.IsValid() || !anchored)
+	}
+	return t.inCharge
+}
+
+// settleTraffic writes what has changed. The tables exist as long as the bridge does.
+func (n *Network) settleTraffic() error {
+	t := n.traffic
+	if t == nil {
+		return nil
+	}
+	bridge, err := netlink.LinkByName(n.Bridge())
+	switch {
+	case isNotFound(err):
+		return n.writeTraffic(nil, nil)
+	case err != nil:
+		return fmt.Errorf("look for bridge %s: %w", n.Bridge(), err)
+	case !t.takeCharge():
+		return nil
+	}
+	n.routeBlocks(bridge)
+	if t.plan.IsEmpty() {
+		return n.writeTraffic(traffic.MinimalTables(), nil)
+	}
+	node, err := n.describeNode(bridge)
+	if err != nil {
+		return err
+	}
+	tables := t.plan.Tables(node)
+	return n.writeTraffic(tables, tables)
+}
+
+func (n *Network) writeTraffic(anchored, plain []ruleset.Table) error {
+	t, before := n.traffic, generation()
+	transactions, err := t.writer.Write(anchored, plain)
+	if err != nil {
+		return err
+	}
+	// If nobody else has changed rules meanwhile, the other tables need not be read again.
+	if after := before + transactions; before != 0 && transactions > 0 && generation() == after {
+		for _, checked := range []*uint32{&n.done.generation, &n.confirmed.generation, &n.firewall.generation} {
+			if *checked == before {
+				*checked = after
+			}
+		}
+	}
+	if len(t.redirected) > 0 {
+		forgetFlows(strayFlows{t.redirected, t.plan})
+		t.redirected = map[netip.Addr]bool{}
+	}
+	return nil
+}
+
+func (n *Network) describeNode(bridge netlink.Link) (traffic.Node, error) {
+	t := n.traffic
+	subnets, _, err := n.beside()
+	if err == nil && t.machines == nil {
+		err = n.findMachines()
+	}
+	node := traffic.Node{
+		Bridge:       n.Bridge(),
+		MAC:          bridge.Attrs().HardwareAddr,
+		Subnets:      subnets,
+		Peers:        t.peers,
+		Blocks:       t.blocks.usable,
+		KeepBridging: n.keepsBridging(),
+	}
+	for machine := range t.machines {
+		node.Ports = append(node.Ports, traffic.Port{Name: n.Veth(machine), Machine: machine, MACs: t.macsOf(machine)})
+	}
+	return node, err
+}
+
+// keepsBridging reports whether a firewall was found that drops routed packets. Bridged ones may still pass.
+func (n *Network) keepsBridging() bool { return len(n.firewall.nft)+len(n.firewall.legacy) > 0 }
+
+func (n *Network) findMachines() error {
+	links, err := netlink.LinkList()
+	if err != nil {
+		return fmt.Errorf("list interfaces: %w", err)
+	}
+	machines, _, err := n.interfaces(links)
+	if err == nil {
+		n.traffic.setMachines(machines)
+	}
+	return err
+}
+
+// setMachines records which machines have an interface. Supervisors remove interfaces without telling the agent.
+func (t *trafficState) setMachines(links map[string]netlink.Link) {
+	machines := map[string]net.HardwareAddr{}
+	for machine := range links {
+		machines[machine] = t.machines[machine]
+	}
+	t.machines = machines
+}
+
+// guardPort adds a new interface to the tables. While a project is closed, its instance must not start without them.
+func (n *Network) guardPort(machine string, addr netip.Addr) error {
+	t := n.traffic
+	if t == nil {
+		return nil
+	}
+	if t.machines != nil {
+		t.machines[machine] = machineMAC(addr)
+	}
+	if !t.plan.Directory().Cluster().Filtered {
+		_ = n.settleTraffic() // Repair retries and reports the error
+		return nil
+	}
+	t.inCharge = true
+	if err := n.settleTraffic(); err != nil && !t.writer.IsCurrent() {
+		return err
+	}
+	return nil
+}
+
+// macsOf returns the MAC addresses from which a machine may send. Earlier versions gave instances a random one.
+func (t *trafficState) macsOf(machine string) []net.HardwareAddr {
+	d := t.plan.Directory()
+	m := d.Machine(machine)
+	if m == nil || !m.Address.Is4() || !d.Cluster().Filtered {
+		return nil
+	}
+	if t.machines[machine] == nil {
+		_ = inside(machine, func(_ *netlink.Handle, eth0 netlink.Link) error { // fails if the machine has ended
+			t.machines[machine] = eth0.Attrs().HardwareAddr
+			return nil
+		})
+	}
+	derived, actual := machineMAC(m.Address), t.machines[machine]
+	if len(actual) != len(derived) || bytes.Equal(actual[:3], derived[:3]) { // never that of another instance
+		return []net.HardwareAddr{derived}
+	}
+	return []net.HardwareAddr{derived, actual}
+}

@@ -78,8 +78,9 @@ type Agent struct {
 
 	fetchDue, passDue, reportDue, registerDue, attendDue, routeDue, tasksDue, storeDue signal
 
-	services *deploy.Manager
-	sessions sync.WaitGroup // running commands
+	services  *deploy.Manager
+	directory *directoryCopy
+	sessions  sync.WaitGroup // running commands
 
 	portMu sync.Mutex // guards port; taken before mu
 	port   port       // for nudges
@@ -174,6 +175,7 @@ func New(o Options) (*Agent, error) {
 		},
 	}
 	a.services = deploy.New(a.deployment())
+	a.directory = newDirectoryCopy(o)
 	return a, nil
 }
 
@@ -200,6 +202,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	defer func() { _ = a.port.listener.Close() }()
 
 	a.limitTotalMemory(ctx)
+	a.loadDirectory(ctx)
 	whole := ctx
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return a.serve(ctx) })
@@ -218,6 +221,8 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.renew(ctx) })
 	group.Go(func() error { return a.route(ctx) })
 	group.Go(func() error { return a.watchNetwork(ctx) })
+	group.Go(func() error { return a.followDirectory(ctx) })
+	group.Go(func() error { return a.retryDirectory(ctx) })
 	group.Go(func() error { return a.reconcile(ctx) })
 	group.Go(func() error { return a.runVolumeTasks(ctx) })
 	group.Go(func() error { return a.watchVolumes(ctx) })

@@ -92,6 +92,7 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 	a.fetchDue.raise()
 	a.reportDue.raise()
 	a.attendDue.raise()
+	a.directory.due.raise()
 	a.routeDue.raise()
 	return nil
 }

@@ -262,6 +262,7 @@ func (a *Agent) do(ctx, working context.Context, s step) error {
 		defer cancel()
 		return a.o.Driver.Remove(removeCtx, s.machine)
 	case launch:
+		a.awaitDirectory(ctx, s.wanted)
 		launchCtx, cancel := context.WithTimeout(working, launchLimit)
 		defer cancel()
 		spec, err := specOf(s)

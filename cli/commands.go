@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/instance"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/node"
+	"github.com/muster-cloud/muster/cli/internal/project"
 	"github.com/muster-cloud/muster/cli/internal/service"
 	"github.com/muster-cloud/muster/cli/internal/session"
 	"github.com/muster-cloud/muster/cli/internal/volume"
@@ -38,7 +39,7 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 
 	group("Commands to deploy apps",
 		app.DeployCommand(cli), app.Command(cli), ps, cli.Shortcut("rm", app.Command(cli), "remove"),
-		image.Command(cli), volume.Command(cli))
+		project.Command(cli), image.Command(cli), volume.Command(cli))
 	group("Commands to work with running apps",
 		inspect.LogsCommand(cli, "INSTANCE|SERVICE|APP"), inspect.WhyCommand(cli),
 		session.ExecCommand(cli), session.RunCommand(cli), session.CopyCommand(cli), session.ForwardCommand(cli),

@@ -190,6 +190,14 @@ bindings:
   DeployAppInput:
     type: github.com/muster-cloud/muster/model.DeployAppInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalDeployAppInput
+  AllowProjectInput:
+    type: github.com/muster-cloud/muster/model.AllowProjectInput
+  ProjectNetwork:
+    type: github.com/muster-cloud/muster/model.ProjectNetwork
+  Reach:
+    type: github.com/muster-cloud/muster/model.Reach
+  DirectoryPart:
+    type: github.com/muster-cloud/muster/model.DirectoryPart
   Severity:
     type: github.com/muster-cloud/muster/model.Severity
   Remedy:

@@ -124,6 +124,10 @@ type Assignment struct {
 	Lease time.Duration
 	// StartsOffline allows a node that boots and reaches no server to start the instance again.
 	StartsOffline bool
+	// Project is the project of the instance, and App the name of its app if it is a replica, both in lower case. An
+	// older server sends neither.
+	Project string
+	App     string
 	// Runtime is that of the service for which the instance was launched.
 	Runtime Runtime
 }
@@ -252,6 +256,7 @@ type AgentRequest struct {
 	Exec  *ExecRequest  `json:"exec"`
 
 	AppLog *AppLogRequest `json:"appLog,omitempty"`
+	Probe  *ProbeRequest  `json:"probe,omitempty"`
 }
 
 // CheckRequest passes on the result of a TTL check that a service reported.

@@ -47,6 +47,8 @@ type App struct {
 	Replicas int           `gorm:"column:replicas" json:"replicas"` // requested
 	Desired  DesiredStatus `gorm:"column:desired" json:"desired"`
 	Paused   bool          `gorm:"column:paused" json:"paused"`
+	// Address is the stable address that leads to its replicas; empty if none was free.
+	Address string `gorm:"column:address" json:"address,omitempty"`
 
 	// TargetRelease is the release that all replicas should run; 0 if the only releases have failed.
 	TargetRelease int `gorm:"column:target_release" json:"targetRelease"`
@@ -86,6 +88,23 @@ func (App) TableName() string { return "apps" }
 
 // Clone returns a copy that may be modified.
 func (a *App) Clone() *App { return new(*a) }
+
+// DomainName returns the name of the app for instances of any project.
+func (a *App) DomainName() string { return strings.ToLower(a.Name + "." + a.Project + ".internal") }
+
+// AddressWarnings returns a warning if the app has no stable address.
+func (a *App) AddressWarnings() []Warning {
+	if a.Address != "" {
+		return nil
+	}
+	return []Warning{{
+		Code: WarnNoAddress,
+		Message: "the instance network has no free block for a stable address, so the name of " +
+			AppPath(a.Project, a.Name) + " resolves to its replicas, whose addresses change with each rollout",
+		Avoid:       "start the server with a larger --instance-network",
+		Acknowledge: "deploy with --acknowledge " + WarnNoAddress,
+	}}
+}
 
 // RollsOut reports whether a rollout is in progress or paused.
 func (a *App) RollsOut() bool { return a.TargetRelease != a.CurrentRelease }

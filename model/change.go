@@ -24,6 +24,8 @@ const (
 	KindRelease      ChangeKind = "RELEASE"
 	KindVolume       ChangeKind = "VOLUME"
 	KindVolumeJob    ChangeKind = "VOLUME_JOB"
+	KindProject      ChangeKind = "PROJECT"
+	KindAddress      ChangeKind = "ADDRESS"
 	// Changes of access keys and join tokens are internal: no query or subscription returns them.
 	KindKey   ChangeKind = "KEY"
 	KindToken ChangeKind = "TOKEN"

@@ -203,6 +203,14 @@ const (
 	ServicesRestricted = "SERVICES_RESTRICTED"
 	// UnitsFailed: systemd inside an instance has failed units.
 	UnitsFailed = "UNITS_FAILED"
+	// DirectoryNotApplied: the node cannot bring names, addresses of apps or the filter up to date.
+	DirectoryNotApplied = "DIRECTORY_NOT_APPLIED"
+	// NameServiceFailed: the name server for instances does not run.
+	NameServiceFailed = "NAME_SERVICE_FAILED"
+	// ResolverSilent: a name server of the node does not answer forwarded queries.
+	ResolverSilent = "RESOLVER_SILENT"
+	// DNSFlood: an instance sends more queries than the node answers for it.
+	DNSFlood = "DNS_FLOOD"
 )
 
 // The codes of conditions that the server observes.

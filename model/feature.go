@@ -24,6 +24,10 @@ const (
 	FeatureVolumeIDs = "volume-ids"
 	// FeatureExtendedMounts covers subpaths, one volume at several paths, mounts below /run, and more than 16 mounts.
 	FeatureExtendedMounts = "extended-mounts"
+	// FeatureNames covers names, the stable addresses of apps, and probes.
+	FeatureNames = "names"
+	// FeatureFilter is advertised by agents that protect the instances of closed projects.
+	FeatureFilter = "filter"
 )
 
 // MaxFeatures is the maximum number of features of a node.

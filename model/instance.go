@@ -84,6 +84,8 @@ type Instance struct {
 	Lease time.Duration `gorm:"column:lease" json:"lease,omitempty"`
 	// Isolated reports that the instance has no network but its loopback.
 	Isolated bool `gorm:"column:isolated" json:"isolated,omitempty"`
+	// AppPath is the AppPath of the app that the instance was launched for. Earlier versions left it empty.
+	AppPath string `gorm:"column:app_path" json:"appPath,omitempty"`
 	// PinnedNode is the node that the launch requested, if any.
 	PinnedNode NodeUID `gorm:"column:pinned_node" json:"pinnedNode"`
 	// Env can contain secrets. It is sent only to the node and is not in the change log.

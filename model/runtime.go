@@ -50,6 +50,10 @@ type Runtime struct {
 	DNSSearch []string `json:"dnsSearch,omitzero" feature:"container-settings" of:"instance"`
 	// DNSOptions lists options of /etc/resolv.conf, in place of the node's.
 	DNSOptions []string `json:"dnsOptions,omitzero" feature:"container-settings" of:"instance"`
+	// Aliases lists further names within the project.
+	Aliases []string `json:"aliases,omitzero" feature:"names"`
+	// Networks lists the networks of the project to join. The default is DefaultNetwork.
+	Networks []string `json:"networks,omitzero" feature:"filter" of:"instance"`
 	// Ports are the node ports of a service for which Publish is not enough.
 	Ports []PortMapping `json:"ports,omitzero" feature:"port-lists"`
 }

@@ -19,6 +19,8 @@ type Warning struct {
 const (
 	// WarnFileUnmounted: a new list of mounted files lacks a path of the former one.
 	WarnFileUnmounted = "FILE_UNMOUNTED"
+	// WarnNoAddress: an app has no stable address.
+	WarnNoAddress = "NO_ADDRESS"
 	// WarnPortTarget: a node port leads to the image's default port, although the image exposes its number too.
 	WarnPortTarget = "PORT_TARGET"
 	// WarnReplicaMayReturn: a recovery gives up a replica that its node can run without the server.
@@ -42,7 +44,7 @@ const (
 // WarningCodes returns the codes that DeployAppInput.Acknowledge accepts.
 func WarningCodes() []string {
 	return []string{
-		WarnFileUnmounted, WarnPortTarget, WarnTagMoved,
+		WarnFileUnmounted, WarnNoAddress, WarnPortTarget, WarnTagMoved,
 		WarnVolumeAtTmp, WarnVolumeHidden, WarnVolumeLeftBehind, WarnVolumeNotBackedUp, WarnVolumeNotMigrated,
 		WarnVolumeShared,
 	}

@@ -20,6 +20,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/insight"
 	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/nodesync"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/traffic"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -39,6 +41,8 @@ type Registry struct {
 	apps       *apps.Area
 	backups    *backups.Area
 	insight    *insight.Area
+	projects   *projects.Area
+	traffic    *traffic.Area
 }
 
 // connectAreas creates the areas. Each calls only areas that are created before it.
@@ -57,7 +61,10 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Catalog:    r.catalog,
 	})
 	r.discovery = discovery.New(c, r.heartbeats, r.fleet)
+	r.projects = projects.New(c)
+	r.traffic = traffic.New(c, r.network, r.agentcalls)
 	r.apps = apps.New(c, apps.Areas{
+		Network:    r.network,
 		Heartbeats: r.heartbeats,
 		Catalog:    r.catalog,
 		AgentCalls: r.agentcalls,
@@ -72,6 +79,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Fleet:      r.fleet,
 	}, r.volumes, r.backups)
 	r.insight = insight.New(c, insight.Areas{
+		Network:    r.network,
 		Volumes:    r.volumes,
 		Heartbeats: r.heartbeats,
 		Catalog:    r.catalog,
@@ -79,6 +87,12 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Discovery:  r.discovery,
 	})
 }
+
+// Projects returns the area with the settings of projects.
+func (r *Registry) Projects() *projects.Area { return r.projects }
+
+// Traffic returns the area with the directory of names and addresses.
+func (r *Registry) Traffic() *traffic.Area { return r.traffic }
 
 // Open loads the state from the store. It starts no goroutines; Run does.
 func Open(ctx context.Context, deps Deps, opts Options) (*Registry, error) {
@@ -137,7 +151,7 @@ func (r *Registry) newestAt(ctx context.Context, s *model.State) (time.Time, err
 // stores when nodes and keys were last seen.
 func (r *Registry) Run(ctx context.Context) error {
 	err := core.RunAll(ctx, r.core.Commits.Run, r.core.WriteRefusals, r.collectGarbage, r.heartbeats.Run, r.catalog.Run,
-		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.backups.Run, r.insight.Run)
+		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.backups.Run, r.insight.Run, r.traffic.Run)
 	flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 	r.core.FlushLastRefusals(flush)

@@ -181,6 +181,29 @@ type AgentRequestsResponse struct {
 // GetAgentRequests returns AgentRequestsResponse.AgentRequests, and is useful for accessing the field via an interface.
 func (v *AgentRequestsResponse) GetAgentRequests() *model.AgentRequest { return v.AgentRequests }
 
+// AllowProjectAllowProjectAllowProjectPayload includes the requested fields of the GraphQL type AllowProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `allowProject`.
+type AllowProjectAllowProjectAllowProjectPayload struct {
+	// The project.
+	Project *Project `json:"project"`
+}
+
+// GetProject returns AllowProjectAllowProjectAllowProjectPayload.Project, and is useful for accessing the field via an interface.
+func (v *AllowProjectAllowProjectAllowProjectPayload) GetProject() *Project { return v.Project }
+
+// AllowProjectResponse is returned by AllowProject on success.
+type AllowProjectResponse struct {
+	// Changes who may connect to a project while it is closed.
+	AllowProject *AllowProjectAllowProjectAllowProjectPayload `json:"allowProject"`
+}
+
+// GetAllowProject returns AllowProjectResponse.AllowProject, and is useful for accessing the field via an interface.
+func (v *AllowProjectResponse) GetAllowProject() *AllowProjectAllowProjectAllowProjectPayload {
+	return v.AllowProject
+}
+
 // AnswerAgentRequestAnswerAgentRequestAnswerAgentRequestPayload includes the requested fields of the GraphQL type AnswerAgentRequestPayload.
 // The GraphQL type's documentation follows.
 //
@@ -217,6 +240,10 @@ type App struct {
 	Project string `json:"project"`
 	// The name of the app, unique in its project.
 	Name string `json:"name"`
+	// The stable IP address that leads to its replicas, from instances and nodes; empty if none was free.
+	Address string `json:"address"`
+	// Its name for instances of any project, such as `db.shop.internal`.
+	DomainName string `json:"domainName"`
 	// The requested number of replicas.
 	Replicas int `json:"replicas"`
 	// The number of replicas that are healthy and get requests.
@@ -261,6 +288,12 @@ func (v *App) GetProject() string { return v.Project }
 
 // GetName returns App.Name, and is useful for accessing the field via an interface.
 func (v *App) GetName() string { return v.Name }
+
+// GetAddress returns App.Address, and is useful for accessing the field via an interface.
+func (v *App) GetAddress() string { return v.Address }
+
+// GetDomainName returns App.DomainName, and is useful for accessing the field via an interface.
+func (v *App) GetDomainName() string { return v.DomainName }
 
 // GetReplicas returns App.Replicas, and is useful for accessing the field via an interface.
 func (v *App) GetReplicas() int { return v.Replicas }
@@ -919,6 +952,29 @@ func (v *ChangeEdge) GetCursor() string { return v.Cursor }
 // GetNode returns ChangeEdge.Node, and is useful for accessing the field via an interface.
 func (v *ChangeEdge) GetNode() Change { return v.Node }
 
+// CloseProjectCloseProjectCloseProjectPayload includes the requested fields of the GraphQL type CloseProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `closeProject`.
+type CloseProjectCloseProjectCloseProjectPayload struct {
+	// The project.
+	Project *Project `json:"project"`
+}
+
+// GetProject returns CloseProjectCloseProjectCloseProjectPayload.Project, and is useful for accessing the field via an interface.
+func (v *CloseProjectCloseProjectCloseProjectPayload) GetProject() *Project { return v.Project }
+
+// CloseProjectResponse is returned by CloseProject on success.
+type CloseProjectResponse struct {
+	// Closes a project, which need not have apps yet. CONFLICT: one of its instances is on a node whose agent has no filter.
+	CloseProject *CloseProjectCloseProjectCloseProjectPayload `json:"closeProject"`
+}
+
+// GetCloseProject returns CloseProjectResponse.CloseProject, and is useful for accessing the field via an interface.
+func (v *CloseProjectResponse) GetCloseProject() *CloseProjectCloseProjectCloseProjectPayload {
+	return v.CloseProject
+}
+
 // ClusterHealth includes the GraphQL fields of ClusterHealth requested by the fragment ClusterHealth.
 // The GraphQL type's documentation follows.
 //
@@ -1189,6 +1245,15 @@ type DeregisterResponse struct {
 func (v *DeregisterResponse) GetDeregister() *DeregisterDeregisterDeregisterPayload {
 	return v.Deregister
 }
+
+// DirectoryResponse is returned by Directory on success.
+type DirectoryResponse struct {
+	// For agents: streams the directory of names, addresses and allowed callers. First all of it, then what changes.
+	Directory *model.DirectoryPart `json:"directory"`
+}
+
+// GetDirectory returns DirectoryResponse.Directory, and is useful for accessing the field via an interface.
+func (v *DirectoryResponse) GetDirectory() *model.DirectoryPart { return v.Directory }
 
 // DrainNodeDrainNodeDrainNodePayload includes the requested fields of the GraphQL type DrainNodePayload.
 // The GraphQL type's documentation follows.
@@ -1588,6 +1653,15 @@ type ForgetNodeResponse struct {
 func (v *ForgetNodeResponse) GetForgetNode() *ForgetNodeForgetNodeForgetNodePayload {
 	return v.ForgetNode
 }
+
+// GetProjectResponse is returned by GetProject on success.
+type GetProjectResponse struct {
+	// Returns a project, or null if it has neither apps nor settings. A key that is limited to some nodes sees none.
+	Project *Project `json:"project"`
+}
+
+// GetProject returns GetProjectResponse.Project, and is useful for accessing the field via an interface.
+func (v *GetProjectResponse) GetProject() *Project { return v.Project }
 
 // HeartbeatResponse is returned by Heartbeat on success.
 type HeartbeatResponse struct {
@@ -2747,6 +2821,67 @@ type ListNodesResponse struct {
 // GetNodes returns ListNodesResponse.Nodes, and is useful for accessing the field via an interface.
 func (v *ListNodesResponse) GetNodes() *NodeConnection { return v.Nodes }
 
+// ListProjectsProjectsProjectConnection includes the requested fields of the GraphQL type ProjectConnection.
+// The GraphQL type's documentation follows.
+//
+// A page of projects.
+type ListProjectsProjectsProjectConnection struct {
+	// The projects of this page.
+	Edges []ListProjectsProjectsProjectConnectionEdgesProjectEdge `json:"edges"`
+	// How to continue.
+	PageInfo ListProjectsProjectsProjectConnectionPageInfo `json:"pageInfo"`
+}
+
+// GetEdges returns ListProjectsProjectsProjectConnection.Edges, and is useful for accessing the field via an interface.
+func (v *ListProjectsProjectsProjectConnection) GetEdges() []ListProjectsProjectsProjectConnectionEdgesProjectEdge {
+	return v.Edges
+}
+
+// GetPageInfo returns ListProjectsProjectsProjectConnection.PageInfo, and is useful for accessing the field via an interface.
+func (v *ListProjectsProjectsProjectConnection) GetPageInfo() ListProjectsProjectsProjectConnectionPageInfo {
+	return v.PageInfo
+}
+
+// ListProjectsProjectsProjectConnectionEdgesProjectEdge includes the requested fields of the GraphQL type ProjectEdge.
+// The GraphQL type's documentation follows.
+//
+// A project with its cursor.
+type ListProjectsProjectsProjectConnectionEdgesProjectEdge struct {
+	// The project.
+	Node Project `json:"node"`
+}
+
+// GetNode returns ListProjectsProjectsProjectConnectionEdgesProjectEdge.Node, and is useful for accessing the field via an interface.
+func (v *ListProjectsProjectsProjectConnectionEdgesProjectEdge) GetNode() Project { return v.Node }
+
+// ListProjectsProjectsProjectConnectionPageInfo includes the requested fields of the GraphQL type PageInfo.
+// The GraphQL type's documentation follows.
+//
+// The position of a page in a list.
+type ListProjectsProjectsProjectConnectionPageInfo struct {
+	// Whether results follow after this page.
+	HasNextPage bool `json:"hasNextPage"`
+	// The cursor of the last result, to request the next page with; null on an empty page.
+	EndCursor *string `json:"endCursor"`
+}
+
+// GetHasNextPage returns ListProjectsProjectsProjectConnectionPageInfo.HasNextPage, and is useful for accessing the field via an interface.
+func (v *ListProjectsProjectsProjectConnectionPageInfo) GetHasNextPage() bool { return v.HasNextPage }
+
+// GetEndCursor returns ListProjectsProjectsProjectConnectionPageInfo.EndCursor, and is useful for accessing the field via an interface.
+func (v *ListProjectsProjectsProjectConnectionPageInfo) GetEndCursor() *string { return v.EndCursor }
+
+// ListProjectsResponse is returned by ListProjects on success.
+type ListProjectsResponse struct {
+	// Lists projects, sorted by name.
+	Projects *ListProjectsProjectsProjectConnection `json:"projects"`
+}
+
+// GetProjects returns ListProjectsResponse.Projects, and is useful for accessing the field via an interface.
+func (v *ListProjectsResponse) GetProjects() *ListProjectsProjectsProjectConnection {
+	return v.Projects
+}
+
 // ListRefusalsInstance includes the requested fields of the GraphQL type Instance.
 // The GraphQL type's documentation follows.
 //
@@ -3448,6 +3583,29 @@ func (v *OCIImage) GetConfig() ImageConfig { return v.Config }
 // GetLayers returns OCIImage.Layers, and is useful for accessing the field via an interface.
 func (v *OCIImage) GetLayers() []ImageLayer { return v.Layers }
 
+// OpenProjectOpenProjectOpenProjectPayload includes the requested fields of the GraphQL type OpenProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `openProject`.
+type OpenProjectOpenProjectOpenProjectPayload struct {
+	// The project.
+	Project *Project `json:"project"`
+}
+
+// GetProject returns OpenProjectOpenProjectOpenProjectPayload.Project, and is useful for accessing the field via an interface.
+func (v *OpenProjectOpenProjectOpenProjectPayload) GetProject() *Project { return v.Project }
+
+// OpenProjectResponse is returned by OpenProject on success.
+type OpenProjectResponse struct {
+	// Lets every instance connect to a project again. It retains `allowed`.
+	OpenProject *OpenProjectOpenProjectOpenProjectPayload `json:"openProject"`
+}
+
+// GetOpenProject returns OpenProjectResponse.OpenProject, and is useful for accessing the field via an interface.
+func (v *OpenProjectResponse) GetOpenProject() *OpenProjectOpenProjectOpenProjectPayload {
+	return v.OpenProject
+}
+
 // PageInfo includes the GraphQL fields of PageInfo requested by the fragment PageInfo.
 // The GraphQL type's documentation follows.
 //
@@ -3527,6 +3685,66 @@ type PreviewAppResponse struct {
 // GetPlanApp returns PreviewAppResponse.PlanApp, and is useful for accessing the field via an interface.
 func (v *PreviewAppResponse) GetPlanApp() *model.AppPlan { return v.PlanApp }
 
+// Project includes the GraphQL fields of Project requested by the fragment Project.
+// The GraphQL type's documentation follows.
+//
+// Apps that find each other by their short names. Services and instances outside of apps belong to `main`.
+type Project struct {
+	// The name, in lower case.
+	Name string `json:"name"`
+	// Whether its instances accept connections only from instances in one of their networks, and from `allowed`. Nodes,
+	// other hosts and connections to published ports always get through.
+	Closed bool `json:"closed"`
+	// The other projects and apps that may connect while it is closed, as `PROJECT` or `PROJECT/APP`; at most 128.
+	Allowed []string `json:"allowed"`
+	// Its apps in their present state, oldest first.
+	Apps []ProjectApp `json:"apps"`
+	// The present networks of its apps, sorted by name.
+	Networks []model.ProjectNetwork `json:"networks"`
+	// The ways in that closing the project leaves open at present, as text for people.
+	Exceptions []string `json:"exceptions"`
+}
+
+// GetName returns Project.Name, and is useful for accessing the field via an interface.
+func (v *Project) GetName() string { return v.Name }
+
+// GetClosed returns Project.Closed, and is useful for accessing the field via an interface.
+func (v *Project) GetClosed() bool { return v.Closed }
+
+// GetAllowed returns Project.Allowed, and is useful for accessing the field via an interface.
+func (v *Project) GetAllowed() []string { return v.Allowed }
+
+// GetApps returns Project.Apps, and is useful for accessing the field via an interface.
+func (v *Project) GetApps() []ProjectApp { return v.Apps }
+
+// GetNetworks returns Project.Networks, and is useful for accessing the field via an interface.
+func (v *Project) GetNetworks() []model.ProjectNetwork { return v.Networks }
+
+// GetExceptions returns Project.Exceptions, and is useful for accessing the field via an interface.
+func (v *Project) GetExceptions() []string { return v.Exceptions }
+
+// ProjectApp includes the requested fields of the GraphQL type App.
+// The GraphQL type's documentation follows.
+//
+// A number of equal replicas. Each is a service in an instance of its own.
+type ProjectApp struct {
+	// The name of the app, unique in its project.
+	Name string `json:"name"`
+	// The stable IP address that leads to its replicas, from instances and nodes; empty if none was free.
+	Address string `json:"address"`
+	// Its name for instances of any project, such as `db.shop.internal`.
+	DomainName string `json:"domainName"`
+}
+
+// GetName returns ProjectApp.Name, and is useful for accessing the field via an interface.
+func (v *ProjectApp) GetName() string { return v.Name }
+
+// GetAddress returns ProjectApp.Address, and is useful for accessing the field via an interface.
+func (v *ProjectApp) GetAddress() string { return v.Address }
+
+// GetDomainName returns ProjectApp.DomainName, and is useful for accessing the field via an interface.
+func (v *ProjectApp) GetDomainName() string { return v.DomainName }
+
 // PruneImagesPruneImagesPruneImagesPayload includes the requested fields of the GraphQL type PruneImagesPayload.
 // The GraphQL type's documentation follows.
 //
@@ -3572,6 +3790,16 @@ type PullImageResponse struct {
 
 // GetPullImage returns PullImageResponse.PullImage, and is useful for accessing the field via an interface.
 func (v *PullImageResponse) GetPullImage() *PullImagePullImagePullImagePayload { return v.PullImage }
+
+// ReachResponse is returned by Reach on success.
+type ReachResponse struct {
+	// Follows a TCP connection within the cluster through name, filter, route and listener, to the first broken link. It
+	// resolves the name and connects from inside the instance, and sends no data.
+	Reach *model.Reach `json:"reach"`
+}
+
+// GetReach returns ReachResponse.Reach, and is useful for accessing the field via an interface.
+func (v *ReachResponse) GetReach() *model.Reach { return v.Reach }
 
 // ReadAppBackupsResponse is returned by ReadAppBackups on success.
 type ReadAppBackupsResponse struct {
@@ -7594,6 +7822,14 @@ func (v *__AgentRequestsInput) GetUid() string { return v.Uid }
 // GetIncarnation returns __AgentRequestsInput.Incarnation, and is useful for accessing the field via an interface.
 func (v *__AgentRequestsInput) GetIncarnation() int64 { return v.Incarnation }
 
+// __AllowProjectInput is used internally by genqlient
+type __AllowProjectInput struct {
+	Input model.AllowProjectInput `json:"input"`
+}
+
+// GetInput returns __AllowProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__AllowProjectInput) GetInput() model.AllowProjectInput { return v.Input }
+
 // __AnswerAgentRequestInput is used internally by genqlient
 type __AnswerAgentRequestInput struct {
 	Input model.AgentAnswerInput `json:"input"`
@@ -7665,6 +7901,14 @@ type __CancelVolumeJobInput struct {
 
 // GetId returns __CancelVolumeJobInput.Id, and is useful for accessing the field via an interface.
 func (v *__CancelVolumeJobInput) GetId() string { return v.Id }
+
+// __CloseProjectInput is used internally by genqlient
+type __CloseProjectInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __CloseProjectInput.Name, and is useful for accessing the field via an interface.
+func (v *__CloseProjectInput) GetName() string { return v.Name }
 
 // __CordonNodeInput is used internally by genqlient
 type __CordonNodeInput struct {
@@ -7974,6 +8218,22 @@ type __DeregisterInput struct {
 // GetInput returns __DeregisterInput.Input, and is useful for accessing the field via an interface.
 func (v *__DeregisterInput) GetInput() model.DeregisterInput { return v.Input }
 
+// __DirectoryInput is used internally by genqlient
+type __DirectoryInput struct {
+	Uid         string `json:"uid"`
+	Incarnation int64  `json:"incarnation"`
+	Known       string `json:"known"`
+}
+
+// GetUid returns __DirectoryInput.Uid, and is useful for accessing the field via an interface.
+func (v *__DirectoryInput) GetUid() string { return v.Uid }
+
+// GetIncarnation returns __DirectoryInput.Incarnation, and is useful for accessing the field via an interface.
+func (v *__DirectoryInput) GetIncarnation() int64 { return v.Incarnation }
+
+// GetKnown returns __DirectoryInput.Known, and is useful for accessing the field via an interface.
+func (v *__DirectoryInput) GetKnown() string { return v.Known }
+
 // __DrainNodeInput is used internally by genqlient
 type __DrainNodeInput struct {
 	Input model.DrainNodeInput `json:"-"`
@@ -8075,6 +8335,14 @@ type __ForgetNodeInput struct {
 
 // GetId returns __ForgetNodeInput.Id, and is useful for accessing the field via an interface.
 func (v *__ForgetNodeInput) GetId() string { return v.Id }
+
+// __GetProjectInput is used internally by genqlient
+type __GetProjectInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __GetProjectInput.Name, and is useful for accessing the field via an interface.
+func (v *__GetProjectInput) GetName() string { return v.Name }
 
 // __HeartbeatInput is used internally by genqlient
 type __HeartbeatInput struct {
@@ -8378,6 +8646,14 @@ func (v *__ListNodesInput) GetFirst() *int { return v.First }
 // GetAfter returns __ListNodesInput.After, and is useful for accessing the field via an interface.
 func (v *__ListNodesInput) GetAfter() *string { return v.After }
 
+// __ListProjectsInput is used internally by genqlient
+type __ListProjectsInput struct {
+	After *string `json:"after"`
+}
+
+// GetAfter returns __ListProjectsInput.After, and is useful for accessing the field via an interface.
+func (v *__ListProjectsInput) GetAfter() *string { return v.After }
+
 // __ListRefusalsInput is used internally by genqlient
 type __ListRefusalsInput struct {
 	Id    string `json:"id"`
@@ -8493,6 +8769,14 @@ type __NodeByIDInput struct {
 
 // GetId returns __NodeByIDInput.Id, and is useful for accessing the field via an interface.
 func (v *__NodeByIDInput) GetId() string { return v.Id }
+
+// __OpenProjectInput is used internally by genqlient
+type __OpenProjectInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __OpenProjectInput.Name, and is useful for accessing the field via an interface.
+func (v *__OpenProjectInput) GetName() string { return v.Name }
 
 // __PauseRolloutInput is used internally by genqlient
 type __PauseRolloutInput struct {
@@ -8834,6 +9118,18 @@ func (v *__PullImageInput) __premarshalJSON() (*__premarshal__PullImageInput, er
 	}
 	return &retval, nil
 }
+
+// __ReachInput is used internally by genqlient
+type __ReachInput struct {
+	From string `json:"from"`
+	To   string `json:"to"`
+}
+
+// GetFrom returns __ReachInput.From, and is useful for accessing the field via an interface.
+func (v *__ReachInput) GetFrom() string { return v.From }
+
+// GetTo returns __ReachInput.To, and is useful for accessing the field via an interface.
+func (v *__ReachInput) GetTo() string { return v.To }
 
 // __ReadAppBackupsInput is used internally by genqlient
 type __ReadAppBackupsInput struct {
@@ -9841,6 +10137,11 @@ subscription AgentRequests ($uid: ID!, $incarnation: Int64!) {
 			process
 			port
 		}
+		probe {
+			kind
+			machine
+			target
+		}
 	}
 }
 `
@@ -9892,6 +10193,57 @@ func AgentRequestsForwardData(interfaceChan interface{}, jsonRawMsg json.RawMess
 	return nil
 }
 
+// The mutation executed by AllowProject.
+const AllowProject_Operation = `
+mutation AllowProject ($input: AllowProjectInput!) {
+	allowProject(input: $input) {
+		project {
+			... Project
+		}
+	}
+}
+fragment Project on Project {
+	name
+	closed
+	allowed
+	apps {
+		name
+		address
+		domainName
+	}
+	networks {
+		name
+		apps
+	}
+	exceptions
+}
+`
+
+func AllowProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.AllowProjectInput,
+) (data_ *AllowProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "AllowProject",
+		Query:  AllowProject_Operation,
+		Variables: &__AllowProjectInput{
+			Input: input,
+		},
+	}
+
+	data_ = &AllowProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by AnswerAgentRequest.
 const AnswerAgentRequest_Operation = `
 mutation AnswerAgentRequest ($input: AnswerAgentRequestInput!) {
@@ -9937,6 +10289,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -10187,6 +10541,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -10361,6 +10717,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -10508,6 +10866,57 @@ func CancelVolumeJob(
 	}
 
 	data_ = &CancelVolumeJobResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by CloseProject.
+const CloseProject_Operation = `
+mutation CloseProject ($name: String!) {
+	closeProject(input: {name:$name}) {
+		project {
+			... Project
+		}
+	}
+}
+fragment Project on Project {
+	name
+	closed
+	allowed
+	apps {
+		name
+		address
+		domainName
+	}
+	networks {
+		name
+		apps
+	}
+	exceptions
+}
+`
+
+func CloseProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *CloseProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "CloseProject",
+		Query:  CloseProject_Operation,
+		Variables: &__CloseProjectInput{
+			Name: name,
+		},
+	}
+
+	data_ = &CloseProjectResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -10804,6 +11213,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -10945,6 +11356,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -11126,6 +11539,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -11223,6 +11638,65 @@ func Deregister(
 	)
 
 	return data_, err_
+}
+
+// The subscription executed by Directory.
+const Directory_Operation = `
+subscription Directory ($uid: ID!, $incarnation: Int64!, $known: String!) {
+	directory(uid: $uid, incarnation: $incarnation, known: $known) {
+		data
+		more
+	}
+}
+`
+
+// To unsubscribe, use [graphql.WebSocketClient.Unsubscribe]
+func Directory(
+	ctx_ context.Context,
+	client_ graphql.WebSocketClient,
+	uid string,
+	incarnation int64,
+	known string,
+) (dataChan_ chan DirectoryWsResponse, subscriptionID_ string, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "Directory",
+		Query:  Directory_Operation,
+		Variables: &__DirectoryInput{
+			Uid:         uid,
+			Incarnation: incarnation,
+			Known:       known,
+		},
+	}
+
+	dataChan_ = make(chan DirectoryWsResponse)
+	subscriptionID_, err_ = client_.Subscribe(req_, dataChan_, DirectoryForwardData)
+
+	return dataChan_, subscriptionID_, err_
+}
+
+type DirectoryWsResponse graphql.BaseResponse[*DirectoryResponse]
+
+func DirectoryForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessage) error {
+	var gqlResp graphql.Response
+	var wsResp DirectoryWsResponse
+	err := json.Unmarshal(jsonRawMsg, &gqlResp)
+	if err != nil {
+		return err
+	}
+	if len(gqlResp.Errors) == 0 {
+		err = json.Unmarshal(jsonRawMsg, &wsResp)
+		if err != nil {
+			return err
+		}
+	} else {
+		wsResp.Errors = gqlResp.Errors
+	}
+	dataChan_, ok := interfaceChan.(chan DirectoryWsResponse)
+	if !ok {
+		return errors.New("failed to cast interface into 'chan DirectoryWsResponse'")
+	}
+	dataChan_ <- wsResp
+	return nil
 }
 
 // The mutation executed by DrainNode.
@@ -11562,6 +12036,55 @@ func ForgetNode(
 	}
 
 	data_ = &ForgetNodeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by GetProject.
+const GetProject_Operation = `
+query GetProject ($name: String!) {
+	project(name: $name) {
+		... Project
+	}
+}
+fragment Project on Project {
+	name
+	closed
+	allowed
+	apps {
+		name
+		address
+		domainName
+	}
+	networks {
+		name
+		apps
+	}
+	exceptions
+}
+`
+
+func GetProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *GetProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "GetProject",
+		Query:  GetProject_Operation,
+		Variables: &__GetProjectInput{
+			Name: name,
+		},
+	}
+
+	data_ = &GetProjectResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -12357,6 +12880,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -12492,6 +13017,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -13349,6 +13876,63 @@ func ListNodes(
 	return data_, err_
 }
 
+// The query executed by ListProjects.
+const ListProjects_Operation = `
+query ListProjects ($after: String) {
+	projects(after: $after) {
+		edges {
+			node {
+				... Project
+			}
+		}
+		pageInfo {
+			hasNextPage
+			endCursor
+		}
+	}
+}
+fragment Project on Project {
+	name
+	closed
+	allowed
+	apps {
+		name
+		address
+		domainName
+	}
+	networks {
+		name
+		apps
+	}
+	exceptions
+}
+`
+
+func ListProjects(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	after *string,
+) (data_ *ListProjectsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListProjects",
+		Query:  ListProjects_Operation,
+		Variables: &__ListProjectsInput{
+			After: after,
+		},
+	}
+
+	data_ = &ListProjectsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ListRefusals.
 const ListRefusals_Operation = `
 query ListRefusals ($id: ID!, $first: Int!) {
@@ -13618,6 +14202,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -14145,6 +14731,57 @@ func NodeByID(
 	return data_, err_
 }
 
+// The mutation executed by OpenProject.
+const OpenProject_Operation = `
+mutation OpenProject ($name: String!) {
+	openProject(input: {name:$name}) {
+		project {
+			... Project
+		}
+	}
+}
+fragment Project on Project {
+	name
+	closed
+	allowed
+	apps {
+		name
+		address
+		domainName
+	}
+	networks {
+		name
+		apps
+	}
+	exceptions
+}
+`
+
+func OpenProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *OpenProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "OpenProject",
+		Query:  OpenProject_Operation,
+		Variables: &__OpenProjectInput{
+			Name: name,
+		},
+	}
+
+	data_ = &OpenProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by PauseRollout.
 const PauseRollout_Operation = `
 mutation PauseRollout ($id: ID!) {
@@ -14158,6 +14795,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -14545,6 +15184,49 @@ func PullImage(
 	return data_, err_
 }
 
+// The query executed by Reach.
+const Reach_Operation = `
+query Reach ($from: ID!, $to: String!) {
+	reach(from: $from, to: $to) {
+		reachable
+		summary
+		links {
+			kind
+			status
+			text
+			advice
+		}
+	}
+}
+`
+
+func Reach(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	from string,
+	to string,
+) (data_ *ReachResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "Reach",
+		Query:  Reach_Operation,
+		Variables: &__ReachInput{
+			From: from,
+			To:   to,
+		},
+	}
+
+	data_ = &ReachResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ReadAppBackups.
 const ReadAppBackups_Operation = `
 query ReadAppBackups ($id: ID!) {
@@ -14658,6 +15340,8 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 			ended
 			lease
 			startsOffline
+			project
+			app
 			name
 			baseImage
 			imageDigest
@@ -14777,6 +15461,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -15116,6 +15802,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -15486,6 +16174,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -15585,6 +16275,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -15993,6 +16685,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -16271,6 +16965,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -16371,6 +17067,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -16512,6 +17210,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -16781,6 +17481,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -16895,6 +17597,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -17223,6 +17927,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -17364,6 +18070,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -17514,6 +18222,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -17589,6 +18299,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -17899,6 +18611,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -18058,6 +18772,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -18340,6 +19056,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -18397,6 +19115,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -18679,6 +19399,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -19189,6 +19911,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -19510,6 +20234,8 @@ fragment App on App {
 	id
 	project
 	name
+	address
+	domainName
 	replicas
 	readyReplicas
 	updatedReplicas
@@ -19574,6 +20300,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target
@@ -20136,6 +20864,8 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	aliases
+	networks
 	ports {
 		port
 		target

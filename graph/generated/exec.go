@@ -38,6 +38,8 @@ type ResolverRoot interface {
 	JoinToken() JoinTokenResolver
 	Mutation() MutationResolver
 	Node() NodeResolver
+	Project() ProjectResolver
+	ProjectChange() ProjectChangeResolver
 	Query() QueryResolver
 	Registration() RegistrationResolver
 	Service() ServiceResolver
@@ -96,6 +98,12 @@ type ComplexityRoot struct {
 		Exec   func(childComplexity int) int
 		ID     func(childComplexity int) int
 		Log    func(childComplexity int) int
+		Probe  func(childComplexity int) int
+	}
+
+	AllowProjectPayload struct {
+		Project  func(childComplexity int) int
+		Revision func(childComplexity int) int
 	}
 
 	AnswerAgentRequestPayload struct {
@@ -103,10 +111,12 @@ type ComplexityRoot struct {
 	}
 
 	App struct {
+		Address         func(childComplexity int) int
 		BackupPolicy    func(childComplexity int) int
 		CreatedAt       func(childComplexity int) int
 		CurrentRelease  func(childComplexity int) int
 		Desired         func(childComplexity int) int
+		DomainName      func(childComplexity int) int
 		ID              func(childComplexity int) int
 		LatestRelease   func(childComplexity int) int
 		Name            func(childComplexity int) int
@@ -184,6 +194,7 @@ type ComplexityRoot struct {
 
 	Assignment struct {
 		Addr          func(childComplexity int) int
+		App           func(childComplexity int) int
 		BaseImage     func(childComplexity int) int
 		CPULimit      func(childComplexity int) int
 		Capabilities  func(childComplexity int) int
@@ -202,6 +213,7 @@ type ComplexityRoot struct {
 		Machine       func(childComplexity int) int
 		MemLimitMB    func(childComplexity int) int
 		Name          func(childComplexity int) int
+		Project       func(childComplexity int) int
 		Runtime       func(childComplexity int) int
 		Services      func(childComplexity int) int
 		StartsOffline func(childComplexity int) int
@@ -358,6 +370,11 @@ type ComplexityRoot struct {
 		Status func(childComplexity int) int
 	}
 
+	CloseProjectPayload struct {
+		Project  func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	ClusterHealth struct {
 		Brake           func(childComplexity int) int
 		Conditions      func(childComplexity int) int
@@ -445,6 +462,11 @@ type ComplexityRoot struct {
 	DifferenceEdge struct {
 		Cursor func(childComplexity int) int
 		Node   func(childComplexity int) int
+	}
+
+	DirectoryPart struct {
+		Data func(childComplexity int) int
+		More func(childComplexity int) int
 	}
 
 	Drain struct {
@@ -736,6 +758,13 @@ type ComplexityRoot struct {
 		Service  func(childComplexity int) int
 	}
 
+	Link struct {
+		Advice func(childComplexity int) int
+		Kind   func(childComplexity int) int
+		Status func(childComplexity int) int
+		Text   func(childComplexity int) int
+	}
+
 	LogFilter struct {
 		Grep    func(childComplexity int) int
 		Release func(childComplexity int) int
@@ -796,9 +825,11 @@ type ComplexityRoot struct {
 	Mutation struct {
 		AcceptVolume               func(childComplexity int, input model.AcceptVolumeInput) int
 		AdoptInstance              func(childComplexity int, input AdoptInstanceInput) int
+		AllowProject               func(childComplexity int, input model.AllowProjectInput) int
 		AnswerAgentRequest         func(childComplexity int, input model.AgentAnswerInput) int
 		BackUpVolume               func(childComplexity int, input BackUpVolumeInput) int
 		CancelVolumeJob            func(childComplexity int, input CancelVolumeJobInput) int
+		CloseProject               func(childComplexity int, input CloseProjectInput) int
 		CordonNode                 func(childComplexity int, input CordonNodeInput) int
 		CreateAccessKey            func(childComplexity int, input model.CreateAccessKeyInput) int
 		CreateJoinToken            func(childComplexity int, input model.CreateJoinTokenInput) int
@@ -816,6 +847,7 @@ type ComplexityRoot struct {
 		LaunchOneOff               func(childComplexity int, input LaunchOneOffInput) int
 		LoginRegistry              func(childComplexity int, input model.RegistryLogin) int
 		LogoutRegistry             func(childComplexity int, input LogoutRegistryInput) int
+		OpenProject                func(childComplexity int, input OpenProjectInput) int
 		PauseRollout               func(childComplexity int, input PauseRolloutInput) int
 		PruneImages                func(childComplexity int, input model.PruneImagesInput) int
 		PullImage                  func(childComplexity int, input model.PullImageInput) int
@@ -943,6 +975,11 @@ type ComplexityRoot struct {
 		Reference     func(childComplexity int) int
 	}
 
+	OpenProjectPayload struct {
+		Project  func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	Overview struct {
 		AccessChanged func(childComplexity int) int
 		At            func(childComplexity int) int
@@ -1013,6 +1050,53 @@ type ComplexityRoot struct {
 		Target   func(childComplexity int) int
 	}
 
+	ProbeRequest struct {
+		Kind    func(childComplexity int) int
+		Machine func(childComplexity int) int
+		Target  func(childComplexity int) int
+	}
+
+	Project struct {
+		Allowed    func(childComplexity int) int
+		Apps       func(childComplexity int) int
+		Closed     func(childComplexity int) int
+		Exceptions func(childComplexity int) int
+		Name       func(childComplexity int) int
+		Networks   func(childComplexity int) int
+	}
+
+	ProjectChange struct {
+		Actor          func(childComplexity int) int
+		ActorAddr      func(childComplexity int) int
+		ActorKey       func(childComplexity int) int
+		At             func(childComplexity int) int
+		Cursor         func(childComplexity int) int
+		Left           func(childComplexity int) int
+		ObjectKind     func(childComplexity int) int
+		PreviousStatus func(childComplexity int) int
+		Project        func(childComplexity int) int
+		Reason         func(childComplexity int) int
+		Revision       func(childComplexity int) int
+		Status         func(childComplexity int) int
+		Type           func(childComplexity int) int
+	}
+
+	ProjectConnection struct {
+		Edges      func(childComplexity int) int
+		PageInfo   func(childComplexity int) int
+		TotalCount func(childComplexity int) int
+	}
+
+	ProjectEdge struct {
+		Cursor func(childComplexity int) int
+		Node   func(childComplexity int) int
+	}
+
+	ProjectNetwork struct {
+		Apps func(childComplexity int) int
+		Name func(childComplexity int) int
+	}
+
 	PruneImagesPayload struct {
 		Images   func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -1052,6 +1136,9 @@ type ComplexityRoot struct {
 		Peers                  func(childComplexity int, uid string, incarnation int64) int
 		PlanApp                func(childComplexity int, input model.DeployAppInput, image model.PlanImage) int
 		PlanDrain              func(childComplexity int, id string) int
+		Project                func(childComplexity int, name string) int
+		Projects               func(childComplexity int, first *int, after *string) int
+		Reach                  func(childComplexity int, from string, to string) int
 		Registrations          func(childComplexity int, cluster *string, protocol *string, service *string, address *string, preferred *bool) int
 		RegistryLogins         func(childComplexity int) int
 		ServerInfo             func(childComplexity int) int
@@ -1069,6 +1156,12 @@ type ComplexityRoot struct {
 		Volumes                func(childComplexity int, nodeID *string, first *int, after *string) int
 		Whoami                 func(childComplexity int) int
 		Why                    func(childComplexity int, id *string, lookUpTag *bool) int
+	}
+
+	Reach struct {
+		Links     func(childComplexity int) int
+		Reachable func(childComplexity int) int
+		Summary   func(childComplexity int) int
 	}
 
 	RecoverAppPayload struct {
@@ -1361,6 +1454,7 @@ type ComplexityRoot struct {
 	}
 
 	Runtime struct {
+		Aliases         func(childComplexity int) int
 		CapDrop         func(childComplexity int) int
 		DNS             func(childComplexity int) int
 		DNSOptions      func(childComplexity int) int
@@ -1371,6 +1465,7 @@ type ComplexityRoot struct {
 		Hostname        func(childComplexity int) int
 		Init            func(childComplexity int) int
 		MountFiles      func(childComplexity int) int
+		Networks        func(childComplexity int) int
 		NoNewPrivileges func(childComplexity int) int
 		PidsLimit       func(childComplexity int) int
 		Ports           func(childComplexity int) int
@@ -1593,11 +1688,13 @@ type ComplexityRoot struct {
 		AgentRequests       func(childComplexity int, uid string, incarnation int64) int
 		AppChanges          func(childComplexity int, since *model.Cursor, initial *bool, filter *model.AppFilter) int
 		AppLogs             func(childComplexity int, id string, filter *model.LogFilter, after *string, tail *int, follow *bool) int
+		Directory           func(childComplexity int, uid string, incarnation int64, known string) int
 		HealthChanges       func(childComplexity int, since *model.Cursor, initial *bool, filter *model.HealthFilter) int
 		InstanceChanges     func(childComplexity int, since *model.Cursor, initial *bool, filter *model.InstanceFilter) int
 		InstanceLogs        func(childComplexity int, id string, after *string, tail *int, follow *bool) int
 		NodeChanges         func(childComplexity int, since *model.Cursor, initial *bool, filter *model.NodeFilter) int
 		Overview            func(childComplexity int, after *model.Cursor, at *time.Time) int
+		ProjectChanges      func(childComplexity int, since *model.Cursor, initial *bool) int
 		RegistrationChanges func(childComplexity int, since *model.Cursor, initial *bool, filter *model.RegistrationFilter) int
 		ServiceChanges      func(childComplexity int, since *model.Cursor, initial *bool, filter *model.ServiceFilter) int
 		ServiceLogs         func(childComplexity int, id string, after *string, tail *int, follow *bool) int
@@ -1899,6 +1996,9 @@ type MutationResolver interface {
 	RemoveService(ctx context.Context, input RemoveServiceInput) (*RemoveServicePayload, error)
 	ReportCheck(ctx context.Context, input model.ReportCheckInput) (*ReportCheckPayload, error)
 	DeployApp(ctx context.Context, input model.DeployAppInput) (*DeployAppPayload, error)
+	CloseProject(ctx context.Context, input CloseProjectInput) (*CloseProjectPayload, error)
+	OpenProject(ctx context.Context, input OpenProjectInput) (*OpenProjectPayload, error)
+	AllowProject(ctx context.Context, input model.AllowProjectInput) (*AllowProjectPayload, error)
 	ScaleApp(ctx context.Context, input model.ScaleAppInput) (*ScaleAppPayload, error)
 	RollbackApp(ctx context.Context, input model.RollbackAppInput) (*RollbackAppPayload, error)
 	RestartApp(ctx context.Context, input model.RestartAppInput) (*RestartAppPayload, error)
@@ -1957,6 +2057,14 @@ type NodeResolver interface {
 	Changes(ctx context.Context, obj *model.Node, first *int) ([]*model.Change, error)
 	Why(ctx context.Context, obj *model.Node) (*model.Why, error)
 }
+type ProjectResolver interface {
+	Apps(ctx context.Context, obj *model.Project) ([]*model.App, error)
+	Networks(ctx context.Context, obj *model.Project) ([]*model.ProjectNetwork, error)
+	Exceptions(ctx context.Context, obj *model.Project) ([]string, error)
+}
+type ProjectChangeResolver interface {
+	Project(ctx context.Context, obj *model.Event) (*model.Project, error)
+}
 type QueryResolver interface {
 	Node(ctx context.Context, id string) (*model.Node, error)
 	Nodes(ctx context.Context, filter *model.NodeFilter, first *int, after *string) (*model.NodeConnection, error)
@@ -1969,6 +2077,9 @@ type QueryResolver interface {
 	Changes(ctx context.Context, since *model.Cursor, objectID *string, first *int) (*model.ChangeConnection, error)
 	App(ctx context.Context, id string) (*model.App, error)
 	Apps(ctx context.Context, filter *model.AppFilter, first *int, after *string) (*model.AppConnection, error)
+	Project(ctx context.Context, name string) (*model.Project, error)
+	Projects(ctx context.Context, first *int, after *string) (*model.ProjectConnection, error)
+	Reach(ctx context.Context, from string, to string) (*model.Reach, error)
 	PlanApp(ctx context.Context, input model.DeployAppInput, image model.PlanImage) (*model.AppPlan, error)
 	Registrations(ctx context.Context, cluster *string, protocol *string, service *string, address *string, preferred *bool) (*model.Registrations, error)
 	Image(ctx context.Context, name string) (*model.Image, error)
@@ -2045,10 +2156,12 @@ type SubscriptionResolver interface {
 	ServiceLogs(ctx context.Context, id string, after *string, tail *int, follow *bool) (<-chan *model.LogPiece, error)
 	AppLogs(ctx context.Context, id string, filter *model.LogFilter, after *string, tail *int, follow *bool) (<-chan *model.AppLogPiece, error)
 	AppChanges(ctx context.Context, since *model.Cursor, initial *bool, filter *model.AppFilter) (<-chan *model.Event, error)
+	ProjectChanges(ctx context.Context, since *model.Cursor, initial *bool) (<-chan *model.Event, error)
 	RegistrationChanges(ctx context.Context, since *model.Cursor, initial *bool, filter *model.RegistrationFilter) (<-chan *model.Event, error)
 	Overview(ctx context.Context, after *model.Cursor, at *time.Time) (<-chan *model.Overview, error)
 	UsageHistory(ctx context.Context, id string, span *time.Duration) (<-chan *model.UsageHistory, error)
 	AgentRequests(ctx context.Context, uid string, incarnation int64) (<-chan *model.AgentRequest, error)
+	Directory(ctx context.Context, uid string, incarnation int64, known string) (<-chan *model.DirectoryPart, error)
 }
 type VolumeResolver interface {
 	Node(ctx context.Context, obj *model.Volume) (*model.Node, error)
@@ -2259,6 +2372,25 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.AgentRequest.Log(childComplexity), true
+	case "AgentRequest.probe":
+		if e.ComplexityRoot.AgentRequest.Probe == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AgentRequest.Probe(childComplexity), true
+
+	case "AllowProjectPayload.project":
+		if e.ComplexityRoot.AllowProjectPayload.Project == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AllowProjectPayload.Project(childComplexity), true
+	case "AllowProjectPayload.revision":
+		if e.ComplexityRoot.AllowProjectPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AllowProjectPayload.Revision(childComplexity), true
 
 	case "AnswerAgentRequestPayload.wanted":
 		if e.ComplexityRoot.AnswerAgentRequestPayload.Wanted == nil {
@@ -2267,6 +2399,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.AnswerAgentRequestPayload.Wanted(childComplexity), true
 
+	case "App.address":
+		if e.ComplexityRoot.App.Address == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Address(childComplexity), true
 	case "App.backupPolicy":
 		if e.ComplexityRoot.App.BackupPolicy == nil {
 			break
@@ -2291,6 +2429,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.App.Desired(childComplexity), true
+	case "App.domainName":
+		if e.ComplexityRoot.App.DomainName == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.DomainName(childComplexity), true
 	case "App.id":
 		if e.ComplexityRoot.App.ID == nil {
 			break
@@ -2634,6 +2778,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Assignment.Addr(childComplexity), true
+	case "Assignment.app":
+		if e.ComplexityRoot.Assignment.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Assignment.App(childComplexity), true
 	case "Assignment.baseImage":
 		if e.ComplexityRoot.Assignment.BaseImage == nil {
 			break
@@ -2742,6 +2892,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Assignment.Name(childComplexity), true
+	case "Assignment.project":
+		if e.ComplexityRoot.Assignment.Project == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Assignment.Project(childComplexity), true
 	case "Assignment.runtime":
 		if e.ComplexityRoot.Assignment.Runtime == nil {
 			break
@@ -3378,6 +3534,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.CheckResult.Status(childComplexity), true
 
+	case "CloseProjectPayload.project":
+		if e.ComplexityRoot.CloseProjectPayload.Project == nil {
+			break
+		}
+
+		return e.ComplexityRoot.CloseProjectPayload.Project(childComplexity), true
+	case "CloseProjectPayload.revision":
+		if e.ComplexityRoot.CloseProjectPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.CloseProjectPayload.Revision(childComplexity), true
+
 	case "ClusterHealth.brake":
 		if e.ComplexityRoot.ClusterHealth.Brake == nil {
 			break
@@ -3690,6 +3859,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.DifferenceEdge.Node(childComplexity), true
+
+	case "DirectoryPart.data":
+		if e.ComplexityRoot.DirectoryPart.Data == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DirectoryPart.Data(childComplexity), true
+	case "DirectoryPart.more":
+		if e.ComplexityRoot.DirectoryPart.More == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DirectoryPart.More(childComplexity), true
 
 	case "Drain.deadline":
 		if e.ComplexityRoot.Drain.Deadline == nil {
@@ -4891,6 +5073,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.LaunchOneOffPayload.Service(childComplexity), true
 
+	case "Link.advice":
+		if e.ComplexityRoot.Link.Advice == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Link.Advice(childComplexity), true
+	case "Link.kind":
+		if e.ComplexityRoot.Link.Kind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Link.Kind(childComplexity), true
+	case "Link.status":
+		if e.ComplexityRoot.Link.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Link.Status(childComplexity), true
+	case "Link.text":
+		if e.ComplexityRoot.Link.Text == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Link.Text(childComplexity), true
+
 	case "LogFilter.grep":
 		if e.ComplexityRoot.LogFilter.Grep == nil {
 			break
@@ -5136,6 +5343,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.AdoptInstance(childComplexity, args["input"].(AdoptInstanceInput)), true
+	case "Mutation.allowProject":
+		if e.ComplexityRoot.Mutation.AllowProject == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_allowProject_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.AllowProject(childComplexity, args["input"].(model.AllowProjectInput)), true
 	case "Mutation.answerAgentRequest":
 		if e.ComplexityRoot.Mutation.AnswerAgentRequest == nil {
 			break
@@ -5169,6 +5387,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.CancelVolumeJob(childComplexity, args["input"].(CancelVolumeJobInput)), true
+	case "Mutation.closeProject":
+		if e.ComplexityRoot.Mutation.CloseProject == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_closeProject_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.CloseProject(childComplexity, args["input"].(CloseProjectInput)), true
 	case "Mutation.cordonNode":
 		if e.ComplexityRoot.Mutation.CordonNode == nil {
 			break
@@ -5356,6 +5585,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.LogoutRegistry(childComplexity, args["input"].(LogoutRegistryInput)), true
+	case "Mutation.openProject":
+		if e.ComplexityRoot.Mutation.OpenProject == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_openProject_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.OpenProject(childComplexity, args["input"].(OpenProjectInput)), true
 	case "Mutation.pauseRollout":
 		if e.ComplexityRoot.Mutation.PauseRollout == nil {
 			break
@@ -6225,6 +6465,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.OCIImage.Reference(childComplexity), true
 
+	case "OpenProjectPayload.project":
+		if e.ComplexityRoot.OpenProjectPayload.Project == nil {
+			break
+		}
+
+		return e.ComplexityRoot.OpenProjectPayload.Project(childComplexity), true
+	case "OpenProjectPayload.revision":
+		if e.ComplexityRoot.OpenProjectPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.OpenProjectPayload.Revision(childComplexity), true
+
 	case "Overview.accessChanged":
 		if e.ComplexityRoot.Overview.AccessChanged == nil {
 			break
@@ -6491,6 +6744,186 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.PortMapping.Target(childComplexity), true
+
+	case "ProbeRequest.kind":
+		if e.ComplexityRoot.ProbeRequest.Kind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProbeRequest.Kind(childComplexity), true
+	case "ProbeRequest.machine":
+		if e.ComplexityRoot.ProbeRequest.Machine == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProbeRequest.Machine(childComplexity), true
+	case "ProbeRequest.target":
+		if e.ComplexityRoot.ProbeRequest.Target == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProbeRequest.Target(childComplexity), true
+
+	case "Project.allowed":
+		if e.ComplexityRoot.Project.Allowed == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Project.Allowed(childComplexity), true
+	case "Project.apps":
+		if e.ComplexityRoot.Project.Apps == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Project.Apps(childComplexity), true
+	case "Project.closed":
+		if e.ComplexityRoot.Project.Closed == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Project.Closed(childComplexity), true
+	case "Project.exceptions":
+		if e.ComplexityRoot.Project.Exceptions == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Project.Exceptions(childComplexity), true
+	case "Project.name":
+		if e.ComplexityRoot.Project.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Project.Name(childComplexity), true
+	case "Project.networks":
+		if e.ComplexityRoot.Project.Networks == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Project.Networks(childComplexity), true
+
+	case "ProjectChange.actor":
+		if e.ComplexityRoot.ProjectChange.Actor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectChange.Actor(childComplexity), true
+	case "ProjectChange.actorAddr":
+		if e.ComplexityRoot.ProjectChange.ActorAddr == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectChange.ActorAddr(childComplexity), true
+	case "ProjectChange.actorKey":
+		if e.ComplexityRoot.ProjectChange.ActorKey == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectChange.ActorKey(childComplexity), true
+	case "ProjectChange.at":
+		if e.ComplexityRoot.ProjectChange.At == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectChange.At(childComplexity), true
+	case "ProjectChange.cursor":
+		if e.ComplexityRoot.ProjectChange.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectChange.Cursor(childComplexity), true
+	case "ProjectChange.left":
+		if e.ComplexityRoot.ProjectChange.Left == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectChange.Left(childComplexity), true
+	case "ProjectChange.kind":
+		if e.ComplexityRoot.ProjectChange.ObjectKind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectChange.ObjectKind(childComplexity), true
+	case "ProjectChange.previousStatus":
+		if e.ComplexityRoot.ProjectChange.PreviousStatus == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectChange.PreviousStatus(childComplexity), true
+	case "ProjectChange.project":
+		if e.ComplexityRoot.ProjectChange.Project == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectChange.Project(childComplexity), true
+	case "ProjectChange.reason":
+		if e.ComplexityRoot.ProjectChange.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectChange.Reason(childComplexity), true
+	case "ProjectChange.revision":
+		if e.ComplexityRoot.ProjectChange.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectChange.Revision(childComplexity), true
+	case "ProjectChange.status":
+		if e.ComplexityRoot.ProjectChange.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectChange.Status(childComplexity), true
+	case "ProjectChange.type":
+		if e.ComplexityRoot.ProjectChange.Type == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectChange.Type(childComplexity), true
+
+	case "ProjectConnection.edges":
+		if e.ComplexityRoot.ProjectConnection.Edges == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectConnection.Edges(childComplexity), true
+	case "ProjectConnection.pageInfo":
+		if e.ComplexityRoot.ProjectConnection.PageInfo == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectConnection.PageInfo(childComplexity), true
+	case "ProjectConnection.totalCount":
+		if e.ComplexityRoot.ProjectConnection.TotalCount == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectConnection.TotalCount(childComplexity), true
+
+	case "ProjectEdge.cursor":
+		if e.ComplexityRoot.ProjectEdge.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectEdge.Cursor(childComplexity), true
+	case "ProjectEdge.node":
+		if e.ComplexityRoot.ProjectEdge.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectEdge.Node(childComplexity), true
+
+	case "ProjectNetwork.apps":
+		if e.ComplexityRoot.ProjectNetwork.Apps == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectNetwork.Apps(childComplexity), true
+	case "ProjectNetwork.name":
+		if e.ComplexityRoot.ProjectNetwork.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectNetwork.Name(childComplexity), true
 
 	case "PruneImagesPayload.images":
 		if e.ComplexityRoot.PruneImagesPayload.Images == nil {
@@ -6760,6 +7193,39 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.PlanDrain(childComplexity, args["id"].(string)), true
+	case "Query.project":
+		if e.ComplexityRoot.Query.Project == nil {
+			break
+		}
+
+		args, err := ec.field_Query_project_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.Project(childComplexity, args["name"].(string)), true
+	case "Query.projects":
+		if e.ComplexityRoot.Query.Projects == nil {
+			break
+		}
+
+		args, err := ec.field_Query_projects_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.Projects(childComplexity, args["first"].(*int), args["after"].(*string)), true
+	case "Query.reach":
+		if e.ComplexityRoot.Query.Reach == nil {
+			break
+		}
+
+		args, err := ec.field_Query_reach_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.Reach(childComplexity, args["from"].(string), args["to"].(string)), true
 	case "Query.registrations":
 		if e.ComplexityRoot.Query.Registrations == nil {
 			break
@@ -6927,6 +7393,25 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Why(childComplexity, args["id"].(*string), args["lookUpTag"].(*bool)), true
+
+	case "Reach.links":
+		if e.ComplexityRoot.Reach.Links == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Reach.Links(childComplexity), true
+	case "Reach.reachable":
+		if e.ComplexityRoot.Reach.Reachable == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Reach.Reachable(childComplexity), true
+	case "Reach.summary":
+		if e.ComplexityRoot.Reach.Summary == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Reach.Summary(childComplexity), true
 
 	case "RecoverAppPayload.app":
 		if e.ComplexityRoot.RecoverAppPayload.App == nil {
@@ -8016,6 +8501,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RotateCertificateAuthorityPayload.Revision(childComplexity), true
 
+	case "Runtime.aliases":
+		if e.ComplexityRoot.Runtime.Aliases == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.Aliases(childComplexity), true
 	case "Runtime.capDrop":
 		if e.ComplexityRoot.Runtime.CapDrop == nil {
 			break
@@ -8076,6 +8567,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Runtime.MountFiles(childComplexity), true
+	case "Runtime.networks":
+		if e.ComplexityRoot.Runtime.Networks == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.Networks(childComplexity), true
 	case "Runtime.noNewPrivileges":
 		if e.ComplexityRoot.Runtime.NoNewPrivileges == nil {
 			break
@@ -9153,6 +9650,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Subscription.AppLogs(childComplexity, args["id"].(string), args["filter"].(*model.LogFilter), args["after"].(*string), args["tail"].(*int), args["follow"].(*bool)), true
+	case "Subscription.directory":
+		if e.ComplexityRoot.Subscription.Directory == nil {
+			break
+		}
+
+		args, err := ec.field_Subscription_directory_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Subscription.Directory(childComplexity, args["uid"].(string), args["incarnation"].(int64), args["known"].(string)), true
 	case "Subscription.healthChanges":
 		if e.ComplexityRoot.Subscription.HealthChanges == nil {
 			break
@@ -9208,6 +9716,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Subscription.Overview(childComplexity, args["after"].(*model.Cursor), args["at"].(*time.Time)), true
+	case "Subscription.projectChanges":
+		if e.ComplexityRoot.Subscription.ProjectChanges == nil {
+			break
+		}
+
+		args, err := ec.field_Subscription_projectChanges_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Subscription.ProjectChanges(childComplexity, args["since"].(*model.Cursor), args["initial"].(*bool)), true
 	case "Subscription.registrationChanges":
 		if e.ComplexityRoot.Subscription.RegistrationChanges == nil {
 			break
@@ -10172,6 +10691,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 		return graphql.NewInputUnmarshalerIndex(
 			graphql.NewInputUnmarshaler("AcceptVolumeInput", ec.unmarshalInputAcceptVolumeInput),
 			graphql.NewInputUnmarshaler("AdoptInstanceInput", ec.unmarshalInputAdoptInstanceInput),
+			graphql.NewInputUnmarshaler("AllowProjectInput", ec.unmarshalInputAllowProjectInput),
 			graphql.NewInputUnmarshaler("AnswerAgentRequestInput", ec.unmarshalInputAnswerAgentRequestInput),
 			graphql.NewInputUnmarshaler("AppFilter", ec.unmarshalInputAppFilter),
 			graphql.NewInputUnmarshaler("AppLogAnswerInput", ec.unmarshalInputAppLogAnswerInput),
@@ -10180,6 +10700,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("CancelVolumeJobInput", ec.unmarshalInputCancelVolumeJobInput),
 			graphql.NewInputUnmarshaler("CheckInput", ec.unmarshalInputCheckInput),
 			graphql.NewInputUnmarshaler("CheckResultInput", ec.unmarshalInputCheckResultInput),
+			graphql.NewInputUnmarshaler("CloseProjectInput", ec.unmarshalInputCloseProjectInput),
 			graphql.NewInputUnmarshaler("CordonNodeInput", ec.unmarshalInputCordonNodeInput),
 			graphql.NewInputUnmarshaler("CreateAccessKeyInput", ec.unmarshalInputCreateAccessKeyInput),
 			graphql.NewInputUnmarshaler("CreateJoinTokenInput", ec.unmarshalInputCreateJoinTokenInput),
@@ -10207,6 +10728,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("Moment", ec.unmarshalInputMoment),
 			graphql.NewInputUnmarshaler("NodeConditionInput", ec.unmarshalInputNodeConditionInput),
 			graphql.NewInputUnmarshaler("NodeFilter", ec.unmarshalInputNodeFilter),
+			graphql.NewInputUnmarshaler("OpenProjectInput", ec.unmarshalInputOpenProjectInput),
 			graphql.NewInputUnmarshaler("PauseRolloutInput", ec.unmarshalInputPauseRolloutInput),
 			graphql.NewInputUnmarshaler("PortMappingInput", ec.unmarshalInputPortMappingInput),
 			graphql.NewInputUnmarshaler("PruneImagesInput", ec.unmarshalInputPruneImagesInput),
@@ -10493,6 +11015,31 @@ type Query {
     "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
     after: String
   ): AppConnection @auth(requires: VIEWER)
+
+  "Returns a project, or null if it has neither apps nor settings. A key that is limited to some nodes sees none."
+  project(
+    "The name of the project."
+    name: String!
+  ): Project @auth(requires: VIEWER)
+
+  "Lists projects, sorted by name."
+  projects(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): ProjectConnection @auth(requires: VIEWER)
+
+  """
+  Follows a TCP connection within the cluster through name, filter, route and listener, to the first broken link. It
+  resolves the name and connects from inside the instance, and sends no data.
+  """
+  reach(
+    "The id or name of an app, a service or an instance. Of an app, one replica is examined."
+    from: ID!
+    "The name or address and the port, such as ` + "`" + `db:5432` + "`" + `. The default port is that of the app or service."
+    to: String!
+  ): Reach @auth(requires: OPERATOR)
 
   """
   Returns what ` + "`" + `deployApp` + "`" + ` would change and where the scheduler would place each replica. It changes nothing, except
@@ -10873,6 +11420,26 @@ type Mutation {
     "The app and its settings."
     input: DeployAppInput!
   ): DeployAppPayload @auth(requires: OPERATOR)
+
+  """
+  Closes a project, which need not have apps yet. CONFLICT: one of its instances is on a node whose agent has no filter.
+  """
+  closeProject(
+    "The project."
+    input: CloseProjectInput!
+  ): CloseProjectPayload @auth(requires: OPERATOR)
+
+  "Lets every instance connect to a project again. It retains ` + "`" + `allowed` + "`" + `."
+  openProject(
+    "The project."
+    input: OpenProjectInput!
+  ): OpenProjectPayload @auth(requires: OPERATOR)
+
+  "Changes who may connect to a project while it is closed."
+  allowProject(
+    "The project and its callers."
+    input: AllowProjectInput!
+  ): AllowProjectPayload @auth(requires: OPERATOR)
 
   "Sets the number of replicas. Those with the highest numbers are removed first."
   scaleApp(
@@ -11263,6 +11830,14 @@ type Subscription {
     filter: AppFilter
   ): AppChange @auth(requires: VIEWER)
 
+  "Streams the settings of projects. A project that was never closed and allows nobody has none."
+  projectChanges(
+    "Resume after this cursor: first the changes since then, then new ones."
+    since: Cursor
+    "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
+    initial: Boolean = true
+  ): ProjectChange @auth(requires: VIEWER)
+
   """
   Streams entries that are added to or removed from the discovery feed. A removed entry is delivered with its last
   state and ` + "`" + `left: true` + "`" + `. Refreshes cause no events.
@@ -11303,6 +11878,16 @@ type Subscription {
     "The incarnation that the agent registered with."
     incarnation: Int64!
   ): AgentRequest @auth(requires: NODE)
+
+  "For agents: streams the directory of names, addresses and allowed callers. First all of it, then what changes."
+  directory(
+    "The uid of the node."
+    uid: ID!
+    "The incarnation that the agent registered with."
+    incarnation: Int64!
+    "The digest of the node's copy. If that is up to date, only changes are sent."
+    known: String! = ""
+  ): DirectoryPart @auth(requires: NODE)
 }
 
 # --- nodes --------------------------------------------------------------------
@@ -12670,6 +13255,10 @@ type Runtime {
   dnsSearch: [String!]
   "Options of /etc/resolv.conf, in place of the node's."
   dnsOptions: [String!]
+  "Further names within the project."
+  aliases: [String!]
+  "The networks of the project to join, in place of its network ` + "`" + `default` + "`" + `."
+  networks: [String!]
   "The node ports, unless ` + "`" + `port` + "`" + ` and ` + "`" + `publish` + "`" + ` describe them completely."
   ports: [PortMapping!]
 }
@@ -12714,6 +13303,10 @@ input RuntimeInput {
   dnsSearch: [String!]
   "Options of /etc/resolv.conf, in place of the node's."
   dnsOptions: [String!]
+  "Further names within the project."
+  aliases: [String!]
+  "The networks of the project to join, in place of its network ` + "`" + `default` + "`" + `."
+  networks: [String!]
   """
   The node ports, instead of ` + "`" + `publish` + "`" + `: at most 1,000, where each port of a range counts. The first target is the
   default of ` + "`" + `port` + "`" + `. For an app, each of the two fields replaces the other.
@@ -13084,6 +13677,10 @@ enum ChangeKind {
   VOLUME
   "A ` + "`" + `VolumeJob` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
   VOLUME_JOB
+  "The settings of a project. Not in ` + "`" + `healthChanges` + "`" + `."
+  PROJECT
+  "The address of a removed app, which rests before another app gets it. Not in ` + "`" + `healthChanges` + "`" + `."
+  ADDRESS
 }
 
 "The type of an event in a subscription."
@@ -13247,6 +13844,10 @@ type App {
   project: String!
   "The name of the app, unique in its project."
   name: String!
+  "The stable IP address that leads to its replicas, from instances and nodes; empty if none was free."
+  address: String!
+  "Its name for instances of any project, such as ` + "`" + `db.shop.internal` + "`" + `."
+  domainName: String!
   "The requested number of replicas."
   replicas: Int!
   "The number of replicas that are healthy and get requests."
@@ -13965,6 +14566,173 @@ type ResumeRolloutPayload {
   app: App
   "The revision at which the change was committed."
   revision: Int64!
+}
+
+# --- projects -----------------------------------------------------------------
+
+"Apps that find each other by their short names. Services and instances outside of apps belong to ` + "`" + `main` + "`" + `."
+type Project {
+  "The name, in lower case."
+  name: String!
+  """
+  Whether its instances accept connections only from instances in one of their networks, and from ` + "`" + `allowed` + "`" + `. Nodes,
+  other hosts and connections to published ports always get through.
+  """
+  closed: Boolean!
+  "The other projects and apps that may connect while it is closed, as ` + "`" + `PROJECT` + "`" + ` or ` + "`" + `PROJECT/APP` + "`" + `; at most 128."
+  allowed: [String!]!
+  "Its apps in their present state, oldest first."
+  apps: [App!]!
+  "The present networks of its apps, sorted by name."
+  networks: [ProjectNetwork!]!
+  "The ways in that closing the project leaves open at present, as text for people."
+  exceptions: [String!]!
+}
+
+"A network of a project. Within the project, only apps that share a network resolve each other's names."
+type ProjectNetwork {
+  "The name of the network."
+  name: String!
+  "The names of its apps."
+  apps: [String!]!
+}
+
+"A page of projects."
+type ProjectConnection {
+  "The projects of this page."
+  edges: [ProjectEdge!]!
+  "How to continue."
+  pageInfo: PageInfo!
+  "The number of all projects."
+  totalCount: Int!
+}
+
+"A project with its cursor."
+type ProjectEdge {
+  "The cursor with which to continue after this project."
+  cursor: String!
+  "The project."
+  node: Project!
+}
+
+"An event of ` + "`" + `projectChanges` + "`" + `."
+type ProjectChange {
+  "The type of the event."
+  type: EventType!
+  "The cursor with which to resume after this event; null on PRESENT."
+  cursor: Cursor
+  "The position in the change log."
+  revision: Int64!
+  "The time at which the change was committed. It never decreases from one change to the next."
+  at: Time!
+  "The kind of object that changed; null on SYNCED and PROGRESS."
+  kind: ChangeKind
+  "The reason for the change."
+  reason: String!
+  "The name of the caller or component that made the change."
+  actor: String!
+  "The id of the access key that made the change; empty if there was none."
+  actorKey: ID!
+  "The IP address from which the change was requested; empty if unknown."
+  actorAddr: String!
+  "Empty: projects have no status."
+  previousStatus: String!
+  "Empty: projects have no status."
+  status: String!
+  "Whether the settings were deleted, which leaves the project open."
+  left: Boolean!
+  "The project at this revision; null on SYNCED and PROGRESS."
+  project: Project
+}
+
+"The input of ` + "`" + `closeProject` + "`" + `."
+input CloseProjectInput {
+  "The name of the project."
+  name: String!
+}
+
+"The result of ` + "`" + `closeProject` + "`" + `."
+type CloseProjectPayload {
+  "The project."
+  project: Project
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `openProject` + "`" + `."
+input OpenProjectInput {
+  "The name of the project."
+  name: String!
+}
+
+"The result of ` + "`" + `openProject` + "`" + `."
+type OpenProjectPayload {
+  "The project."
+  project: Project
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `allowProject` + "`" + `."
+input AllowProjectInput {
+  "The name of the project."
+  name: String!
+  "The callers to allow, as ` + "`" + `PROJECT` + "`" + ` or ` + "`" + `PROJECT/APP` + "`" + `. They need not exist yet."
+  add: [String!]
+  "The callers to remove from ` + "`" + `allowed` + "`" + `."
+  remove: [String!]
+}
+
+"The result of ` + "`" + `allowProject` + "`" + `."
+type AllowProjectPayload {
+  "The project."
+  project: Project
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"Whether an instance can connect to a name and a port."
+type Reach {
+  "Whether the connection was made."
+  reachable: Boolean!
+  "The result as a sentence."
+  summary: String!
+  "The examined links in order, up to the first one that is not OK."
+  links: [Link!]!
+}
+
+"One condition for a connection."
+type Link {
+  "What the link depends on."
+  kind: LinkKind!
+  "The result of its examination."
+  status: LinkStatus!
+  "What was found."
+  text: String!
+  "What to do; empty if the link is OK."
+  advice: String!
+}
+
+"What a link depends on."
+enum LinkKind {
+  "The name resolves in the instance."
+  NAME
+  "The project of the receiver admits the instance."
+  FILTER
+  "Packets arrive at a running receiver."
+  ROUTE
+  "A program of the receiver listens on the port."
+  LISTENER
+}
+
+"The result of a link's examination."
+enum LinkStatus {
+  "The link works."
+  OK
+  "The link does not work."
+  BROKEN
+  "A node could not be asked."
+  UNKNOWN
 }
 
 # --- the discovery feed -------------------------------------------------------
@@ -16020,6 +16788,8 @@ type AgentRequest {
   check: CheckRequest
   "A request to run a command in a machine."
   exec: ExecRequest
+  "A request to examine a link of a connection."
+  probe: ProbeRequest
 }
 
 "The result of a TTL check that a service reported."
@@ -16179,6 +16949,24 @@ type Assignments {
   volumes: [VolumeAssignment!]!
 }
 
+"A part of an update of the directory."
+type DirectoryPart {
+  "A part of a JSON document, whose format is private to server and agents."
+  data: Bytes!
+  "Whether the next part continues the same document."
+  more: Boolean!
+}
+
+"A request to examine a link from inside a machine. The result is the ` + "`" + `message` + "`" + ` of the answer."
+type ProbeRequest {
+  "The link."
+  kind: LinkKind!
+  "The name of the machine."
+  machine: String!
+  "For NAME the name, otherwise the address and the port."
+  target: String!
+}
+
 "The networks of the cluster, as a node needs them for routing."
 type Peers {
   "A tag that changes with the content, but not when the server restarts."
@@ -16263,6 +17051,10 @@ type Assignment {
   lease: Duration!
   "Whether a node that boots and reaches no server may start the instance again."
   startsOffline: Boolean!
+  "The project of the instance, in lower case."
+  project: String!
+  "The name of its app in lower case, if it is a replica; otherwise empty."
+  app: String!
   "The runtime settings of the service for which the instance was launched."
   runtime: Runtime!
 }
@@ -16539,8 +17331,20 @@ func (ec *executionContext) childFields_AgentRequest(ctx context.Context, field 
 		return ec.fieldContext_AgentRequest_check(ctx, field)
 	case "exec":
 		return ec.fieldContext_AgentRequest_exec(ctx, field)
+	case "probe":
+		return ec.fieldContext_AgentRequest_probe(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type AgentRequest", field.Name)
+}
+
+func (ec *executionContext) childFields_AllowProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "project":
+		return ec.fieldContext_AllowProjectPayload_project(ctx, field)
+	case "revision":
+		return ec.fieldContext_AllowProjectPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AllowProjectPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_AnswerAgentRequestPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -16559,6 +17363,10 @@ func (ec *executionContext) childFields_App(ctx context.Context, field graphql.C
 		return ec.fieldContext_App_project(ctx, field)
 	case "name":
 		return ec.fieldContext_App_name(ctx, field)
+	case "address":
+		return ec.fieldContext_App_address(ctx, field)
+	case "domainName":
+		return ec.fieldContext_App_domainName(ctx, field)
 	case "replicas":
 		return ec.fieldContext_App_replicas(ctx, field)
 	case "readyReplicas":
@@ -16757,6 +17565,10 @@ func (ec *executionContext) childFields_Assignment(ctx context.Context, field gr
 		return ec.fieldContext_Assignment_lease(ctx, field)
 	case "startsOffline":
 		return ec.fieldContext_Assignment_startsOffline(ctx, field)
+	case "project":
+		return ec.fieldContext_Assignment_project(ctx, field)
+	case "app":
+		return ec.fieldContext_Assignment_app(ctx, field)
 	case "runtime":
 		return ec.fieldContext_Assignment_runtime(ctx, field)
 	}
@@ -17063,6 +17875,16 @@ func (ec *executionContext) childFields_CheckResult(ctx context.Context, field g
 	return nil, fmt.Errorf("no field named %q was found under type CheckResult", field.Name)
 }
 
+func (ec *executionContext) childFields_CloseProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "project":
+		return ec.fieldContext_CloseProjectPayload_project(ctx, field)
+	case "revision":
+		return ec.fieldContext_CloseProjectPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type CloseProjectPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_ClusterHealth(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "status":
@@ -17239,6 +18061,16 @@ func (ec *executionContext) childFields_DifferenceEdge(ctx context.Context, fiel
 		return ec.fieldContext_DifferenceEdge_node(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type DifferenceEdge", field.Name)
+}
+
+func (ec *executionContext) childFields_DirectoryPart(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "data":
+		return ec.fieldContext_DirectoryPart_data(ctx, field)
+	case "more":
+		return ec.fieldContext_DirectoryPart_more(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type DirectoryPart", field.Name)
 }
 
 func (ec *executionContext) childFields_Drain(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -17819,6 +18651,20 @@ func (ec *executionContext) childFields_LaunchOneOffPayload(ctx context.Context,
 	return nil, fmt.Errorf("no field named %q was found under type LaunchOneOffPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_Link(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "kind":
+		return ec.fieldContext_Link_kind(ctx, field)
+	case "status":
+		return ec.fieldContext_Link_status(ctx, field)
+	case "text":
+		return ec.fieldContext_Link_text(ctx, field)
+	case "advice":
+		return ec.fieldContext_Link_advice(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Link", field.Name)
+}
+
 func (ec *executionContext) childFields_LogFilter(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "since":
@@ -18099,6 +18945,16 @@ func (ec *executionContext) childFields_OCIImage(ctx context.Context, field grap
 	return nil, fmt.Errorf("no field named %q was found under type OCIImage", field.Name)
 }
 
+func (ec *executionContext) childFields_OpenProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "project":
+		return ec.fieldContext_OpenProjectPayload_project(ctx, field)
+	case "revision":
+		return ec.fieldContext_OpenProjectPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type OpenProjectPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_Overview(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "at":
@@ -18239,6 +19095,100 @@ func (ec *executionContext) childFields_PortMapping(ctx context.Context, field g
 	return nil, fmt.Errorf("no field named %q was found under type PortMapping", field.Name)
 }
 
+func (ec *executionContext) childFields_ProbeRequest(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "kind":
+		return ec.fieldContext_ProbeRequest_kind(ctx, field)
+	case "machine":
+		return ec.fieldContext_ProbeRequest_machine(ctx, field)
+	case "target":
+		return ec.fieldContext_ProbeRequest_target(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ProbeRequest", field.Name)
+}
+
+func (ec *executionContext) childFields_Project(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_Project_name(ctx, field)
+	case "closed":
+		return ec.fieldContext_Project_closed(ctx, field)
+	case "allowed":
+		return ec.fieldContext_Project_allowed(ctx, field)
+	case "apps":
+		return ec.fieldContext_Project_apps(ctx, field)
+	case "networks":
+		return ec.fieldContext_Project_networks(ctx, field)
+	case "exceptions":
+		return ec.fieldContext_Project_exceptions(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Project", field.Name)
+}
+
+func (ec *executionContext) childFields_ProjectChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "type":
+		return ec.fieldContext_ProjectChange_type(ctx, field)
+	case "cursor":
+		return ec.fieldContext_ProjectChange_cursor(ctx, field)
+	case "revision":
+		return ec.fieldContext_ProjectChange_revision(ctx, field)
+	case "at":
+		return ec.fieldContext_ProjectChange_at(ctx, field)
+	case "kind":
+		return ec.fieldContext_ProjectChange_kind(ctx, field)
+	case "reason":
+		return ec.fieldContext_ProjectChange_reason(ctx, field)
+	case "actor":
+		return ec.fieldContext_ProjectChange_actor(ctx, field)
+	case "actorKey":
+		return ec.fieldContext_ProjectChange_actorKey(ctx, field)
+	case "actorAddr":
+		return ec.fieldContext_ProjectChange_actorAddr(ctx, field)
+	case "previousStatus":
+		return ec.fieldContext_ProjectChange_previousStatus(ctx, field)
+	case "status":
+		return ec.fieldContext_ProjectChange_status(ctx, field)
+	case "left":
+		return ec.fieldContext_ProjectChange_left(ctx, field)
+	case "project":
+		return ec.fieldContext_ProjectChange_project(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ProjectChange", field.Name)
+}
+
+func (ec *executionContext) childFields_ProjectConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "edges":
+		return ec.fieldContext_ProjectConnection_edges(ctx, field)
+	case "pageInfo":
+		return ec.fieldContext_ProjectConnection_pageInfo(ctx, field)
+	case "totalCount":
+		return ec.fieldContext_ProjectConnection_totalCount(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ProjectConnection", field.Name)
+}
+
+func (ec *executionContext) childFields_ProjectEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "cursor":
+		return ec.fieldContext_ProjectEdge_cursor(ctx, field)
+	case "node":
+		return ec.fieldContext_ProjectEdge_node(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ProjectEdge", field.Name)
+}
+
+func (ec *executionContext) childFields_ProjectNetwork(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_ProjectNetwork_name(ctx, field)
+	case "apps":
+		return ec.fieldContext_ProjectNetwork_apps(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ProjectNetwork", field.Name)
+}
+
 func (ec *executionContext) childFields_PruneImagesPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "images":
@@ -18269,6 +19219,18 @@ func (ec *executionContext) childFields_PullImagePayload(ctx context.Context, fi
 		return ec.fieldContext_PullImagePayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type PullImagePayload", field.Name)
+}
+
+func (ec *executionContext) childFields_Reach(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "reachable":
+		return ec.fieldContext_Reach_reachable(ctx, field)
+	case "summary":
+		return ec.fieldContext_Reach_summary(ctx, field)
+	case "links":
+		return ec.fieldContext_Reach_links(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Reach", field.Name)
 }
 
 func (ec *executionContext) childFields_RecoverAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -18889,6 +19851,10 @@ func (ec *executionContext) childFields_Runtime(ctx context.Context, field graph
 		return ec.fieldContext_Runtime_dnsSearch(ctx, field)
 	case "dnsOptions":
 		return ec.fieldContext_Runtime_dnsOptions(ctx, field)
+	case "aliases":
+		return ec.fieldContext_Runtime_aliases(ctx, field)
+	case "networks":
+		return ec.fieldContext_Runtime_networks(ctx, field)
 	case "ports":
 		return ec.fieldContext_Runtime_ports(ctx, field)
 	}
@@ -19953,6 +20919,20 @@ func (ec *executionContext) field_Mutation_adoptInstance_args(ctx context.Contex
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_allowProject_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.AllowProjectInput, error) {
+			return ec.unmarshalNAllowProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAllowProjectInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_answerAgentRequest_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -19987,6 +20967,20 @@ func (ec *executionContext) field_Mutation_cancelVolumeJob_args(ctx context.Cont
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (CancelVolumeJobInput, error) {
 			return ec.unmarshalNCancelVolumeJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelVolumeJobInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_closeProject_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (CloseProjectInput, error) {
+			return ec.unmarshalNCloseProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCloseProjectInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -20225,6 +21219,20 @@ func (ec *executionContext) field_Mutation_logoutRegistry_args(ctx context.Conte
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (LogoutRegistryInput, error) {
 			return ec.unmarshalNLogoutRegistryInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLogoutRegistryInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_openProject_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (OpenProjectInput, error) {
+			return ec.unmarshalNOpenProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐOpenProjectInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -21283,6 +22291,64 @@ func (ec *executionContext) field_Query_planDrain_args(ctx context.Context, rawA
 	return args, nil
 }
 
+func (ec *executionContext) field_Query_project_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "name",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNString2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["name"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_projects_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_reach_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "from",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["from"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "to",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNString2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["to"] = arg1
+	return args, nil
+}
+
 func (ec *executionContext) field_Query_registrations_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -21983,6 +23049,36 @@ func (ec *executionContext) field_Subscription_appLogs_args(ctx context.Context,
 	return args, nil
 }
 
+func (ec *executionContext) field_Subscription_directory_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "uid",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["uid"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "incarnation",
+		func(ctx context.Context, v any) (int64, error) {
+			return ec.unmarshalNInt642int64(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["incarnation"] = arg1
+	arg2, err := graphql.ProcessArgField(ctx, rawArgs, "known",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNString2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["known"] = arg2
+	return args, nil
+}
+
 func (ec *executionContext) field_Subscription_healthChanges_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -22130,6 +23226,28 @@ func (ec *executionContext) field_Subscription_overview_args(ctx context.Context
 		return nil, err
 	}
 	args["at"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_Subscription_projectChanges_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "since",
+		func(ctx context.Context, v any) (*model.Cursor, error) {
+			return ec.unmarshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["since"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "initial",
+		func(ctx context.Context, v any) (*bool, error) {
+			return ec.unmarshalOBoolean2ᚖbool(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["initial"] = arg1
 	return args, nil
 }
 
@@ -23117,6 +24235,96 @@ func (ec *executionContext) fieldContext_AgentRequest_exec(_ context.Context, fi
 	return fc, nil
 }
 
+func (ec *executionContext) _AgentRequest_probe(ctx context.Context, field graphql.CollectedField, obj *model.AgentRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AgentRequest_probe(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Probe, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ProbeRequest) graphql.Marshaler {
+			return ec.marshalOProbeRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProbeRequest(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_AgentRequest_probe(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AgentRequest",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProbeRequest(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AllowProjectPayload_project(ctx context.Context, field graphql.CollectedField, obj *AllowProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AllowProjectPayload_project(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Project, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
+			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_AllowProjectPayload_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AllowProjectPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Project(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AllowProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *AllowProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AllowProjectPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AllowProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AllowProjectPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _AnswerAgentRequestPayload_wanted(ctx context.Context, field graphql.CollectedField, obj *AnswerAgentRequestPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -23211,6 +24419,54 @@ func (ec *executionContext) _App_name(ctx context.Context, field graphql.Collect
 
 func (ec *executionContext) fieldContext_App_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "String")
+}
+
+func (ec *executionContext) _App_address(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_address(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Address, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "String")
+}
+
+func (ec *executionContext) _App_domainName(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_domainName(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.DomainName(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_domainName(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, true, false, "String")
 }
 
 func (ec *executionContext) _App_replicas(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
@@ -25245,6 +26501,54 @@ func (ec *executionContext) _Assignment_startsOffline(ctx context.Context, field
 
 func (ec *executionContext) fieldContext_Assignment_startsOffline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Assignment_project(ctx context.Context, field graphql.CollectedField, obj *model.Assignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Assignment_project(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Project, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Assignment_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
+}
+
+func (ec *executionContext) _Assignment_app(ctx context.Context, field graphql.CollectedField, obj *model.Assignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Assignment_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Assignment_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
 
 func (ec *executionContext) _Assignment_runtime(ctx context.Context, field graphql.CollectedField, obj *model.Assignment) (ret graphql.Marshaler) {
@@ -27818,6 +29122,63 @@ func (ec *executionContext) fieldContext_CheckResult_at(_ context.Context, field
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "Time")
 }
 
+func (ec *executionContext) _CloseProjectPayload_project(ctx context.Context, field graphql.CollectedField, obj *CloseProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_CloseProjectPayload_project(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Project, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
+			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_CloseProjectPayload_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "CloseProjectPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Project(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _CloseProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CloseProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_CloseProjectPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_CloseProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("CloseProjectPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _ClusterHealth_status(ctx context.Context, field graphql.CollectedField, obj *model.ClusterHealth) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -29241,6 +30602,54 @@ func (ec *executionContext) fieldContext_DifferenceEdge_node(_ context.Context, 
 		},
 	}
 	return fc, nil
+}
+
+func (ec *executionContext) _DirectoryPart_data(ctx context.Context, field graphql.CollectedField, obj *model.DirectoryPart) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DirectoryPart_data(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Data, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []byte) graphql.Marshaler {
+			return ec.marshalNBytes2ᚕbyte(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_DirectoryPart_data(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("DirectoryPart", field, false, false, "Bytes")
+}
+
+func (ec *executionContext) _DirectoryPart_more(ctx context.Context, field graphql.CollectedField, obj *model.DirectoryPart) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DirectoryPart_more(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.More, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_DirectoryPart_more(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("DirectoryPart", field, false, false, "Boolean")
 }
 
 func (ec *executionContext) _Drain_since(ctx context.Context, field graphql.CollectedField, obj *model.Drain) (ret graphql.Marshaler) {
@@ -34187,6 +35596,102 @@ func (ec *executionContext) fieldContext_LaunchOneOffPayload_revision(_ context.
 	return graphql.NewScalarFieldContext("LaunchOneOffPayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _Link_kind(ctx context.Context, field graphql.CollectedField, obj *model.Link) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Link_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Kind, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.LinkKind) graphql.Marshaler {
+			return ec.marshalNLinkKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkKind(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Link_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Link", field, false, false, "LinkKind")
+}
+
+func (ec *executionContext) _Link_status(ctx context.Context, field graphql.CollectedField, obj *model.Link) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Link_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.LinkStatus) graphql.Marshaler {
+			return ec.marshalNLinkStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkStatus(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Link_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Link", field, false, false, "LinkStatus")
+}
+
+func (ec *executionContext) _Link_text(ctx context.Context, field graphql.CollectedField, obj *model.Link) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Link_text(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Text, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Link_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Link", field, false, false, "String")
+}
+
+func (ec *executionContext) _Link_advice(ctx context.Context, field graphql.CollectedField, obj *model.Link) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Link_advice(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Advice, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Link_advice(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Link", field, false, false, "String")
+}
+
 func (ec *executionContext) _LogFilter_since(ctx context.Context, field graphql.CollectedField, obj *model.LogFilter) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -36512,6 +38017,195 @@ func (ec *executionContext) fieldContext_Mutation_deployApp(ctx context.Context,
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Mutation_deployApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_closeProject(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_closeProject(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().CloseProject(ctx, fc.Args["input"].(CloseProjectInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *CloseProjectPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *CloseProjectPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *CloseProjectPayload) graphql.Marshaler {
+			return ec.marshalOCloseProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCloseProjectPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_closeProject(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_CloseProjectPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_closeProject_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_openProject(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_openProject(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().OpenProject(ctx, fc.Args["input"].(OpenProjectInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *OpenProjectPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *OpenProjectPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *OpenProjectPayload) graphql.Marshaler {
+			return ec.marshalOOpenProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐOpenProjectPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_openProject(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_OpenProjectPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_openProject_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_allowProject(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_allowProject(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().AllowProject(ctx, fc.Args["input"].(model.AllowProjectInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *AllowProjectPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *AllowProjectPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *AllowProjectPayload) graphql.Marshaler {
+			return ec.marshalOAllowProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAllowProjectPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_allowProject(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AllowProjectPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_allowProject_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -40829,6 +42523,63 @@ func (ec *executionContext) fieldContext_OCIImage_layers(_ context.Context, fiel
 	return fc, nil
 }
 
+func (ec *executionContext) _OpenProjectPayload_project(ctx context.Context, field graphql.CollectedField, obj *OpenProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_OpenProjectPayload_project(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Project, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
+			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_OpenProjectPayload_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "OpenProjectPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Project(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _OpenProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *OpenProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_OpenProjectPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_OpenProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("OpenProjectPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _Overview_at(ctx context.Context, field graphql.CollectedField, obj *model.Overview) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -41924,6 +43675,756 @@ func (ec *executionContext) fieldContext_PortMapping_assigned(_ context.Context,
 	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Boolean")
 }
 
+func (ec *executionContext) _ProbeRequest_kind(ctx context.Context, field graphql.CollectedField, obj *model.ProbeRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProbeRequest_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Kind, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.LinkKind) graphql.Marshaler {
+			return ec.marshalNLinkKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkKind(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProbeRequest_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProbeRequest", field, false, false, "LinkKind")
+}
+
+func (ec *executionContext) _ProbeRequest_machine(ctx context.Context, field graphql.CollectedField, obj *model.ProbeRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProbeRequest_machine(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Machine, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProbeRequest_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProbeRequest", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProbeRequest_target(ctx context.Context, field graphql.CollectedField, obj *model.ProbeRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProbeRequest_target(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Target, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProbeRequest_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProbeRequest", field, false, false, "String")
+}
+
+func (ec *executionContext) _Project_name(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Project_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Project_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Project", field, false, false, "String")
+}
+
+func (ec *executionContext) _Project_closed(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Project_closed(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Closed, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Project_closed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Project", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Project_allowed(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Project_allowed(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Allowed, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Project_allowed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Project", field, false, false, "String")
+}
+
+func (ec *executionContext) _Project_apps(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Project_apps(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Project().Apps(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.App) graphql.Marshaler {
+			return ec.marshalNApp2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Project_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Project",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Project_networks(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Project_networks(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Project().Networks(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.ProjectNetwork) graphql.Marshaler {
+			return ec.marshalNProjectNetwork2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectNetworkᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Project_networks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Project",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectNetwork(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Project_exceptions(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Project_exceptions(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Project().Exceptions(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Project_exceptions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Project", field, true, true, "String")
+}
+
+func (ec *executionContext) _ProjectChange_type(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectChange_type(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Type, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.EventType) graphql.Marshaler {
+			return ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "EventType")
+}
+
+func (ec *executionContext) _ProjectChange_cursor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectChange_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Cursor) graphql.Marshaler {
+			return ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectChange", field, true, false, "Cursor")
+}
+
+func (ec *executionContext) _ProjectChange_revision(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectChange_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _ProjectChange_at(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectChange_at(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.At, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "Time")
+}
+
+func (ec *executionContext) _ProjectChange_kind(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectChange_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ObjectKind(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ChangeKind) graphql.Marshaler {
+			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectChange", field, true, false, "ChangeKind")
+}
+
+func (ec *executionContext) _ProjectChange_reason(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectChange_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectChange_actor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectChange_actor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Actor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectChange_actorKey(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectChange_actorKey(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ActorKey, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.KeyID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "ID")
+}
+
+func (ec *executionContext) _ProjectChange_actorAddr(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectChange_actorAddr(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ActorAddr, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectChange_previousStatus(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectChange_previousStatus(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PreviousStatus, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectChange_status(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectChange_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectChange_left(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectChange_left(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Left, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectChange", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _ProjectChange_project(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectChange_project(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.ProjectChange().Project(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
+			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectChange_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ProjectChange",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Project(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ProjectConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.ProjectConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectConnection_edges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Edges, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.ProjectEdge) graphql.Marshaler {
+			return ec.marshalNProjectEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectEdgeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ProjectConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectEdge(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ProjectConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.ProjectConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectConnection_pageInfo(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PageInfo, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
+			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ProjectConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PageInfo(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ProjectConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.ProjectConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectConnection_totalCount(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TotalCount, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectConnection", field, false, false, "Int")
+}
+
+func (ec *executionContext) _ProjectEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.ProjectEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectEdge_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectEdge", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.ProjectEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectEdge_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
+			return ec.marshalNProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ProjectEdge",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Project(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ProjectNetwork_name(ctx context.Context, field graphql.CollectedField, obj *model.ProjectNetwork) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectNetwork_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectNetwork_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectNetwork", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectNetwork_apps(ctx context.Context, field graphql.CollectedField, obj *model.ProjectNetwork) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectNetwork_apps(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Apps, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectNetwork_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectNetwork", field, false, false, "String")
+}
+
 func (ec *executionContext) _PruneImagesPayload_images(ctx context.Context, field graphql.CollectedField, obj *PruneImagesPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -42785,6 +45286,195 @@ func (ec *executionContext) fieldContext_Query_apps(ctx context.Context, field g
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Query_apps_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_project(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_project(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Project(ctx, fc.Args["name"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.Project
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Project
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Project) graphql.Marshaler {
+			return ec.marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_project(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Project(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_project_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_projects(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_projects(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Projects(ctx, fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.ProjectConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.ProjectConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectConnection) graphql.Marshaler {
+			return ec.marshalOProjectConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_projects(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_projects_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_reach(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_reach(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Reach(ctx, fc.Args["from"].(string), fc.Args["to"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *model.Reach
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Reach
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Reach) graphql.Marshaler {
+			return ec.marshalOReach2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReach(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_reach(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Reach(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_reach_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -44544,6 +47234,87 @@ func (ec *executionContext) fieldContext_Query___schema(_ context.Context, field
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields___Schema(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Reach_reachable(ctx context.Context, field graphql.CollectedField, obj *model.Reach) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Reach_reachable(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reachable, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Reach_reachable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Reach", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Reach_summary(ctx context.Context, field graphql.CollectedField, obj *model.Reach) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Reach_summary(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Summary, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Reach_summary(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Reach", field, false, false, "String")
+}
+
+func (ec *executionContext) _Reach_links(ctx context.Context, field graphql.CollectedField, obj *model.Reach) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Reach_links(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Links, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.Link) graphql.Marshaler {
+			return ec.marshalNLink2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Reach_links(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Reach",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Link(ctx, field)
 		},
 	}
 	return fc, nil
@@ -49583,6 +52354,54 @@ func (ec *executionContext) fieldContext_Runtime_dnsOptions(_ context.Context, f
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
 
+func (ec *executionContext) _Runtime_aliases(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_aliases(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Aliases, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_aliases(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
+func (ec *executionContext) _Runtime_networks(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_networks(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Networks, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_networks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
 func (ec *executionContext) _Runtime_ports(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -54293,6 +57112,69 @@ func (ec *executionContext) fieldContext_Subscription_appChanges(ctx context.Con
 	return fc, nil
 }
 
+func (ec *executionContext) _Subscription_projectChanges(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_projectChanges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().ProjectChanges(ctx, fc.Args["since"].(*model.Cursor), fc.Args["initial"].(*bool))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.Event
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Event
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Event) graphql.Marshaler {
+			return ec.marshalOProjectChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEvent(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_projectChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectChange(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_projectChanges_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Subscription_registrationChanges(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
 	return graphql.ResolveFieldStream(
 		ctx,
@@ -54539,6 +57421,69 @@ func (ec *executionContext) fieldContext_Subscription_agentRequests(ctx context.
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Subscription_agentRequests_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Subscription_directory(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_directory(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().Directory(ctx, fc.Args["uid"].(string), fc.Args["incarnation"].(int64), fc.Args["known"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
+				if err != nil {
+					var zeroVal *model.DirectoryPart
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.DirectoryPart
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.DirectoryPart) graphql.Marshaler {
+			return ec.marshalODirectoryPart2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDirectoryPart(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_directory(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_DirectoryPart(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_directory_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -59559,6 +62504,62 @@ func UnmarshalAdoptInstanceInput(ctx context.Context, raw any) (AdoptInstanceInp
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputAllowProjectInput(ctx context.Context, obj any) (model.AllowProjectInput, error) {
+	var it model.AllowProjectInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name", "add", "remove"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "add":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("add"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Add = data
+		case "remove":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("remove"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Remove = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalAllowProjectInput unmarshals raw into the AllowProjectInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalAllowProjectInput(ctx context.Context, raw any) (model.AllowProjectInput, error) {
+	var out model.AllowProjectInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "AllowProjectInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputAnswerAgentRequestInput(ctx context.Context, obj any) (model.AgentAnswerInput, error) {
 	var it model.AgentAnswerInput
 	if obj == nil {
@@ -60236,6 +63237,48 @@ func (ec *executionContext) unmarshalInputCheckResultInput(ctx context.Context, 
 func UnmarshalCheckResultInput(ctx context.Context, raw any) (model.CheckResult, error) {
 	var out model.CheckResult
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "CheckResultInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputCloseProjectInput(ctx context.Context, obj any) (CloseProjectInput, error) {
+	var it CloseProjectInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalCloseProjectInput unmarshals raw into the CloseProjectInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalCloseProjectInput(ctx context.Context, raw any) (CloseProjectInput, error) {
+	var out CloseProjectInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "CloseProjectInput", raw, &out)
 	return out, err
 }
 
@@ -62811,6 +65854,48 @@ func UnmarshalNodeFilter(ctx context.Context, raw any) (model.NodeFilter, error)
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputOpenProjectInput(ctx context.Context, obj any) (OpenProjectInput, error) {
+	var it OpenProjectInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalOpenProjectInput unmarshals raw into the OpenProjectInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalOpenProjectInput(ctx context.Context, raw any) (OpenProjectInput, error) {
+	var out OpenProjectInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "OpenProjectInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputPauseRolloutInput(ctx context.Context, obj any) (PauseRolloutInput, error) {
 	var it PauseRolloutInput
 	if obj == nil {
@@ -64999,7 +68084,7 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"stopGrace", "mountFiles", "init", "readOnly", "tmpfs", "shmSizeMb", "devices", "capDrop", "noNewPrivileges", "groupAdd", "pidsLimit", "ulimits", "sysctls", "tty", "hostname", "extraHosts", "dns", "dnsSearch", "dnsOptions", "ports"}
+	fieldsInOrder := [...]string{"stopGrace", "mountFiles", "init", "readOnly", "tmpfs", "shmSizeMb", "devices", "capDrop", "noNewPrivileges", "groupAdd", "pidsLimit", "ulimits", "sysctls", "tty", "hostname", "extraHosts", "dns", "dnsSearch", "dnsOptions", "aliases", "networks", "ports"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -65139,6 +68224,20 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 				return it, err
 			}
 			it.DNSOptions = data
+		case "aliases":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("aliases"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Aliases = data
+		case "networks":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("networks"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Networks = data
 		case "ports":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("ports"))
 			data, err := ec.unmarshalOPortMappingInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, v)
@@ -66805,6 +69904,49 @@ func (ec *executionContext) _AgentRequest(ctx context.Context, sel ast.Selection
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "probe":
+			out.Values[i] = ec._AgentRequest_probe(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var allowProjectPayloadImplementors = []string{"AllowProjectPayload"}
+
+func (ec *executionContext) _AllowProjectPayload(ctx context.Context, sel ast.SelectionSet, obj *AllowProjectPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, allowProjectPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AllowProjectPayload")
+		case "project":
+			out.Values[i] = ec._AllowProjectPayload_project(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._AllowProjectPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -66878,6 +70020,16 @@ func (ec *executionContext) _App(ctx context.Context, sel ast.SelectionSet, obj 
 			}
 		case "name":
 			out.Values[i] = ec._App_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "address":
+			out.Values[i] = ec._App_address(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "domainName":
+			out.Values[i] = ec._App_domainName(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
@@ -67471,6 +70623,16 @@ func (ec *executionContext) _Assignment(ctx context.Context, sel ast.SelectionSe
 			}
 		case "startsOffline":
 			out.Values[i] = ec._Assignment_startsOffline(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "project":
+			out.Values[i] = ec._Assignment_project(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "app":
+			out.Values[i] = ec._Assignment_app(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -68467,6 +71629,44 @@ func (ec *executionContext) _CheckResult(ctx context.Context, sel ast.SelectionS
 	return out
 }
 
+var closeProjectPayloadImplementors = []string{"CloseProjectPayload"}
+
+func (ec *executionContext) _CloseProjectPayload(ctx context.Context, sel ast.SelectionSet, obj *CloseProjectPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, closeProjectPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("CloseProjectPayload")
+		case "project":
+			out.Values[i] = ec._CloseProjectPayload_project(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._CloseProjectPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var clusterHealthImplementors = []string{"ClusterHealth"}
 
 func (ec *executionContext) _ClusterHealth(ctx context.Context, sel ast.SelectionSet, obj *model.ClusterHealth) graphql.Marshaler {
@@ -69062,6 +72262,44 @@ func (ec *executionContext) _DifferenceEdge(ctx context.Context, sel ast.Selecti
 			}
 		case "node":
 			out.Values[i] = ec._DifferenceEdge_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var directoryPartImplementors = []string{"DirectoryPart"}
+
+func (ec *executionContext) _DirectoryPart(ctx context.Context, sel ast.SelectionSet, obj *model.DirectoryPart) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, directoryPartImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("DirectoryPart")
+		case "data":
+			out.Values[i] = ec._DirectoryPart_data(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "more":
+			out.Values[i] = ec._DirectoryPart_more(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -70952,6 +74190,54 @@ func (ec *executionContext) _LaunchOneOffPayload(ctx context.Context, sel ast.Se
 	return out
 }
 
+var linkImplementors = []string{"Link"}
+
+func (ec *executionContext) _Link(ctx context.Context, sel ast.SelectionSet, obj *model.Link) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, linkImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Link")
+		case "kind":
+			out.Values[i] = ec._Link_kind(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "status":
+			out.Values[i] = ec._Link_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "text":
+			out.Values[i] = ec._Link_text(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "advice":
+			out.Values[i] = ec._Link_advice(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var logFilterImplementors = []string{"LogFilter"}
 
 func (ec *executionContext) _LogFilter(ctx context.Context, sel ast.SelectionSet, obj *model.LogFilter) graphql.Marshaler {
@@ -71504,6 +74790,27 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 		case "deployApp":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_deployApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "closeProject":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_closeProject(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "openProject":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_openProject(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "allowProject":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_allowProject(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
@@ -72315,6 +75622,44 @@ func (ec *executionContext) _OCIImage(ctx context.Context, sel ast.SelectionSet,
 	return out
 }
 
+var openProjectPayloadImplementors = []string{"OpenProjectPayload"}
+
+func (ec *executionContext) _OpenProjectPayload(ctx context.Context, sel ast.SelectionSet, obj *OpenProjectPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, openProjectPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("OpenProjectPayload")
+		case "project":
+			out.Values[i] = ec._OpenProjectPayload_project(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._OpenProjectPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var overviewImplementors = []string{"Overview"}
 
 func (ec *executionContext) _Overview(ctx context.Context, sel ast.SelectionSet, obj *model.Overview) graphql.Marshaler {
@@ -72782,6 +76127,323 @@ func (ec *executionContext) _PortMapping(ctx context.Context, sel ast.SelectionS
 	return out
 }
 
+var probeRequestImplementors = []string{"ProbeRequest"}
+
+func (ec *executionContext) _ProbeRequest(ctx context.Context, sel ast.SelectionSet, obj *model.ProbeRequest) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, probeRequestImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ProbeRequest")
+		case "kind":
+			out.Values[i] = ec._ProbeRequest_kind(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "machine":
+			out.Values[i] = ec._ProbeRequest_machine(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "target":
+			out.Values[i] = ec._ProbeRequest_target(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var projectImplementors = []string{"Project"}
+
+func (ec *executionContext) _Project(ctx context.Context, sel ast.SelectionSet, obj *model.Project) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, projectImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Project")
+		case "name":
+			out.Values[i] = ec._Project_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "closed":
+			out.Values[i] = ec._Project_closed(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "allowed":
+			out.Values[i] = ec._Project_allowed(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "apps":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Project_apps(ctx, field, obj)
+				})
+		case "networks":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Project_networks(ctx, field, obj)
+				})
+		case "exceptions":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Project_exceptions(ctx, field, obj)
+				})
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var projectChangeImplementors = []string{"ProjectChange"}
+
+func (ec *executionContext) _ProjectChange(ctx context.Context, sel ast.SelectionSet, obj *model.Event) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, projectChangeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ProjectChange")
+		case "type":
+			out.Values[i] = ec._ProjectChange_type(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "cursor":
+			out.Values[i] = ec._ProjectChange_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "revision":
+			out.Values[i] = ec._ProjectChange_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "at":
+			out.Values[i] = ec._ProjectChange_at(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "kind":
+			out.Values[i] = ec._ProjectChange_kind(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "reason":
+			out.Values[i] = ec._ProjectChange_reason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "actor":
+			out.Values[i] = ec._ProjectChange_actor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "actorKey":
+			out.Values[i] = ec._ProjectChange_actorKey(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "actorAddr":
+			out.Values[i] = ec._ProjectChange_actorAddr(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "previousStatus":
+			out.Values[i] = ec._ProjectChange_previousStatus(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "status":
+			out.Values[i] = ec._ProjectChange_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "left":
+			out.Values[i] = ec._ProjectChange_left(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "project":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._ProjectChange_project(ctx, field, obj)
+				})
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var projectConnectionImplementors = []string{"ProjectConnection"}
+
+func (ec *executionContext) _ProjectConnection(ctx context.Context, sel ast.SelectionSet, obj *model.ProjectConnection) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, projectConnectionImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ProjectConnection")
+		case "edges":
+			out.Values[i] = ec._ProjectConnection_edges(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "pageInfo":
+			out.Values[i] = ec._ProjectConnection_pageInfo(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "totalCount":
+			out.Values[i] = ec._ProjectConnection_totalCount(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var projectEdgeImplementors = []string{"ProjectEdge"}
+
+func (ec *executionContext) _ProjectEdge(ctx context.Context, sel ast.SelectionSet, obj *model.ProjectEdge) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, projectEdgeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ProjectEdge")
+		case "cursor":
+			out.Values[i] = ec._ProjectEdge_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._ProjectEdge_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var projectNetworkImplementors = []string{"ProjectNetwork"}
+
+func (ec *executionContext) _ProjectNetwork(ctx context.Context, sel ast.SelectionSet, obj *model.ProjectNetwork) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, projectNetworkImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ProjectNetwork")
+		case "name":
+			out.Values[i] = ec._ProjectNetwork_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "apps":
+			out.Values[i] = ec._ProjectNetwork_apps(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var pruneImagesPayloadImplementors = []string{"PruneImagesPayload"}
 
 func (ec *executionContext) _PruneImagesPayload(ctx context.Context, sel ast.SelectionSet, obj *PruneImagesPayload) graphql.Marshaler {
@@ -72986,6 +76648,24 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_apps(ctx, field)
 				})
+		case "project":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_project(ctx, field)
+				})
+		case "projects":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_projects(ctx, field)
+				})
+		case "reach":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_reach(ctx, field)
+				})
 		case "planApp":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
 				true, false,
@@ -73167,6 +76847,49 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 			})
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var reachImplementors = []string{"Reach"}
+
+func (ec *executionContext) _Reach(ctx context.Context, sel ast.SelectionSet, obj *model.Reach) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, reachImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Reach")
+		case "reachable":
+			out.Values[i] = ec._Reach_reachable(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "summary":
+			out.Values[i] = ec._Reach_summary(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "links":
+			out.Values[i] = ec._Reach_links(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
 			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
@@ -75232,6 +78955,16 @@ func (ec *executionContext) _Runtime(ctx context.Context, sel ast.SelectionSet, 
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "aliases":
+			out.Values[i] = ec._Runtime_aliases(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "networks":
+			out.Values[i] = ec._Runtime_networks(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		case "ports":
 			out.Values[i] = ec._Runtime_ports(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
@@ -76588,6 +80321,8 @@ func (ec *executionContext) _Subscription(ctx context.Context, sel ast.Selection
 		return ec._Subscription_appLogs(ctx, fields[0])
 	case "appChanges":
 		return ec._Subscription_appChanges(ctx, fields[0])
+	case "projectChanges":
+		return ec._Subscription_projectChanges(ctx, fields[0])
 	case "registrationChanges":
 		return ec._Subscription_registrationChanges(ctx, fields[0])
 	case "overview":
@@ -76596,6 +80331,8 @@ func (ec *executionContext) _Subscription(ctx context.Context, sel ast.Selection
 		return ec._Subscription_usageHistory(ctx, fields[0])
 	case "agentRequests":
 		return ec._Subscription_agentRequests(ctx, fields[0])
+	case "directory":
+		return ec._Subscription_directory(ctx, fields[0])
 	default:
 		panic("unknown field " + strconv.Quote(fields[0].Name))
 	}
@@ -78538,9 +82275,30 @@ func (ec *executionContext) unmarshalNAdoptInstanceInput2githubᚗcomᚋmuster�
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNAllowProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAllowProjectInput(ctx context.Context, v any) (model.AllowProjectInput, error) {
+	res, err := ec.unmarshalInputAllowProjectInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNAnswerAgentRequestInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAgentAnswerInput(ctx context.Context, v any) (model.AgentAnswerInput, error) {
 	res, err := ec.unmarshalInputAnswerAgentRequestInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNApp2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.App) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
 }
 
 func (ec *executionContext) marshalNApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx context.Context, sel ast.SelectionSet, v *model.App) graphql.Marshaler {
@@ -78679,6 +82437,24 @@ func (ec *executionContext) marshalNBrake2ᚖgithubᚗcomᚋmusterᚑcloudᚋmus
 		return graphql.Null
 	}
 	return ec._Brake(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNBytes2ᚕbyte(ctx context.Context, v any) ([]byte, error) {
+	res, err := scalar.UnmarshalBytes(v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNBytes2ᚕbyte(ctx context.Context, sel ast.SelectionSet, v []byte) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Bytes!")
+		return graphql.Null
+	}
+	_ = sel
+	res := scalar.MarshalBytes(v)
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "Bytes!")
+	}
+	return res
 }
 
 func (ec *executionContext) unmarshalNCancelVolumeJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelVolumeJobInput(ctx context.Context, v any) (CancelVolumeJobInput, error) {
@@ -78863,6 +82639,11 @@ func (ec *executionContext) marshalNCheckStatus2githubᚗcomᚋmusterᚑcloudᚋ
 		graphql.AddInvalidNullFromMarshaler(ctx, "CheckStatus!")
 	}
 	return res
+}
+
+func (ec *executionContext) unmarshalNCloseProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCloseProjectInput(ctx context.Context, v any) (CloseProjectInput, error) {
+	res, err := ec.unmarshalInputCloseProjectInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) marshalNCondition2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐConditionᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Condition) graphql.Marshaler {
@@ -79782,6 +83563,60 @@ func (ec *executionContext) unmarshalNLaunchOneOffInput2githubᚗcomᚋmusterᚑ
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) marshalNLink2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Link) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNLink2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLink(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNLink2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLink(ctx context.Context, sel ast.SelectionSet, v *model.Link) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Link!")
+		return graphql.Null
+	}
+	return ec._Link(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNLinkKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkKind(ctx context.Context, v any) (model.LinkKind, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.LinkKind(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNLinkKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkKind(ctx context.Context, sel ast.SelectionSet, v model.LinkKind) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "LinkKind!")
+	}
+	return res
+}
+
+func (ec *executionContext) unmarshalNLinkStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkStatus(ctx context.Context, v any) (model.LinkStatus, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.LinkStatus(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNLinkStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkStatus(ctx context.Context, sel ast.SelectionSet, v model.LinkStatus) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "LinkStatus!")
+	}
+	return res
+}
+
 func (ec *executionContext) marshalNLogFilter2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogFilter(ctx context.Context, sel ast.SelectionSet, v model.LogFilter) graphql.Marshaler {
 	return ec._LogFilter(ctx, sel, &v)
 }
@@ -79983,6 +83818,11 @@ func (ec *executionContext) marshalNNodeStatus2githubᚗcomᚋmusterᚑcloudᚋm
 	return res
 }
 
+func (ec *executionContext) unmarshalNOpenProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐOpenProjectInput(ctx context.Context, v any) (OpenProjectInput, error) {
+	res, err := ec.unmarshalInputOpenProjectInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx context.Context, sel ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
 	if v == nil {
 		graphql.AddInvalidNullError(ctx, "PageInfo!")
@@ -80152,6 +83992,62 @@ func (ec *executionContext) marshalNPortProtocol2githubᚗcomᚋmusterᚑcloud�
 		graphql.AddInvalidNullFromMarshaler(ctx, "PortProtocol!")
 	}
 	return res
+}
+
+func (ec *executionContext) marshalNProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx context.Context, sel ast.SelectionSet, v *model.Project) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Project!")
+		return graphql.Null
+	}
+	return ec._Project(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNProjectEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.ProjectEdge) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNProjectEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectEdge(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNProjectEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectEdge(ctx context.Context, sel ast.SelectionSet, v *model.ProjectEdge) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "ProjectEdge!")
+		return graphql.Null
+	}
+	return ec._ProjectEdge(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNProjectNetwork2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectNetworkᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.ProjectNetwork) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNProjectNetwork2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectNetwork(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNProjectNetwork2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectNetwork(ctx context.Context, sel ast.SelectionSet, v *model.ProjectNetwork) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "ProjectNetwork!")
+		return graphql.Null
+	}
+	return ec._ProjectNetwork(ctx, sel, v)
 }
 
 func (ec *executionContext) unmarshalNPruneImagesInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPruneImagesInput(ctx context.Context, v any) (model.PruneImagesInput, error) {
@@ -81463,6 +85359,13 @@ func (ec *executionContext) marshalOAgentRequest2ᚖgithubᚗcomᚋmusterᚑclou
 	return ec._AgentRequest(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOAllowProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAllowProjectPayload(ctx context.Context, sel ast.SelectionSet, v *AllowProjectPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._AllowProjectPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOAnswerAgentRequestPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAnswerAgentRequestPayload(ctx context.Context, sel ast.SelectionSet, v *AnswerAgentRequestPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -81812,6 +85715,13 @@ func (ec *executionContext) unmarshalOCheckResultInput2ᚕgithubᚗcomᚋmuster�
 	return res, nil
 }
 
+func (ec *executionContext) marshalOCloseProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCloseProjectPayload(ctx context.Context, sel ast.SelectionSet, v *CloseProjectPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._CloseProjectPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOClusterHealth2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐClusterHealth(ctx context.Context, sel ast.SelectionSet, v *model.ClusterHealth) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -81898,6 +85808,13 @@ func (ec *executionContext) marshalODifferenceConnection2ᚖgithubᚗcomᚋmuste
 		return graphql.Null
 	}
 	return ec._DifferenceConnection(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalODirectoryPart2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDirectoryPart(ctx context.Context, sel ast.SelectionSet, v *model.DirectoryPart) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._DirectoryPart(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalODrain2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDrain(ctx context.Context, sel ast.SelectionSet, v *model.Drain) graphql.Marshaler {
@@ -82680,6 +86597,13 @@ func (ec *executionContext) marshalOOCIImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋ
 	return ec._OCIImage(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOOpenProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐOpenProjectPayload(ctx context.Context, sel ast.SelectionSet, v *OpenProjectPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._OpenProjectPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOOverview2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐOverview(ctx context.Context, sel ast.SelectionSet, v *model.Overview) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -82757,6 +86681,34 @@ func (ec *executionContext) marshalOPortProtocol2githubᚗcomᚋmusterᚑcloud�
 	return res
 }
 
+func (ec *executionContext) marshalOProbeRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProbeRequest(ctx context.Context, sel ast.SelectionSet, v *model.ProbeRequest) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ProbeRequest(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProject(ctx context.Context, sel ast.SelectionSet, v *model.Project) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Project(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOProjectChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEvent(ctx context.Context, sel ast.SelectionSet, v *model.Event) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ProjectChange(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOProjectConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectConnection(ctx context.Context, sel ast.SelectionSet, v *model.ProjectConnection) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ProjectConnection(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOPruneImagesPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPruneImagesPayload(ctx context.Context, sel ast.SelectionSet, v *PruneImagesPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -82784,6 +86736,13 @@ func (ec *executionContext) marshalOPullImagePayload2ᚖgithubᚗcomᚋmusterᚑ
 		return graphql.Null
 	}
 	return ec._PullImagePayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOReach2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReach(ctx context.Context, sel ast.SelectionSet, v *model.Reach) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Reach(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalORecoverAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRecoverAppPayload(ctx context.Context, sel ast.SelectionSet, v *RecoverAppPayload) graphql.Marshaler {

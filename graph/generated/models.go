@@ -30,6 +30,14 @@ type AdoptInstancePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `allowProject`.
+type AllowProjectPayload struct {
+	// The project.
+	Project *model.Project `json:"project,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The result of `answerAgentRequest`.
 type AnswerAgentRequestPayload struct {
 	// Whether a caller was still waiting for the response.
@@ -60,6 +68,20 @@ type CancelVolumeJobInput struct {
 type CancelVolumeJobPayload struct {
 	// The job.
 	Job *model.VolumeJob `json:"job,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `closeProject`.
+type CloseProjectInput struct {
+	// The name of the project.
+	Name string `json:"name"`
+}
+
+// The result of `closeProject`.
+type CloseProjectPayload struct {
+	// The project.
+	Project *model.Project `json:"project,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -237,6 +259,20 @@ type LogoutRegistryPayload struct {
 
 // Write operations.
 type Mutation struct{}
+
+// The input of `openProject`.
+type OpenProjectInput struct {
+	// The name of the project.
+	Name string `json:"name"`
+}
+
+// The result of `openProject`.
+type OpenProjectPayload struct {
+	// The project.
+	Project *model.Project `json:"project,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
 
 // The input of `pauseRollout`.
 type PauseRolloutInput struct {

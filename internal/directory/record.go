@@ -53,7 +53,7 @@ type State int
 
 // The states. Their numbers are part of the format.
 const (
-	Down      State = 0 // has ended, is ending, or its node is silent
+	Down      State = 0 // has ended, is ending or is lost
 	Starting  State = 1 // does not run yet, or its release is not admitted yet
 	Running   State = 2 // gets connections while no other is published
 	Published State = 3

@@ -19,12 +19,16 @@ import (
 const whyLong = `Explain the status of an instance, a service, a node or an app, and what to do about it:
 what muster observed, the results of checks, why no node accepts an instance, and the last
 changes. For objects that no longer exist, it shows what the change log still contains.
-Without an argument, it lists the problems of the cluster, worst first, as the console does.`
+Without an argument, it lists the problems of the cluster, worst first, as the console does.
+
+With --to, it follows a TCP connection within the cluster through name, filter, route and
+listener to the first broken link. It connects from inside the instance, and sends no data.`
 
 const whyExamples = `  muster why
   muster why bakery
   muster why i-7
-  muster why web-1`
+  muster why web-1
+  muster why shop/web --to db:5432`
 
 // whyChanges is the number of changes to show.
 const whyChanges = 8
@@ -53,13 +57,14 @@ func (w *answer) because(format string, args ...any) {
 
 // WhyCommand returns `muster why`.
 func WhyCommand(cli *kit.CLI) *cobra.Command {
-	return &cobra.Command{
+	var to string
+	command := &cobra.Command{
 		Use:     "why [INSTANCE|SERVICE|NODE|APP]",
 		Short:   "Explain why an object is not healthy or waits, and what to do",
 		Long:    whyLong,
 		Example: whyExamples,
 		Args: func(c *cobra.Command, args []string) error {
-			if len(args) == 0 {
+			if len(args) == 0 && !c.Flags().Changed("to") {
 				return nil
 			}
 			return kit.ExactArgs(1, "the id or name of an instance, a service, a node or an app")(c, args)
@@ -75,6 +80,9 @@ func WhyCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if c.Flags().Changed("to") {
+				return printReach(c, cli, api, id, to)
+			}
 			w, err := why(c.Context(), api, id)
 			if err != nil {
 				return err
@@ -82,6 +90,8 @@ func WhyCommand(cli *kit.CLI) *cobra.Command {
 			return cli.PrintResult(w, func(out io.Writer) { printAnswer(cli, out, w) })
 		},
 	}
+	command.Flags().StringVar(&to, "to", "", "examine the connection to `NAME[:PORT]`, such as db:5432")
+	return command
 }
 
 // why explains the object with this id or name, or the cluster if id is empty.

@@ -133,6 +133,20 @@ func processSettings() []runtimeSetting {
 func nameSettings() []runtimeSetting {
 	return []runtimeSetting{
 		{
+			field:   "aliases",
+			flag:    "alias",
+			usage:   "further `NAME` within the project; repeatable",
+			example: "mysql",
+			syntax:  textSyntax("stringArray"),
+		},
+		{
+			field:   "networks",
+			flag:    "network",
+			usage:   "`NETWORK` of the project to join, in place of its network default; repeatable",
+			example: "backend",
+			syntax:  textSyntax("stringArray"),
+		},
+		{
 			field:   "hostname",
 			flag:    "hostname",
 			usage:   "host name (default: the name of the instance)",

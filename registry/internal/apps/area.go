@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -20,6 +21,7 @@ type (
 // Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
 type Area struct {
 	*core.Core
+	network    *network.Area
 	heartbeats *heartbeats.Area
 	catalog    *catalog.Area
 	agentcalls *agentcalls.Area
@@ -32,6 +34,7 @@ type Area struct {
 
 // Areas are the other areas that this one calls.
 type Areas struct {
+	Network    *network.Area
 	Heartbeats *heartbeats.Area
 	Catalog    *catalog.Area
 	AgentCalls *agentcalls.Area
@@ -42,6 +45,7 @@ type Areas struct {
 func New(c *core.Core, uses Areas) *Area {
 	return &Area{
 		Core:       c,
+		network:    uses.Network,
 		heartbeats: uses.Heartbeats,
 		catalog:    uses.Catalog,
 		agentcalls: uses.AgentCalls,

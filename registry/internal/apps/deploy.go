@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -136,6 +137,9 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 			return nil, err
 		}
 	}
+	if a.Address == "" {
+		a.Address = r.network.AppAddresses(v).Take(a.ID)
+	}
 	release, err := r.merge(v, a, base, in)
 	if err != nil {
 		return nil, err
@@ -150,6 +154,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 		return nil, review.Refusal
 	}
 	review.Warnings = append(review.Warnings, release.PortWarnings()...)
+	review.Warnings = append(review.Warnings, a.AddressWarnings()...)
 	out.Volumes, out.Warnings = review.Volumes, review.WarningsExcept(in.Acknowledge)
 	if isNew {
 		r.addRelease(v, w, a, release, actor)
@@ -162,7 +167,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 		out.Release.Settings = release.Settings
 		w.Release(out.Release, "deployed again")
 	}
-	if len(out.Changes) > 0 || !sameJSON(before.Requested, a.Requested) {
+	if len(out.Changes) > 0 || a.Address != before.Address || !sameJSON(before.Requested, a.Requested) {
 		r.WriteChangedApp(w, a, "its settings were changed")
 	}
 	return out, nil
@@ -228,7 +233,7 @@ func (r *Area) merge(
 		a.Replicas = 1
 	}
 	a.Requested, a.Rollout = requested, requested.For(release)
-	return release, cmp.Or(requested.Check(release), r.checkRelease(v, release))
+	return release, cmp.Or(requested.Check(release), projects.CheckNames(v, a, release), r.checkRelease(v, release))
 }
 
 // checkRelease refuses a release whose replicas could never be launched.

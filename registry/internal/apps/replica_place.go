@@ -256,6 +256,9 @@ func (r *Area) NewReplica(
 	i.CPUReservation, i.MemReservationMB = release.CPUReservation, release.MemReservationMB
 	s.OwnsInstance, s.FixedPort = true, s.RequestsFixedPort()
 	s.Replica = &model.Replica{AppID: release.AppID, Release: release.Number, Number: number}
+	if a := v.App(release.AppID); a != nil {
+		i.AppPath = core.AppPath(a)
+	}
 	if i.ImageDigest = release.ImageDigest; release.Leased() && number > 0 {
 		i.Lease = r.heartbeats.LeaseTerm()
 	}

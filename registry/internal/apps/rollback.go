@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -54,7 +55,7 @@ func (r *Area) RollbackApp(ctx context.Context, in model.RollbackAppInput) (*Dep
 			return nil, model.Errorf(model.Conflict,
 				"the uploaded files of release %d are no longer on the server: deploy them again", number)
 		}
-		if err := imageGone(v, release); err != nil {
+		if err := cmp.Or(imageGone(v, release), projects.CheckNames(v, a, release)); err != nil {
 			return nil, err
 		}
 		release = release.Clone()

@@ -23,6 +23,7 @@ func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 			w.ForgetRelease(release, "its app was removed")
 		}
 		w.ForgetApp(o.app, "its last replica is gone")
+		r.network.FreeAppAddress(w, o.app)
 		return
 	}
 	a := o.app.Clone()

@@ -62,7 +62,7 @@ func NeedOf(v View, i *model.Instance, services ...*model.Service) scheduler.Ask
 	a := RequestedSize(i)
 	services = append(services, v.ServicesOf(i.ID)...)
 	a.Mounts.HostPaths = append(a.Mounts.HostPaths, devicesOf(services)...)
-	features, portTaken := core.RequiredFeatures(i, services...), v.PortTaken(services)
+	features, portTaken := core.PlacementFeatures(v, i, services...), v.PortTaken(services)
 	digest, architectures := catalog.PinnedImage(v, i)
 	a.Refuse = func(n *model.Node) string {
 		reason := cmp.Or(core.MissingFeature(n, features), catalog.WhyUnfit(n, architectures),
@@ -185,5 +185,5 @@ func (r *Area) PlacePending(b *state.Batch) {
 func needKey(v View, i *model.Instance) string {
 	services := v.ServicesOf(i.ID)
 	// fmt prints maps in sorted order.
-	return fmt.Sprint(RequestedSize(i), v.PortsOf(i.ID), core.RequiredFeatures(i, services...), devicesOf(services))
+	return fmt.Sprint(RequestedSize(i), v.PortsOf(i.ID), core.PlacementFeatures(v, i, services...), devicesOf(services))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/discovery"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/series"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -21,6 +22,7 @@ type (
 // Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
 type Area struct {
 	*core.Core
+	network    *network.Area
 	volumes    *volumes.Area
 	heartbeats *heartbeats.Area
 	catalog    *catalog.Area
@@ -39,6 +41,7 @@ type Area struct {
 
 // Areas are the other areas that this one calls.
 type Areas struct {
+	Network    *network.Area
 	Volumes    *volumes.Area
 	Heartbeats *heartbeats.Area
 	Catalog    *catalog.Area
@@ -50,6 +53,7 @@ type Areas struct {
 func New(c *core.Core, uses Areas) *Area {
 	r := &Area{
 		Core:       c,
+		network:    uses.Network,
 		volumes:    uses.Volumes,
 		heartbeats: uses.Heartbeats,
 		catalog:    uses.Catalog,

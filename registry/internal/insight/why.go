@@ -177,7 +177,11 @@ func (f facts) WarningsOf(a *model.App) []model.Warning {
 	v := f.v
 	// The change log, from which the past is read, does not have the acknowledgements.
 	if release := v.Release(a.ID, a.TargetRelease); release != nil && f.past == nil {
-		return append(volumes.ReviewChange(v, a, a, release).Warnings, release.PortWarnings()...)
+		warnings := append(volumes.ReviewChange(v, a, a, release).Warnings, release.PortWarnings()...)
+		if a.Address == "" && f.network.AppAddresses(v).Take(a.ID) == "" {
+			warnings = append(warnings, a.AddressWarnings()...)
+		}
+		return warnings
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 )
 
@@ -61,6 +62,10 @@ func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
 	if i.Isolated {
 		addr = ""
 	}
+	project, app := core.OwnerOf(v, i)
+	if s := core.ReplicaIn(v, i); s == nil || s.Replica.Number == 0 {
+		app = ""
+	}
 	return &model.Assignment{
 		ID: i.ID, Generation: i.Generation, Machine: i.Machine, Desired: i.Desired,
 		Ended: i.Desired == model.WantRunning &&
@@ -70,7 +75,7 @@ func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
 		Entrypoint: i.Entrypoint, Capabilities: i.AddedCapabilities, Lease: i.Lease,
 		Idle:  slices.ContainsFunc(services, func(s *model.Service) bool { return s.OwnsInstance }),
 		Drain: fleet.DrainTimeLeft(i.DrainUntil, longest, now), Services: serviceAssignments(v, services, now),
-		Runtime: runtime, StartsOffline: startsOffline(v, i, services),
+		Runtime: runtime, StartsOffline: startsOffline(v, i, services), Project: project, App: app,
 	}
 }
 

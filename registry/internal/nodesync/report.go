@@ -141,7 +141,7 @@ func (r *Area) ignore(n *model.Node, m *model.InstanceReportInput, why string) {
 func (r *Area) foundOn(n *model.Node, m *model.InstanceReportInput, id model.InstanceID) *model.Instance {
 	reservation := r.recordedReservation(m)
 	return &model.Instance{
-		ID: id, Name: reportedName(m), NodeUID: n.UID, Machine: m.Machine,
+		ID: id, Name: reportedName(m), NodeUID: n.UID, Machine: m.Machine, AppPath: r.recordedApp(m),
 		Type: model.TypeFor(m.CPULimit, m.MemLimitMB), CPULimit: m.CPULimit, MemLimitMB: m.MemLimitMB,
 		CPUReservation: reservation.CPUPercent, MemReservationMB: reservation.MemoryMB,
 		BaseImage: m.BaseImage, ImageDigest: m.ImageDigest,

@@ -24,18 +24,22 @@ type serviceRecord struct {
 	Service      model.DeployServiceInput `json:"service"`
 	// Reservation is set where the instance reserves less than its limits.
 	Reservation model.Reservation `json:"reservation,omitzero"`
+	// AppPath keeps a found instance in its project, and so behind its filter.
+	AppPath string `json:"appPath,omitempty"`
 }
 
 // recordOf returns the record of a service. Validation ensures that it fits into model.MaxRecordBytes.
 func recordOf(v View, s *model.Service) string {
 	restart, drain := s.Restart, s.DrainFor
 	var reservation model.Reservation
+	var appPath string
 	if i := v.AnyInstance(s.InstanceID); i != nil {
 		reservation = model.Reservation{CPUPercent: i.CPUReservation, MemoryMB: i.MemReservationMB}
+		appPath = i.AppPath
 	}
 	text, _ := json.Marshal(serviceRecord{
 		Epoch: v.Meta().Lineage.Label(s.DesiredRevision), Desired: s.Desired, OwnsInstance: s.OwnsInstance,
-		Announced: s.Announced, EnvNames: s.EnvNames, Reservation: reservation,
+		Announced: s.Announced, EnvNames: s.EnvNames, Reservation: reservation, AppPath: appPath,
 		Service: model.DeployServiceInput{
 			Name: s.Name, DeployURL: s.DeployURL, SHA256: s.SHA256, Command: s.Command, User: s.User, Dir: s.Dir,
 			Port: s.Port, Publish: s.Publish, Checks: s.Checks, StopSignal: s.StopSignal,
@@ -115,4 +119,16 @@ func (r *Area) recordedReservation(m *model.InstanceReportInput) (out model.Rese
 		}
 	}
 	return out
+}
+
+// recordedApp returns the path of the app in the records of a machine's services, or "".
+func (r *Area) recordedApp(m *model.InstanceReportInput) string {
+	invalid := func(name string) bool { return model.CheckProjectName("appPath", name) != nil }
+	for _, s := range m.Services {
+		record := r.parseRecord(s.Record, m.ID)
+		if record != nil && !slices.ContainsFunc(strings.SplitN(record.AppPath, "/", 2), invalid) {
+			return record.AppPath
+		}
+	}
+	return ""
 }

@@ -101,6 +101,13 @@ func (k Kind[T]) From(v View, key string) iter.Seq2[string, *T] {
 	}
 }
 
+// Walk walks the objects as the first events of a subscription.
+func (k Kind[T]) Walk(v View) Walk {
+	all := objects(model.ChangeKind(k))
+	all.status = func(*model.Object) (string, string) { return "", "" }
+	return all.walk(v, byID, func(o *model.Object) bool { return v.Scope.All() && o.Kind == all.log })
+}
+
 // Changed returns the object of a change, or nil if the change is of another kind.
 func (k Kind[T]) Changed(c *model.Change) *T {
 	if c.Kind != model.ChangeKind(k) {

@@ -1,0 +1,206 @@
+package agent
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/directory"
+	"github.com/muster-cloud/muster/model"
+)
+
+const (
+	directoryName = "directory.jsonl"
+	// directoryRetry is the longest pause after a failure. Rollouts continue meanwhile, so it is shorter than a drain.
+	directoryRetry = time.Second
+	// directoryWait limits the time that a launch waits for the record of its instance.
+	directoryWait = 3 * time.Second
+)
+
+// directorySource is a Registry that streams the directory.
+type directorySource interface {
+	FollowDirectory(ctx context.Context, uid model.NodeUID, incarnation int64, known string, each func([]byte) error) error
+}
+
+// directoryConsumer is a Router or a Driver that needs the directory. Its first update is complete, and so is the first
+// one after an error. Calls do not overlap.
+type directoryConsumer interface {
+	ApplyDirectory(ctx context.Context, node string, u *directory.Update) error
+}
+
+// directoryCopy is the node's copy of the directory.
+type directoryCopy struct {
+	consumers     []directoryConsumer
+	due, retryDue signal
+
+	mu       sync.Mutex
+	records  *directory.Directory // nil: the node has never had any
+	journal  directory.Journal    // its owner is the uid of the node
+	upToDate map[int]bool         // by the index of the consumer
+	changed  chan struct{}        // closed when the consumers have got the next update
+}
+
+func newDirectoryCopy(o Options) *directoryCopy {
+	c := &directoryCopy{due: newSignal(), retryDue: newSignal(), upToDate: map[int]bool{}, changed: make(chan struct{})}
+	c.journal.Path = filepath.Join(o.StateDir, directoryName)
+	for _, part := range []any{o.Router, o.Driver} {
+		if consumer, ok := part.(directoryConsumer); ok {
+			c.consumers = append(c.consumers, consumer)
+		}
+	}
+	return c
+}
+
+// loadDirectory applies the stored copy, so that instances have their names and their filter without a server.
+func (a *Agent) loadDirectory(ctx context.Context) {
+	c := a.directory
+	is, _ := a.identity()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.journal.Owner = string(is.UID)
+	var err error
+	if c.records, err = c.journal.Load(); err != nil {
+		a.o.Logger.Warn("the stored directory is damaged; waiting for the server's", "file", c.journal.Path, "err", err)
+	}
+	if c.records != nil {
+		a.passOnDirectory(ctx, &directory.Update{}, nil)
+	}
+}
+
+// followDirectory receives updates until ctx ends. It leaves errors that concern the whole agent to the heartbeats.
+func (a *Agent) followDirectory(ctx context.Context) error {
+	source, ok := a.o.Registry.(directorySource)
+	if !ok || len(a.directory.consumers) == 0 || !a.directory.due.wait(ctx) {
+		return nil
+	}
+	for {
+		pause := directoryRetry
+		if a.isRegistered() {
+			err := a.receiveDirectory(ctx, source)
+			a.o.Logger.Debug("the stream of the directory has ended", "node", a.o.ID, "err", err)
+			if model.CodeOf(err) != model.Unavailable { // such as from a server that has no directory
+				pause = a.interval()
+			}
+		}
+		if !sleep(ctx, time.Duration(float64(pause)*(1+a.o.Random())/2), a.directory.due) {
+			return nil
+		}
+	}
+}
+
+// receiveDirectory handles one connection. It ends it when the node registers again, perhaps from another address.
+func (a *Agent) receiveDirectory(ctx context.Context, source directorySource) error {
+	is, _ := a.identity()
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	connected, hangUp := context.WithCancel(ctx)
+	defer hangUp()
+	watching.Go(func() {
+		if a.directory.due.wait(connected) {
+			hangUp()
+			a.directory.due.raise()
+		}
+	})
+	return source.FollowDirectory(connected, is.UID, is.Incarnation, a.directory.digest(is.UID), func(text []byte) error {
+		u, err := directory.Decode(text)
+		if err == nil {
+			a.updateDirectory(ctx, is.UID, u)
+		}
+		return err
+	})
+}
+
+func (c *directoryCopy) digest(node model.NodeUID) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.records == nil || c.journal.Owner != string(node) {
+		return ""
+	}
+	return directory.Digest(c.records.Snapshot().Encode())
+}
+
+// updateDirectory stores an update before it passes it on, so that the next agent does not go back behind it.
+func (a *Agent) updateDirectory(ctx context.Context, node model.NodeUID, u *directory.Update) {
+	c := a.directory
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.records == nil || c.journal.Owner != string(node) {
+		c.records = &directory.Directory{}
+		c.journal = directory.Journal{Path: c.journal.Path, Owner: string(node)}
+		clear(c.upToDate)
+	}
+	u = c.records.Difference(u)
+	changesFilter := slices.ContainsFunc(u.Members, func(m *directory.Member) bool {
+		before := c.records.Member(m.ID)
+		return m.Closed && m.Node == string(node) && (before == nil || !slices.Equal(before.Accepts, m.Accepts))
+	})
+	c.records.Apply(u)
+	a.passOnDirectory(ctx, u, c.journal.Store(c.records, u, changesFilter))
+}
+
+// passOnDirectory brings the consumers up to date, and reports their errors and that of the journal. The caller holds
+// the lock of the copy.
+func (a *Agent) passOnDirectory(ctx context.Context, u *directory.Update, failure error) {
+	c := a.directory
+	for k, consumer := range c.consumers {
+		var err error
+		if !c.upToDate[k] {
+			err = consumer.ApplyDirectory(ctx, c.journal.Owner, c.records.Snapshot())
+		} else if u.Len() > 0 {
+			err = consumer.ApplyDirectory(ctx, c.journal.Owner, u)
+		}
+		c.upToDate[k] = err == nil
+		if err != nil {
+			failure = err
+		}
+	}
+	close(c.changed)
+	c.changed = make(chan struct{})
+	if failure == nil {
+		a.setConditions("directory", nil)
+		return
+	}
+	c.retryDue.raise()
+	a.setConditions("directory", []model.NodeConditionInput{{
+		Code:    model.DirectoryNotApplied,
+		Message: "names, addresses of apps or the filter are out of date: " + model.Printable(failure.Error(), 300),
+		Fix:     "muster doctor",
+	}})
+}
+
+// retryDirectory repeats what has failed, also while no updates arrive.
+func (a *Agent) retryDirectory(ctx context.Context) error {
+	c := a.directory
+	for c.retryDue.wait(ctx) && sleep(ctx, directoryRetry, nil) {
+		c.mu.Lock()
+		nothing := &directory.Update{}
+		a.passOnDirectory(ctx, nothing, c.journal.Store(c.records, nothing, false))
+		c.mu.Unlock()
+	}
+	return nil
+}
+
+// awaitDirectory waits for a short time until the consumers know an instance, so that its first connections work.
+func (a *Agent) awaitDirectory(ctx context.Context, w *model.Assignment) {
+	c := a.directory
+	if len(c.consumers) == 0 || w.Project == "" || w.Addr == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, directoryWait)
+	defer cancel()
+	for ctx.Err() == nil {
+		c.mu.Lock()
+		known := c.records != nil && c.records.Machine(w.Machine) != nil
+		changed := c.changed
+		c.mu.Unlock()
+		if known {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}

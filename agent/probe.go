@@ -1,0 +1,102 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
+)
+
+const (
+	probeTime = 4 * time.Second
+	// probeAddresses limits the addresses in the result of a probe.
+	probeAddresses = 16
+	// nameServer is the address of muster's name server within each instance.
+	nameServer = "127.0.0.11"
+)
+
+// prober is a driver that can look at the network from inside a machine.
+type prober interface {
+	driver.Dialer
+	driver.Listeners
+}
+
+// answerProbe examines one link of a connection. model.ProbeRequest describes the results.
+func (a *Agent) answerProbe(ctx context.Context, request model.ProbeRequest) model.AgentAnswerInput {
+	probe := map[model.LinkKind]func(context.Context, prober, model.ProbeRequest) (string, error){
+		model.LinkName:     probeName,
+		model.LinkRoute:    probeRoute,
+		model.LinkListener: probeListeners,
+	}[request.Kind]
+	machines, able := a.o.Driver.(prober)
+	if !able || probe == nil {
+		return unanswered(model.Invalid, "this node cannot examine connections")
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTime)
+	defer cancel()
+	result, err := probe(ctx, machines, request)
+	if err != nil {
+		return unanswered(model.Unavailable, model.Printable(err.Error(), 300))
+	}
+	return model.AgentAnswerInput{Message: result}
+}
+
+func probeName(ctx context.Context, machines prober, request model.ProbeRequest) (string, error) {
+	resolver := net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return machines.DialMachine(ctx, request.Machine, network, nameServer+":53")
+	}}
+	found, err := resolver.LookupNetIP(ctx, "ip4", request.Target+".")
+	if failure, ok := errors.AsType[*net.DNSError](err); ok && !failure.IsNotFound {
+		return model.ProbeNoAnswer, nil
+	}
+	return joinAddresses(found), nil
+}
+
+func probeRoute(ctx context.Context, machines prober, request model.ProbeRequest) (string, error) {
+	conn, err := machines.DialMachine(ctx, request.Machine, "tcp", request.Target)
+	_, ofNetwork := errors.AsType[*net.OpError](err)
+	switch {
+	case err == nil:
+		return model.ProbeConnected, conn.Close()
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return model.ProbeRefused, nil
+	case ofNetwork, ctx.Err() != nil:
+		return model.ProbeNoAnswer, nil
+	}
+	return "", err
+}
+
+func probeListeners(ctx context.Context, machines prober, request model.ProbeRequest) (string, error) {
+	target, err := netip.ParseAddrPort(request.Target)
+	if err != nil {
+		return "", err
+	}
+	all, err := machines.Listeners(ctx, request.Machine)
+	slices.SortFunc(all, netip.AddrPort.Compare)
+	var wanted, others []netip.AddrPort
+	for _, at := range slices.Compact(all) {
+		switch {
+		case at.Addr().String() == nameServer:
+		case at.Port() == target.Port():
+			wanted = append(wanted, at)
+		default:
+			others = append(others, at)
+		}
+	}
+	return joinAddresses(append(wanted, others...)), err
+}
+
+func joinAddresses[A interface{ String() string }](all []A) string {
+	var texts []string
+	for _, a := range all[:min(len(all), probeAddresses)] {
+		texts = append(texts, a.String())
+	}
+	return strings.Join(texts, " ")
+}

@@ -1,0 +1,2 @@
+// Package project has the commands that show projects and decide who may connect to them.
+package project

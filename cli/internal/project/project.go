@@ -1,0 +1,156 @@
+package project
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+const closeLong = `Close a project: its instances accept connections only from apps in the same network of the
+project, and from the callers that muster project allow has named. Nodes, other hosts and
+published ports still get through, and open connections continue. Nothing is restarted.
+A project can be closed before its first app is deployed.`
+
+const allowLong = `Let other projects or single apps connect to all apps of a project while it is closed.
+A caller is PROJECT or PROJECT/APP, and need not exist yet. It uses full names, such as
+db.shop.internal. Services and instances outside of apps belong to the project main.`
+
+// Command returns `muster project`.
+func Command(cli *kit.CLI) *cobra.Command {
+	closing := verbCommand(cli, "close", "Refuse connections from other projects", (*client.Client).CloseProject)
+	closing.Long = closeLong
+	return kit.NewGroup("project", "Projects: apps that find each other by name, and who may connect to them",
+		listCommand(cli),
+		verbCommand(cli, "show", "Show the names and networks of a project, and who gets in", (*client.Client).Project),
+		closing,
+		verbCommand(cli, "open", "Accept connections from every instance again", (*client.Client).OpenProject),
+		allowCommand(cli))
+}
+
+func listCommand(cli *kit.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use:   "list",
+		Short: "List projects",
+		Args:  kit.ExactArgs(0, "no arguments"),
+		RunE: func(c *cobra.Command, _ []string) error {
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
+			all, err := kit.Collect(api.AllProjects(c.Context()))
+			if err != nil {
+				return err
+			}
+			return cli.PrintResult(all, func(w io.Writer) {
+				t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2}}
+				t.AddRow("NAME", "ACCESS", "APPS", "ALLOWED")
+				for _, p := range all {
+					t.AddRow(p.Name, access(p), strconv.Itoa(len(p.Apps)), strings.Join(p.Allowed, ", "))
+				}
+				t.Print(w)
+			})
+		},
+	}
+}
+
+type projectCall func(api *client.Client, ctx context.Context, name string) (*client.Project, error)
+
+// verbCommand returns a command that makes one call and shows the project.
+func verbCommand(cli *kit.CLI, verb, short string, call projectCall) *cobra.Command {
+	return &cobra.Command{
+		Use:   verb + " PROJECT",
+		Short: short,
+		Args:  kit.ExactArgs(1, "the name of a project"),
+		RunE: func(c *cobra.Command, args []string) error {
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
+			p, err := call(api, c.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return cli.PrintResult(p, func(w io.Writer) { printProject(cli, w, p) })
+		},
+	}
+}
+
+func allowCommand(cli *kit.CLI) *cobra.Command {
+	var remove bool
+	c := &cobra.Command{
+		Use:     "allow PROJECT CALLER...",
+		Short:   "Let other projects or apps connect to a closed project",
+		Long:    allowLong,
+		Example: "  muster project allow shop monitoring blog/web\n  muster project allow shop blog/web --remove",
+		Args:    kit.MinimumArgs(2, "a project, and the projects or apps that may connect to it"),
+		RunE: func(c *cobra.Command, args []string) error {
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
+			in := model.AllowProjectInput{Name: args[0], Add: args[1:]}
+			if remove {
+				in = model.AllowProjectInput{Name: args[0], Remove: args[1:]}
+			}
+			p, err := api.AllowProject(c.Context(), in)
+			if err != nil {
+				return err
+			}
+			if !p.Closed {
+				cli.Notify("%s is open to every instance; the list applies after muster project close %[1]s", p.Name)
+			}
+			return cli.PrintResult(p, func(w io.Writer) { printProject(cli, w, p) })
+		},
+	}
+	c.Flags().BoolVar(&remove, "remove", false, "remove the callers from the list instead")
+	return c
+}
+
+func access(p *client.Project) string {
+	if p.Closed {
+		return "closed"
+	}
+	return "open"
+}
+
+func printProject(cli *kit.CLI, w io.Writer, p *client.Project) {
+	callers := []string{"every instance of the cluster"}
+	if p.Closed {
+		callers = append([]string{"its own apps, within their networks"}, p.Allowed...)
+	}
+	_, _ = fmt.Fprintf(w, "%s is %s. It accepts connections from:\n", p.Name, access(p))
+	for _, caller := range append(callers, p.Exceptions...) {
+		_, _ = fmt.Fprintln(w, "  "+output.OneLine(caller))
+	}
+	if !p.Closed && len(p.Allowed) > 0 {
+		_, _ = fmt.Fprintf(w, "Once closed, it allows %s.\n", strings.Join(p.Allowed, ", "))
+	}
+	_, _ = fmt.Fprintln(w)
+	if len(p.Apps) == 0 {
+		_, _ = fmt.Fprintln(w, "It has no apps.")
+		return
+	}
+	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2}}
+	t.AddRow("APP", "FULL NAME", "ADDRESS", "NETWORKS")
+	for _, a := range p.Apps {
+		var networks []string
+		for _, n := range p.Networks {
+			if slices.Contains(n.Apps, a.Name) {
+				networks = append(networks, n.Name)
+			}
+		}
+		t.AddRow(a.Name, a.DomainName, cmp.Or(a.Address, "none"), strings.Join(networks, ", "))
+	}
+	t.Print(w)
+}

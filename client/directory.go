@@ -1,0 +1,35 @@
+package client
+
+import (
+	"context"
+	"errors"
+
+	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
+)
+
+// FollowDirectory passes each encoded update of the directory to each, for a node's agent. known is the digest of the
+// node's copy, or empty. It returns the first error of each, and UNAVAILABLE if the connection fails.
+func (c *Client) FollowDirectory(
+	ctx context.Context, uid model.NodeUID, incarnation int64, known string, each func([]byte) error,
+) error {
+	variables := map[string]any{"uid": uid, "incarnation": incarnation, "known": known}
+	what := operation{"Directory", operations.Directory_Operation, variables, ""}
+	var update []byte
+	err := pull(ctx, c, what, func(part *model.DirectoryPart) error {
+		update = append(update, part.Data...)
+		if part.More {
+			return nil
+		}
+		whole := update
+		update = nil
+		return each(whole)
+	})
+	if loss, ok := errors.AsType[*lostError](err); ok {
+		return loss.err
+	}
+	if err == nil {
+		return model.Errorf(model.Unavailable, "%s ended the stream of the directory", c.address())
+	}
+	return err
+}

@@ -1,0 +1,93 @@
+package graph
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+type (
+	projectResolver       struct{ *Resolver }
+	projectChangeResolver struct{ *Resolver }
+)
+
+// Project returns the resolvers of a project's computed fields.
+func (r *Resolver) Project() generated.ProjectResolver { return &projectResolver{r} }
+
+// ProjectChange returns the resolver of a change's project.
+func (r *Resolver) ProjectChange() generated.ProjectChangeResolver { return &projectChangeResolver{r} }
+
+func (r *queryResolver) Project(ctx context.Context, name string) (*model.Project, error) {
+	return r.registry.Projects().Get(ctx, name), nil
+}
+
+func (r *queryResolver) Projects(ctx context.Context, first *int, after *string) (*model.ProjectConnection, error) {
+	return r.registry.Projects().List(ctx, model.PageInput{First: first, After: after})
+}
+
+func (r *queryResolver) Reach(ctx context.Context, from, to string) (*model.Reach, error) {
+	return r.registry.Traffic().Reach(ctx, from, to)
+}
+
+func (r *projectResolver) Apps(_ context.Context, p *model.Project) ([]*model.App, error) {
+	return r.registry.Projects().Apps(p), nil
+}
+
+func (r *projectResolver) Networks(_ context.Context, p *model.Project) ([]*model.ProjectNetwork, error) {
+	return r.registry.Projects().Networks(p), nil
+}
+
+func (r *projectResolver) Exceptions(_ context.Context, p *model.Project) ([]string, error) {
+	return r.registry.Projects().Exceptions(p), nil
+}
+
+func (r *projectChangeResolver) Project(_ context.Context, e *model.Event) (*model.Project, error) {
+	return r.registry.Projects().Changed(e.Change), nil
+}
+
+func (r *mutationResolver) CloseProject(
+	ctx context.Context, input generated.CloseProjectInput,
+) (*generated.CloseProjectPayload, error) {
+	p, revision, err := r.registry.Projects().Close(ctx, input.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.CloseProjectPayload{Project: p, Revision: revision}, nil
+}
+
+func (r *mutationResolver) OpenProject(
+	ctx context.Context, input generated.OpenProjectInput,
+) (*generated.OpenProjectPayload, error) {
+	p, revision, err := r.registry.Projects().Open(ctx, input.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.OpenProjectPayload{Project: p, Revision: revision}, nil
+}
+
+func (r *mutationResolver) AllowProject(
+	ctx context.Context, input model.AllowProjectInput,
+) (*generated.AllowProjectPayload, error) {
+	p, revision, err := r.registry.Projects().Allow(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.AllowProjectPayload{Project: p, Revision: revision}, nil
+}
+
+func (r *subscriptionResolver) ProjectChanges(
+	ctx context.Context, _ *model.Cursor, _ *bool,
+) (<-chan *model.Event, error) {
+	return r.registry.Projects().Watch(ctx, watch.Request{})
+}
+
+func (r *subscriptionResolver) Directory(
+	ctx context.Context, uid string, incarnation int64, known string,
+) (<-chan *model.DirectoryPart, error) {
+	return transport.Produce(ctx, func(ctx context.Context, yield func(*model.DirectoryPart) error) error {
+		return r.registry.Traffic().ServeNode(ctx, model.NodeUID(uid), incarnation, known, yield)
+	}), nil
+}

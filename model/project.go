@@ -1,0 +1,93 @@
+package model
+
+import (
+	"regexp"
+	"strings"
+)
+
+const (
+	// DefaultNetwork is the network of apps and services that name none.
+	DefaultNetwork = "default"
+	// MaxAllowed is the maximum length of Project.Allowed.
+	MaxAllowed = 128
+)
+
+// Project has the settings of a project. One without stored settings is open. All names are in lower case.
+type Project struct {
+	Name string `json:"name"`
+	// Closed reports that its instances accept connections only from their own networks and from Allowed.
+	Closed bool `json:"closed"`
+	// Allowed lists other projects as PROJECT, and single apps as PROJECT/APP. It is sorted.
+	Allowed []string `json:"allowed"`
+}
+
+// ProjectNetwork is a network of a project, with the names of its apps.
+type ProjectNetwork struct {
+	Name string   `json:"name"`
+	Apps []string `json:"apps"`
+}
+
+// ProjectEdge is a project with its cursor.
+type ProjectEdge struct {
+	Cursor string
+	Node   *Project
+}
+
+// ProjectConnection is a page of projects.
+type ProjectConnection struct {
+	Edges      []*ProjectEdge
+	PageInfo   *PageInfo
+	TotalCount int
+}
+
+// AllowProjectInput changes who may connect to a project while it is closed.
+type AllowProjectInput struct {
+	Name   string   `json:"name"`
+	Add    []string `json:"add,omitzero"`
+	Remove []string `json:"remove,omitzero"`
+}
+
+// Validate refuses invalid names.
+func (in *AllowProjectInput) Validate() error {
+	return first(CheckProjectName("name", in.Name), in.checkCallers("add", in.Add), in.checkCallers("remove", in.Remove))
+}
+
+func (in *AllowProjectInput) checkCallers(field string, callers []string) error {
+	if len(callers) > MaxAllowed {
+		return InvalidField(field, "there are %d, at most %d are allowed", len(callers), MaxAllowed)
+	}
+	for _, caller := range callers {
+		project, app, isApp := strings.Cut(caller, "/")
+		if CheckProjectName(field, project) != nil || isApp && checkAppName(field, app) != nil {
+			return InvalidField(field, "%.80q is not a project or an app; use PROJECT or PROJECT/APP", caller)
+		}
+		if strings.EqualFold(project, in.Name) {
+			return InvalidField(field, "%q is in the project itself, where apps connect if they share a network", caller)
+		}
+	}
+	return nil
+}
+
+// CheckProjectName refuses text that cannot be the name of a project.
+func CheckProjectName(field, name string) error {
+	if checkAppName("project", name) != nil {
+		return InvalidField(field, "%.80q is not the name of a project; use at most %d letters, digits, hyphens and "+
+			"underscores", name, MaxAppNameBytes)
+	}
+	return nil
+}
+
+var (
+	aliasPattern   = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$`)
+	networkPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
+)
+
+// parseName returns a parser for checkEntries that accepts the names of a pattern, whatever their case.
+func parseName(pattern *regexp.Regexp) func(string) (string, error) {
+	return func(name string) (string, error) {
+		if !pattern.MatchString(name) {
+			return "", Errorf(Invalid, "%.80q is not a name; use up to 63 letters, digits, hyphens and underscores", name)
+		}
+		return strings.ToLower(name), nil
+	}
+}

@@ -1,0 +1,38 @@
+package core
+
+import (
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Projects has the settings of projects, by their names in lower case.
+const Projects = state.Kind[model.Project](model.KindProject)
+
+// OwnerOf returns the project of an instance, and the name of the app that it was launched for or "". Both are in
+// lower case.
+func OwnerOf(v View, i *model.Instance) (project, app string) {
+	path := i.AppPath
+	if path == "" {
+		if s := ReplicaIn(v, i); s != nil && v.App(s.Replica.AppID) != nil {
+			path = AppPath(v.App(s.Replica.AppID))
+		}
+	}
+	path = strings.ToLower(path)
+	if project, app, ok := strings.Cut(path, "/"); ok {
+		return project, app
+	}
+	return model.DefaultProject, path
+}
+
+// PlacementFeatures returns RequiredFeatures, and what the project of the instance requires.
+func PlacementFeatures(v View, i *model.Instance, services ...*model.Service) []string {
+	features := RequiredFeatures(i, services...)
+	v.Scope = state.Scope{} // it also applies to callers who cannot see the project
+	name, _ := OwnerOf(v, i)
+	if p := Projects.Get(v, name); p != nil && p.Closed {
+		features = append(features, model.FeatureFilter)
+	}
+	return features
+}

@@ -1,0 +1,165 @@
+package projects
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// View is a short name for the parameter of mutations.
+type View = state.View
+
+// Area is this part of the registry. Its methods are safe for concurrent use.
+type Area struct{ core *core.Core }
+
+// New returns the area.
+func New(c *core.Core) *Area { return &Area{c} }
+
+const edgePrefix = "project:"
+
+// settingsOf returns the stored settings of a project, or those of an open one.
+func settingsOf(v View, name string) *model.Project {
+	name = strings.ToLower(name)
+	if p := core.Projects.Get(v, name); p != nil {
+		return p
+	}
+	return &model.Project{Name: name, Allowed: []string{}}
+}
+
+func appsOf(v View, project string) []*model.App {
+	within := func(a *model.App) bool { return strings.EqualFold(a.Project, project) }
+	return slices.AppendSeq([]*model.App{}, state.Where(v.Apps(), within))
+}
+
+// projectNames returns the names of the default project and of those with apps or settings, sorted.
+func projectNames(v View) []string {
+	if !v.Scope.All() {
+		return nil
+	}
+	names := []string{model.DefaultProject}
+	for a := range v.Apps() {
+		names = append(names, a.Project)
+	}
+	for name := range core.Projects.From(v, "") {
+		names = append(names, name)
+	}
+	return normalized(names)
+}
+
+// Get returns a project, or nil if it has neither apps nor settings.
+func (r *Area) Get(ctx context.Context, name string) *model.Project {
+	v := r.core.ViewFor(ctx)
+	if !slices.Contains(projectNames(v), strings.ToLower(name)) {
+		return nil
+	}
+	return settingsOf(v, name)
+}
+
+// List returns a page of the projects, sorted by name.
+func (r *Area) List(ctx context.Context, page model.PageInput) (*model.ProjectConnection, error) {
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, err
+	}
+	after, err := core.ParseNamedCursor(page.After, edgePrefix, func(string) bool { return false })
+	if err != nil {
+		return nil, err
+	}
+	v := r.core.ViewFor(ctx)
+	all := projectNames(v)
+	rest := state.Where(slices.Values(all), func(name string) bool { return name > after })
+	names, info := core.TakePage(rest, limit, after, func(name string) string { return edgePrefix + name })
+	c := &model.ProjectConnection{Edges: []*model.ProjectEdge{}, PageInfo: info, TotalCount: len(all)}
+	for _, name := range names {
+		edge := &model.ProjectEdge{Cursor: core.EdgeCursor(edgePrefix + name), Node: settingsOf(v, name)}
+		c.Edges = append(c.Edges, edge)
+	}
+	return c, nil
+}
+
+// Apps returns the apps of a project, oldest first.
+func (r *Area) Apps(p *model.Project) []*model.App { return appsOf(r.core.View(), p.Name) }
+
+// Networks returns the networks of a project's apps, sorted by name.
+func (r *Area) Networks(p *model.Project) []*model.ProjectNetwork {
+	v := r.core.View()
+	members := map[string][]string{}
+	for _, a := range appsOf(v, p.Name) {
+		_, networks := NamesOf(v, a)
+		for _, name := range networks {
+			members[name] = append(members[name], a.Name)
+		}
+	}
+	all := []*model.ProjectNetwork{}
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		all = append(all, &model.ProjectNetwork{Name: name, Apps: members[name]})
+	}
+	return all
+}
+
+// Exceptions describes the ways into a project that the filter leaves open.
+func (r *Area) Exceptions(p *model.Project) []string {
+	v := r.core.View()
+	var found []string
+	for _, i := range instancesOf(v, p.Name) {
+		for _, s := range v.ServicesOf(i.ID) {
+			if s.Gone() {
+				continue
+			}
+			name := s.Name
+			if s.Replica != nil {
+				_, name = core.OwnerOf(v, i)
+			}
+			for _, port := range s.Ports() {
+				found = append(found, fmt.Sprintf("anyone who reaches the published port %s of %s", port, name))
+			}
+		}
+		if n := unfilteredNode(v, i); n != nil {
+			found = append(found, fmt.Sprintf("every instance, to those on %s: its agent has no filter", n.ID))
+		}
+	}
+	slices.Sort(found)
+	return append([]string{"the nodes, and other hosts with a route to instances"}, slices.Compact(found)...)
+}
+
+func instancesOf(v View, project string) []*model.Instance {
+	return slices.Collect(state.Where(v.Instances(), func(i *model.Instance) bool {
+		own, _ := core.OwnerOf(v, i)
+		return own == project && i.Status != model.Terminated
+	}))
+}
+
+// unfilteredNode returns the node of an instance if its agent has no filter, otherwise nil.
+func unfilteredNode(v View, i *model.Instance) *model.Node {
+	if n := v.NodeByUID(i.NodeUID); n != nil && n.Live() && !slices.Contains(n.Features, model.FeatureFilter) {
+		return n
+	}
+	return nil
+}
+
+// Watch streams the settings of projects.
+func (r *Area) Watch(ctx context.Context, q watch.Request) (<-chan *model.Event, error) {
+	scope := state.ScopeOf(ctx)
+	match := func(c *model.Change) (bool, bool) { return c.Kind == model.KindProject, c.Deleted }
+	present := func(v View) []state.Walk { return []state.Walk{core.Projects.Walk(v)} }
+	return r.core.Hub.Serve(ctx, watch.Spec{
+		Match:    r.core.ScopedMatch(scope, match),
+		Snapshot: r.core.ScopedSnapshot(scope, present),
+	}, q)
+}
+
+// Changed returns the project after a change, or nil for a change of another kind.
+func (r *Area) Changed(c *model.Change) *model.Project {
+	p := core.Projects.Changed(c)
+	if p != nil && c.Deleted {
+		return &model.Project{Name: p.Name, Allowed: []string{}}
+	}
+	return p
+}

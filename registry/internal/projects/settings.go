@@ -1,0 +1,92 @@
+package projects
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Close closes a project, which need not have apps yet. CONFLICT: a node could not protect one of its instances.
+func (r *Area) Close(ctx context.Context, name string) (*model.Project, int64, error) {
+	return r.changeSettings(ctx, name, "closed", func(v View, p *model.Project) error {
+		for _, i := range instancesOf(v, p.Name) {
+			if n := unfilteredNode(v, i); n != nil {
+				return model.Errorf(model.Conflict, "instance %s of %s is on node %s, and %s",
+					i.ID, p.Name, n.ID, core.MissingFeature(n, []string{model.FeatureFilter}))
+			}
+		}
+		p.Closed = true
+		return nil
+	})
+}
+
+// Open opens a project. NOT_FOUND: it has neither apps nor settings.
+func (r *Area) Open(ctx context.Context, name string) (*model.Project, int64, error) {
+	return r.changeSettings(ctx, name, "opened", func(v View, p *model.Project) error {
+		p.Closed = false
+		return requireProject(v, p.Name)
+	})
+}
+
+// Allow changes who may connect to a closed project. NOT_FOUND: it has neither apps nor settings, or a caller to remove
+// is not in its list.
+func (r *Area) Allow(ctx context.Context, in model.AllowProjectInput) (*model.Project, int64, error) {
+	if err := in.Validate(); err != nil {
+		return nil, 0, err
+	}
+	return r.changeSettings(ctx, in.Name, "its allowed callers were changed", func(v View, p *model.Project) error {
+		if err := requireProject(v, p.Name); err != nil {
+			return err
+		}
+		p.Allowed = append([]string{}, normalized(slices.Concat(p.Allowed, in.Add))...)
+		for _, caller := range normalized(in.Remove) {
+			k := slices.Index(p.Allowed, caller)
+			if k < 0 {
+				return model.Errorf(model.NotFound, "%s is not in the list of %s: see muster project show %[2]s",
+					caller, p.Name)
+			}
+			p.Allowed = slices.Delete(p.Allowed, k, k+1)
+		}
+		if len(p.Allowed) > model.MaxAllowed {
+			return model.InvalidField("add", "a project can allow %d callers; name projects instead of their apps",
+				model.MaxAllowed)
+		}
+		return nil
+	})
+}
+
+func requireProject(v View, name string) error {
+	if !slices.Contains(projectNames(v), name) {
+		return model.Errorf(model.NotFound, "there is no project %q: see muster project list", name)
+	}
+	return nil
+}
+
+// changeSettings commits what edit changes in a copy of the settings. Default settings are not stored.
+func (r *Area) changeSettings(
+	ctx context.Context, name, reason string, edit func(View, *model.Project) error,
+) (p *model.Project, revision int64, err error) {
+	if err := cmp.Or(core.RequireWholeCluster(ctx), model.CheckProjectName("name", name)); err != nil {
+		return nil, 0, err
+	}
+	revision, err = r.core.Mutate(ctx, func(v View, w *state.Writes) error {
+		before := settingsOf(v, name)
+		p = new(*before)
+		switch err := edit(v, p); {
+		case err != nil, p.Closed == before.Closed && slices.Equal(p.Allowed, before.Allowed):
+			return err
+		case !p.Closed && len(p.Allowed) == 0:
+			core.Projects.Delete(v, w, p.Name, reason)
+			return nil
+		}
+		return core.Projects.Put(w, p.Name, p, nil, reason)
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return p, revision, nil
+}

@@ -1,0 +1,47 @@
+package traffic
+
+import (
+	"context"
+	"time"
+
+	"github.com/muster-cloud/muster/registry/internal/agentcalls"
+	"github.com/muster-cloud/muster/registry/internal/controller"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/network"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// View is a short name for the parameter of mutations.
+type View = state.View
+
+// longestRest limits the time that a change waits for the next pass.
+const longestRest = 100 * time.Millisecond
+
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
+	core       *core.Core
+	network    *network.Area
+	agentcalls *agentcalls.Area
+
+	stream       stream
+	addressesDue chan struct{}
+}
+
+// New returns the area. It starts nothing.
+func New(c *core.Core, n *network.Area, calls *agentcalls.Area) *Area {
+	return &Area{
+		core:         c,
+		network:      n,
+		agentcalls:   calls,
+		stream:       stream{changed: make(chan struct{})},
+		addressesDue: make(chan struct{}, 1),
+	}
+}
+
+// Run keeps the directory and the addresses of apps up to date until ctx ends.
+func (r *Area) Run(ctx context.Context) error {
+	p := &publisher{Area: r}
+	return core.RunAll(ctx,
+		controller.Loop{Hub: r.core.Hub, Pass: p.publishChanges, LongestRest: longestRest}.Run,
+		controller.Loop{Wake: r.addressesDue, Pass: r.repairAddresses}.Run)
+}

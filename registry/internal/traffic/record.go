@@ -1,0 +1,137 @@
+package traffic
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/internal/directory"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/discovery"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+)
+
+func (r *Area) appRecord(v View, a *model.App) *directory.App {
+	record := &directory.App{ID: string(a.ID), Project: strings.ToLower(a.Project), Name: strings.ToLower(a.Name)}
+	if r.network.HasUsableAddress(v, a) {
+		record.Address = netip.MustParseAddr(a.Address)
+	}
+	aliases, networks := projects.NamesOf(v, a)
+	record.Aliases = aliases
+	record.Networks = networkGroups(record.Project, networks)
+	return record
+}
+
+func networkGroups(project string, networks []string) (groups []string) {
+	for _, name := range networks {
+		groups = append(groups, directory.NetworkGroup(project, name))
+	}
+	return groups
+}
+
+// memberRecord returns the record of an instance, or nil if it has no address or is nil.
+func memberRecord(v View, i *model.Instance) *directory.Member {
+	if i == nil || i.Status == model.Terminated || i.Isolated {
+		return nil
+	}
+	addr, err := netip.ParseAddr(i.Addr)
+	if err != nil || !addr.Is4() {
+		return nil
+	}
+	project, app := core.OwnerOf(v, i)
+	added, _ := model.ParseCapabilities("", i.AddedCapabilities) // they were checked at the launch
+	m := &directory.Member{
+		ID:      string(i.ID),
+		Node:    string(i.NodeUID),
+		Machine: i.Machine,
+		Address: addr,
+		Project: project,
+		State:   instanceState(i),
+		Groups:  []string{project},
+		Routes:  slices.ContainsFunc(added.Names(), func(name string) bool { return strings.HasSuffix(name, "NET_ADMIN") }),
+	}
+	var settings model.Runtime
+	for _, s := range v.ServicesOf(i.ID) {
+		if s.OwnsInstance {
+			settings = s.Runtime
+		}
+		addService(v, m, i, s)
+	}
+	name := strings.ToLower(i.Name)
+	if app != "" {
+		m.Groups = append(m.Groups, project+"/"+app)
+	} else if name != "" && !slices.ContainsFunc(m.Names, func(n directory.Name) bool { return n.Name == name }) {
+		m.Names = append(m.Names, directory.Name{Name: name, State: m.State})
+	}
+	networks := networkGroups(project, projects.NetworksOf(settings))
+	m.Groups = append(m.Groups, networks...)
+	if p := core.Projects.Get(v, project); p != nil && p.Closed {
+		m.Closed = true
+		m.Accepts = slices.Concat(networks, p.Allowed)
+	}
+	return m
+}
+
+// addService adds the names of a service, or its place in an app, to the record of its instance.
+func addService(v View, m *directory.Member, i *model.Instance, s *model.Service) {
+	switch {
+	case s.Gone(), s.OneOff():
+	case s.Replica == nil:
+		state := serviceState(v, i, s)
+		for _, name := range append([]string{s.Name}, s.Runtime.Aliases...) {
+			m.Names = append(m.Names, directory.Name{Name: strings.ToLower(name), Port: s.Port, State: state})
+		}
+	case s.Replica.Number > 0:
+		m.App = string(s.Replica.AppID)
+		m.Number = s.Replica.Number
+		m.Port = s.Port
+		m.State = serviceState(v, i, s)
+		if m.State == directory.Running && s.Replica.Release != fallbackRelease(v.App(s.Replica.AppID)) {
+			m.State = directory.Starting
+		}
+	}
+}
+
+// fallbackRelease returns the release whose running replicas get the connections while none is published.
+func fallbackRelease(a *model.App) int {
+	if a == nil {
+		return 0
+	}
+	return cmp.Or(a.CurrentRelease, a.TargetRelease)
+}
+
+// instanceState ignores the health of the node: the instances of a stopped agent continue.
+func instanceState(i *model.Instance) directory.State {
+	switch {
+	case i.Desired != model.WantRunning:
+		return directory.Down
+	case i.Status == model.Running, i.Status == model.Unknown:
+		return directory.Running
+	case i.Status == model.Provisioning:
+		return directory.Starting
+	}
+	return directory.Down
+}
+
+func serviceState(v View, i *model.Instance, s *model.Service) directory.State {
+	switch {
+	case s.Desired != model.WantRunning, instanceState(i) == directory.Down:
+		return directory.Down
+	case isPublished(v, s):
+		return directory.Published
+	case s.Status == model.ServiceRunning, s.Status == model.ServiceUnknown:
+		return instanceState(i)
+	}
+	return directory.Starting
+}
+
+// isPublished follows the discovery feed, including its stale entries. A service without entries only has to be stable.
+func isPublished(v View, s *model.Service) bool {
+	stable := discovery.WhyUnstable(v, s) == ""
+	if len(s.RegisterWhenStable) == 0 {
+		return stable
+	}
+	return v.HasEntries(s.ID) && (stable || v.Holds(model.Brake))
+}

@@ -1,0 +1,117 @@
+package traffic
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/muster-cloud/muster/internal/directory"
+	"github.com/muster-cloud/muster/model"
+)
+
+const (
+	// keptUpdates is the number of updates that a follower may fall behind. After more, it gets a snapshot.
+	keptUpdates = 256
+	partBytes   = 64 << 10
+)
+
+// stream has the directory and its newest updates. Each is encoded once for all followers, which have no queues.
+type stream struct {
+	mu        sync.Mutex
+	directory directory.Directory
+	version   int // the number of updates so far
+	recent    [keptUpdates]*document
+	snapshot  *document     // of this version; nil: no follower has needed it
+	changed   chan struct{} // closed at the next update
+}
+
+type document struct {
+	update  *directory.Update
+	encoded func() []byte
+	digest  func() string
+}
+
+func newDocument(u *directory.Update) *document {
+	d := &document{update: u, encoded: sync.OnceValue(u.Encode)}
+	d.digest = sync.OnceValue(func() string { return directory.Digest(d.encoded()) })
+	return d
+}
+
+func (s *stream) publish(u *directory.Update) {
+	if u.Len() == 0 {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.directory.Apply(u)
+	s.recent[s.version%keptUpdates] = newDocument(u)
+	s.version++
+	s.snapshot = nil
+	close(s.changed)
+	s.changed = make(chan struct{})
+}
+
+// after returns the document for a follower at a version, and its version afterwards. If the follower is up to date, it
+// returns no document, but a channel to wait on.
+func (s *stream) after(version int) (*document, int, <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case version == s.version:
+		return nil, version, s.changed
+	case version > 0 && s.version-version <= keptUpdates:
+		return s.recent[version%keptUpdates], version + 1, nil
+	case s.snapshot == nil:
+		s.snapshot = newDocument(s.directory.Snapshot())
+	}
+	return s.snapshot, s.version, nil
+}
+
+func (s *stream) follow(ctx context.Context, yield func(*document) error) error {
+	for version := 0; ctx.Err() == nil; {
+		d, next, changed := s.after(version)
+		version = next
+		if d == nil {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+		} else if err := yield(d); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// Follow passes a complete update and then each change to apply, until ctx ends. Updates must not be modified.
+func (r *Area) Follow(ctx context.Context, apply func(*directory.Update)) {
+	_ = r.stream.follow(ctx, func(d *document) error { // fails only with ctx
+		apply(d.update)
+		return nil
+	})
+}
+
+// ServeNode is Follow for an agent, with encoded updates in parts. known is the digest of the agent's copy; if that is
+// up to date, the first update is omitted. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it must stop.
+func (r *Area) ServeNode(
+	ctx context.Context, uid model.NodeUID, incarnation int64, known string, yield func(*model.DirectoryPart) error,
+) error {
+	return r.stream.follow(ctx, func(d *document) error {
+		if _, err := r.core.CallingNode(ctx, r.core.View(), uid, incarnation); err != nil {
+			return err
+		}
+		upToDate := known != "" && known == d.digest()
+		known = ""
+		if upToDate {
+			return nil
+		}
+		left := len(d.encoded())
+		for data := range slices.Chunk(d.encoded(), partBytes) {
+			left -= len(data)
+			if err := yield(&model.DirectoryPart{Data: data, More: left > 0}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

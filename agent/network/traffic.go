@@ -1,7 +1,6 @@
 package network
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +28,7 @@ type trafficState struct {
 	inCharge     bool           // the tables are no longer those of an earlier agent
 
 	machines    map[string]net.HardwareAddr // those with an interface, and their MAC address once it has been read
+	pinned      map[string]bool             // machines that pinMACs has handled since the last repair
 	blocks      routedBlocks
 	holdsBridge bool                // the bridge stays without instances, so that the node reaches apps
 	redirected  map[netip.Addr]bool // apps whose flows are checked after the next write
@@ -146,7 +146,7 @@ func (n *Network) settleTraffic() error {
 		return err
 	}
 	tables := t.plan.Tables(node)
-	return n.writeTraffic(tables, tables)
+	return errors.Join(n.writeTraffic(tables, tables), t.pinMACs(node.Ports))
 }
 
 func (n *Network) writeTraffic(anchored, plain []ruleset.Table) error {
@@ -192,64 +192,3 @@ func (n *Network) describeNode(bridge netlink.Link) (traffic.Node, error) {
 
 // keepsBridging reports whether a firewall was found that drops routed packets. Bridged ones may still pass.
 func (n *Network) keepsBridging() bool { return len(n.firewall.nft)+len(n.firewall.legacy) > 0 }
-
-func (n *Network) findMachines() error {
-	links, err := netlink.LinkList()
-	if err != nil {
-		return fmt.Errorf("list interfaces: %w", err)
-	}
-	machines, _, err := n.interfaces(links)
-	if err == nil {
-		n.traffic.setMachines(machines)
-	}
-	return err
-}
-
-// setMachines records which machines have an interface. Supervisors remove interfaces without telling the agent.
-func (t *trafficState) setMachines(links map[string]netlink.Link) {
-	machines := map[string]net.HardwareAddr{}
-	for machine := range links {
-		machines[machine] = t.machines[machine]
-	}
-	t.machines = machines
-}
-
-// guardPort adds a new interface to the tables. While a project is closed, its instance must not start without them.
-func (n *Network) guardPort(machine string, addr netip.Addr) error {
-	t := n.traffic
-	if t == nil {
-		return nil
-	}
-	if t.machines != nil {
-		t.machines[machine] = machineMAC(addr)
-	}
-	if !t.plan.Directory().Cluster().Filtered {
-		_ = n.settleTraffic() // Repair retries and reports the error
-		return nil
-	}
-	t.inCharge = true
-	if err := n.settleTraffic(); err != nil && !t.writer.IsCurrent() {
-		return err
-	}
-	return nil
-}
-
-// macsOf returns the MAC addresses from which a machine may send. Earlier versions gave instances a random one.
-func (t *trafficState) macsOf(machine string) []net.HardwareAddr {
-	d := t.plan.Directory()
-	m := d.Machine(machine)
-	if m == nil || !m.Address.Is4() || !d.Cluster().Filtered {
-		return nil
-	}
-	if t.machines[machine] == nil {
-		_ = inside(machine, func(_ *netlink.Handle, eth0 netlink.Link) error { // fails if the machine has ended
-			t.machines[machine] = eth0.Attrs().HardwareAddr
-			return nil
-		})
-	}
-	derived, actual := machineMAC(m.Address), t.machines[machine]
-	if len(actual) != len(derived) || bytes.Equal(actual[:3], derived[:3]) { // never that of another instance
-		return []net.HardwareAddr{derived}
-	}
-	return []net.HardwareAddr{derived, actual}
-}

@@ -59,7 +59,7 @@ func (b *bridge) table(s site, open *ruleset.Set) ruleset.Table {
 	b.updateSite(s)
 	sets := []*ruleset.Set{b.ports}
 	ip, unicast := carries(unix.ETH_P_IP), packetType().isByte(unix.PACKET_OTHERHOST)
-	var prerouting, input, forward rules
+	var prerouting, forward rules
 	prerouting.add(notIn(b.ports, inputName()), accept())
 	if s.Cluster().Filtered {
 		sets = append(sets, b.macs, b.addresses, b.routers, b.closed, open)
@@ -69,8 +69,6 @@ func (b *bridge) table(s site, open *ruleset.Set) ruleset.Table {
 			prerouting.add(ip, receiver().within(subnet), notIn(open, receiver()), passToNode(s))
 			prerouting.add(unicast, in(b.closed, inputName()), ip, receiver().within(subnet), passToNode(s))
 		}
-		// Frames to link-local groups skip prerouting, but the bridge learns their sender.
-		input.add(in(b.ports, inputName()), notIn(b.macs, inputName(), senderMAC()), drop())
 
 		forward.add(carries(unix.ETH_P_ARP), accept())
 		// br_netfilter bridges a packet after translating it, and applies the filter of the ip family.
@@ -85,7 +83,6 @@ func (b *bridge) table(s site, open *ruleset.Set) ruleset.Table {
 	}
 	return ruleset.Table{Family: nftables.TableFamilyBridge, Sets: sets, Chains: []ruleset.Chain{
 		filterChain("prerouting", nftables.ChainHookPrerouting, beforeBridging, prerouting),
-		filterChain("input", nftables.ChainHookInput, beforeBridging, input),
 		filterChain("forward", nftables.ChainHookForward, beforeBridging, forward),
 	}}
 }

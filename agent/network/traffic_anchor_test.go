@@ -1,0 +1,95 @@
+package network_test
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/internal/directory"
+)
+
+func TestAnchor_KeepsConnectionsToPublishedPorts(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.publishPort(s.nodes[0], s.launch("shop", "10.213.0.2"))
+	conn := s.connect(s.nodes[1].name, "tcp4", "10.77.0.1")
+	s.shell(s.nodes[0].name, "nft flush ruleset")
+	s.wantAnswer(conn, "10.213.0.2 from 10.77.0.2")
+}
+
+func TestAnchor_EitherCopyIsEnough(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	n, db := s.nodes[0], closed(s.launch("shop", "10.213.0.2"))
+	web, stranger := closed(s.launch("shop", "10.213.0.3")), s.launch("blog", "10.213.0.4")
+	s.list(db, web, stranger)
+	s.shell(n.name, "{ echo flush ruleset; nft list ruleset; } >"+n.firewall) // the app has no replica yet
+	s.change(replica(db, directory.Published))
+	conn := s.connect(web.Machine, "tcp4", appAddr)
+	for _, step := range []struct {
+		name string
+		do   func()
+	}{
+		{"the agent stops", func() { s.repair(n); s.stopAgent(n) }},
+		{"the saved ruleset is loaded", func() { s.shell(n.name, "nft -f "+n.firewall) }},
+		{"the rules are flushed", func() { s.shell(n.name, "nft flush ruleset") }},
+		{"an agent starts without a directory", func() { s.startAgent(n) }},
+		{"it gets the directory", func() { s.apply(s.directory.Snapshot()) }},
+		{"a change follows a flush", func() { s.shell(n.name, "nft flush ruleset"); s.change(closed(stranger)) }},
+		{"outdated rules are repaired", func() { s.shell(n.name, "nft -f "+n.firewall); s.repair(n) }},
+		{"all processes end", func() { s.stopAgent(n); must(t, n.Keep("", nil)) }},
+	} {
+		t.Log(step.name)
+		step.do()
+		s.wantAnswer(conn, "10.213.0.2 from 10.213.0.3")
+		s.wantReached(web.Machine, appAddr, "10.213.0.2 from 10.213.0.3")
+		s.wantRefused(stranger.Machine, db.ID)
+	}
+}
+
+// After a boot, a node has only the saved ruleset.
+func TestAnchor_SavedRulesetMeansTheSame(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	n, db := s.nodes[0], closed(replica(s.launch("shop", "10.213.0.2"), directory.Published))
+	web, stranger := closed(s.launch("shop", "10.213.0.3")), s.launch("blog", "10.213.0.4")
+	s.list(db, web, stranger)
+	s.wantRefused(stranger.Machine, db.ID)
+	s.shell(n.name, "{ echo flush ruleset; nft list ruleset; } >"+n.firewall)
+	s.repair(n)
+	s.stopAgent(n)
+	must(t, n.Keep("", nil))
+	s.shell(n.name, "nft -f "+n.firewall)
+	s.wantReached(web.Machine, appAddr, "10.213.0.2 from 10.213.0.3")
+	s.wantRefused(stranger.Machine, db.ID)
+}
+
+func TestAnchor_RepairOfIntactRulesWritesNothing(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	n := s.nodes[0]
+	s.list(closed(replica(s.launch("shop", "10.213.0.2"), directory.Published)))
+	before := s.shell(n.name, "nft --handle list ruleset")
+	s.repair(n)
+	if after := s.shell(n.name, "nft --handle list ruleset"); after != before || !strings.Contains(after, "-anchor-") {
+		t.Errorf("before:\n%s\nafter:\n%s", before, after)
+	}
+}
+
+func TestSavedRulesets_FollowsIncludes(t *testing.T) {
+	dir := t.TempDir()
+	const table = "muster-mb0123456789ab-apps"
+	for name, text := range map[string]string{
+		"main.conf": "include \"" + dir + "/*\"\n# table ip " + table + " {\ntable inet filter {\n}\n",
+		"saved.nft": "table ip " + table + " {\n}\ntable bridge " + table + " {\n}\ninclude \"" + dir + "/none\"\n",
+	} {
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	want := []network.SavedRuleset{{Path: filepath.Join(dir, "saved.nft"), Tables: []string{table}}}
+	if got := network.SavedRulesets(filepath.Join(dir, "main.conf")); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

@@ -99,6 +99,9 @@ func TestExamine_SaysWhatToDo(t *testing.T) {
 			f.Network, f.Listen = doctor.Network{Err: wrong, Whole: true}, doctor.Port{Agent: "n1"}
 		}, "network", doctor.Warn, "the agent of node n1 runs here: check it with its --state-dir"},
 		{"a firewall", func(f *doctor.Facts) { f.Droppers = []network.Dropper{{Name: "ufw", Fix: "ufw route allow"}} }, "forwarding", doctor.Warn, "ufw drops forwarded packets"},
+		{"a saved ruleset", func(f *doctor.Facts) {
+			f.SavedRulesets = []network.SavedRuleset{{Path: "/etc/nftables.conf", Tables: []string{"muster-mb1"}}}
+		}, "nftables", doctor.Warn, "delete muster-mb1 from /etc/nftables.conf"},
 		{"firewalls without root", both(noRoot, func(f *doctor.Facts) { f.DroppersErr = wrong }), "forwarding", doctor.Warn, "as root"},
 		{"rules that cannot be read", func(f *doctor.Facts) { f.DroppersErr = wrong }, "forwarding", doctor.Warn, "mend it"},
 		{"instances of a deleted checkout", func(f *doctor.Facts) {

@@ -125,6 +125,14 @@ func (f Facts) nspawn() Finding {
 }
 
 func (f Facts) nftables() Finding {
+	var saved []string
+	for _, file := range f.SavedRulesets {
+		saved = append(saved, strings.Join(file.Tables, ", ")+" from "+file.Path)
+	}
+	if len(saved) > 0 {
+		return Finding{"nftables", Warn, "the saved firewall contains tables of muster, so loading it can fail or " +
+			"restore outdated rules; the agent writes these tables itself, so delete " + strings.Join(saved, " and ")}
+	}
 	if !f.Nft {
 		return Finding{"nftables", Warn, "nft is not in PATH; instances work, but packet filters cannot be " +
 			"inspected; " +

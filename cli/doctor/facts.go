@@ -35,6 +35,8 @@ type Facts struct {
 	Droppers    []network.Dropper // firewalls that drop forwarded traffic of instances
 	DroppersErr error             // why they could not be determined
 
+	SavedRulesets []network.SavedRuleset // files of the firewall that contain tables of muster
+
 	Leftovers    []nspawn.Leftover // instances that run although their files were deleted
 	LeftoversErr error             // why they could not be determined
 }

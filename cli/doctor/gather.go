@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/image"
+	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 	"github.com/muster-cloud/muster/client"
@@ -62,6 +63,7 @@ func Gather(ctx context.Context, o Options) (Facts, error) {
 	f.Names = lookForNames(machines, o.Machines.ResolvConf)
 	f.Server = lookAtServer(ctx, o)
 	f.Droppers, f.DroppersErr = machines.Network().Droppers(ctx)
+	f.SavedRulesets = network.SavedRulesets()
 	f.Leftovers, f.LeftoversErr = nspawn.Leftovers()
 	f.Network = o.lookAtNetwork(ctx, machines, o.Client != nil && f.Server.Err == nil)
 	return f, ctx.Err()

@@ -37,6 +37,7 @@ func (n *Network) setMasquerade(m *masquerade) error {
 	defer n.mu.Unlock()
 	if before := n.want.masquerade; !n.want.knowsMasquerade || (m == nil) != (before == nil) || m != nil && !bytes.Equal(m.note(), before.note()) {
 		n.want.masquerade, n.want.knowsMasquerade, n.done.generation = m, true, 0
+		_ = n.settleTraffic() // for the fallback; Repair retries and reports the error
 	}
 	err, _ := n.settleTables()
 	return err

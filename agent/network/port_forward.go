@@ -70,6 +70,7 @@ func (n *Network) forwardPorts(all, gone []Publication, more bool) error {
 		n.want, n.done.generation = before, 0
 		return fmt.Errorf("forward the node ports: %w", err)
 	}
+	_ = n.settleTraffic() // for the fallback; Repair retries and reports the error
 	ended := datagramPortsOf(gone)
 	for port := range datagramPortsOf(all) {
 		delete(ended, port) // queuePorts has removed the flows to targets that the port no longer has
@@ -235,15 +236,29 @@ func (n *Network) addPorts(conn *transaction, ports, shared *nftables.Set, besid
 	itself := chain("output", nftables.ChainTypeNAT, nftables.ChainHookOutput, nftables.ChainPriorityNATDest)
 	rule(itself, toThisNode(), lookUpShared(shared))
 	rule(itself, toThisNode(), lookUp(ports))
-	// Connections from the node's loopback and from instances on the bridge are masqueraded, so that answers return
-	// through the node.
 	back := chain(postrouting, nftables.ChainTypeNAT, nftables.ChainHookPostrouting, nftables.ChainPriorityNATSource)
-	for _, sender := range append([]netip.Prefix{loopback()}, beside...) {
-		rule(back, interfaceIs(expr.MetaKeyOIFNAME, n.Bridge()), wasLed(), from(sender), []expr.Any{&expr.Masq{}})
+	for _, exprs := range n.returnRules(beside) {
+		rule(back, exprs)
 	}
 	raw := chain("raw", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, nftables.ChainPriorityRaw)
-	rule(raw, interfaceIs(expr.MetaKeyIIFNAME, n.Bridge()), to(loopback()), []expr.Any{&expr.Verdict{Kind: expr.VerdictDrop}})
+	rule(raw, n.loopbackGuard())
 	return nil
+}
+
+// returnRules masquerade forwarded connections from the node's loopback and from instances on the bridge, so that
+// answers return through the node.
+func (n *Network) returnRules(beside []netip.Prefix) (all [][]expr.Any) {
+	toBridge := interfaceIs(expr.MetaKeyOIFNAME, n.Bridge())
+	for _, sender := range append([]netip.Prefix{loopback()}, beside...) {
+		all = append(all, slices.Concat(toBridge, wasLed(), from(sender), []expr.Any{&expr.Masq{}}))
+	}
+	return all
+}
+
+// loopbackGuard drops packets of instances to the node's loopback, which route_localnet would admit.
+func (n *Network) loopbackGuard() []expr.Any {
+	return slices.Concat(interfaceIs(expr.MetaKeyIIFNAME, n.Bridge()), to(loopback()),
+		[]expr.Any{&expr.Verdict{Kind: expr.VerdictDrop}})
 }
 
 func loopback() netip.Prefix { return netip.MustParsePrefix("127.0.0.0/8") }

@@ -65,7 +65,12 @@ func NewRouter(n *Network, o RouterOptions) *Router {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.traffic = &trafficState{plan: traffic.NewPlan(), writer: writer, redirected: map[netip.Addr]bool{}}
+	n.traffic = &trafficState{
+		plan:       traffic.NewPlan(),
+		writer:     writer,
+		fallback:   n.newFallback(),
+		redirected: map[netip.Addr]bool{},
+	}
 	return &Router{network: n, o: o, made: map[netip.Prefix]bool{}, told: map[string]string{}}
 }
 

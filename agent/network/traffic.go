@@ -19,8 +19,9 @@ import (
 
 // trafficState is the state of the tables that translate the addresses of apps and filter closed projects.
 type trafficState struct {
-	plan   *traffic.Plan
-	writer *ruleset.Writer
+	plan     *traffic.Plan
+	writer   *ruleset.Writer
+	fallback fallback
 
 	hasDirectory bool
 	subnet       netip.Prefix   // of this node; zero: the peers are not known yet
@@ -138,15 +139,15 @@ func (n *Network) settleTraffic() error {
 		return nil
 	}
 	n.routeBlocks(bridge)
-	if t.plan.IsEmpty() {
-		return n.writeTraffic(traffic.MinimalTables(), nil)
-	}
 	node, err := n.describeNode(bridge)
 	if err != nil {
 		return err
 	}
-	tables := t.plan.Tables(node)
-	return errors.Join(n.writeTraffic(tables, tables), t.pinMACs(node.Ports))
+	var tables []ruleset.Table
+	if !t.plan.IsEmpty() {
+		tables = t.plan.Tables(node)
+	}
+	return errors.Join(n.writeTraffic(n.withFallback(tables, node.Subnets), tables), t.pinMACs(node.Ports))
 }
 
 func (n *Network) writeTraffic(anchored, plain []ruleset.Table) error {

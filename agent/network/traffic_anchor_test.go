@@ -1,6 +1,7 @@
 package network_test
 
 import (
+	"net/netip"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -9,15 +10,39 @@ import (
 
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/internal/directory"
+	"github.com/muster-cloud/muster/model"
 )
 
-func TestAnchor_KeepsConnectionsToPublishedPorts(t *testing.T) {
+func TestAnchor_StandsInForPublishedPortsAndMasquerading(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	s.publishPort(s.nodes[0], s.launch("shop", "10.213.0.2"))
-	conn := s.connect(s.nodes[1].name, "tcp4", "10.77.0.1")
-	s.shell(s.nodes[0].name, "nft flush ruleset")
+	n, host := s.nodes[0], s.nodes[1].name
+	web, other := s.launch("shop", "10.213.0.2"), s.launch("shop", "10.213.0.3")
+	publisher := s.publishPort(n, web)
+	s.publishPort(s.nodes[1], s.launch("shop", "10.213.1.2"))
+	conn := s.connect(host, "tcp4", "10.77.0.1")
+	s.shell(n.name, "ip addr add 10.77.0.11/24 dev lan; nft flush ruleset")
 	s.wantAnswer(conn, "10.213.0.2 from 10.77.0.2")
+	s.wantAnswer(s.connect(host, "tcp4", "10.77.0.1"), "10.213.0.2 from 10.77.0.2")
+	s.wantAnswer(s.connect(n.name, "tcp4", "127.0.0.1"), "10.213.0.2 from 10.213.0.1")
+	s.wantAnswer(s.connect(other.Machine, "tcp4", "10.77.0.1"), "10.213.0.2 from 10.213.0.1")
+	s.wantAnswer(s.connect(other.Machine, "tcp4", "10.77.0.2"), "10.213.1.2 from 10.77.0.1")
+
+	within(t, n.name, func() error {
+		_, err := publisher.Sync([]network.Publication{{
+			Owner:    "s-1",
+			Protocol: model.TCP,
+			Port:     80,
+			To:       netip.AddrPortFrom(other.Address, 80),
+			At:       netip.MustParseAddr("10.77.0.11"),
+		}})
+		return err
+	})
+	s.shell(n.name, "{ echo flush ruleset; nft list ruleset; } >"+n.firewall+"; nft flush ruleset")
+	s.wantAnswer(s.connect(host, "tcp4", "10.77.0.11"), "10.213.0.3 from 10.77.0.2")
+	s.wantRefused(host, "10.77.0.1")
+	s.repair(n)
+	s.shell(n.name, "nft -f "+n.firewall)
 }
 
 func TestAnchor_EitherCopyIsEnough(t *testing.T) {

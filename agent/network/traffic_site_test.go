@@ -295,11 +295,12 @@ func (s *site) wantRefused(from, to string) {
 	}
 }
 
-func (s *site) publishPort(n *siteNode, to *directory.Member) {
+func (s *site) publishPort(n *siteNode, to *directory.Member) *network.Publisher {
 	p := network.NewPublisher(n.network, network.PublisherOptions{})
 	s.t.Cleanup(func() { p.Close() })
 	within(s.t, n.name, func() error {
 		publish(s.t, p, "s-1", model.TCP, 80, to.ID+":80")
 		return nil
 	})
+	return p
 }

@@ -16,6 +16,8 @@ remove_network() {
 	ip link delete "$bridge" 2>/dev/null || true
 	nft delete table ip "muster-$bridge" 2>/dev/null || true
 	nft delete table ip "muster-$bridge-ports" 2>/dev/null || true
+	nft delete table ip "muster-$bridge-apps" 2>/dev/null || true
+	nft delete table bridge "muster-$bridge-apps" 2>/dev/null || true
 	if ! ip -o link | grep -q ': mb[0-9a-f]\{12\}[:@]'; then
 		ip route flush proto 213 2>/dev/null || true
 	fi

@@ -44,9 +44,6 @@ func NewSet(definition nftables.Set) *Set {
 // Name returns the name of the set.
 func (s *Set) Name() string { return s.definition.Name }
 
-// Len returns the number of elements.
-func (s *Set) Len() int { return len(s.elements) }
-
 // Put adds a key to a map, or replaces its value.
 func (s *Set) Put(key, value string) { s.setElement(key, element{value, true}) }
 
@@ -55,13 +52,22 @@ func (s *Set) Include(key string, present bool) { s.setElement(key, element{pres
 
 // Replace makes these keys the only ones.
 func (s *Set) Replace(keys []string) {
-	wanted := make(map[string]bool, len(keys))
+	wanted := make(map[string]string, len(keys))
 	for _, key := range keys {
-		wanted[key] = true
-		s.Include(key, true)
+		wanted[key] = ""
 	}
+	s.ReplaceMap(wanted)
+}
+
+// ReplaceMap makes these keys the only ones, with these values.
+func (s *Set) ReplaceMap(wanted map[string]string) {
 	for key := range s.elements {
-		s.Include(key, wanted[key])
+		if _, keep := wanted[key]; !keep {
+			s.Include(key, false)
+		}
+	}
+	for key, value := range wanted {
+		s.Put(key, value)
 	}
 }
 

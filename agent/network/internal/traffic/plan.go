@@ -108,14 +108,6 @@ func (p *Plan) Tables(node Node) []ruleset.Table {
 	return []ruleset.Table{ip, p.bridge.table(s, p.filter.open)}
 }
 
-// MinimalTables returns a table without effect on packets. While it exists, the kernel continues to track connections
-// and to apply the translations that they began with.
-func MinimalTables() []ruleset.Table {
-	return []ruleset.Table{{Family: nftables.TableFamilyIPv4, Chains: []ruleset.Chain{
-		natChain("prerouting", nftables.ChainHookPrerouting, beforeDNAT, rules{join(isEstablished(), accept())}),
-	}}}
-}
-
 // site is a node in its cluster.
 type site struct {
 	Node

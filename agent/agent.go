@@ -217,6 +217,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.measureDisks(ctx) })
 	group.Go(func() error { return a.examine(ctx) })
 	group.Go(func() error { return a.examineUnits(ctx) })
+	group.Go(func() error { return a.serveNames(ctx) })
 	group.Go(func() error { return a.updateResolvers(ctx) })
 	group.Go(func() error { return a.renew(ctx) })
 	group.Go(func() error { return a.route(ctx) })

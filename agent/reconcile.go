@@ -314,7 +314,7 @@ func specOf(s step) (driver.Spec, error) {
 		Command: w.Command, Env: w.Env, CPUPercent: w.CPULimit, MemoryMB: w.MemLimitMB,
 		Volumes: w.Volumes, DiskLimitMB: w.DiskLimitMB,
 		Entrypoint: w.Entrypoint, Idle: w.Idle, Capabilities: w.Capabilities, Lease: w.Lease,
-		Runtime: w.Runtime,
+		Runtime: w.Runtime, Project: w.Project, App: w.App,
 	}
 	if spec.Hostname == "" {
 		spec.Hostname = string(w.ID)

@@ -6,6 +6,14 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 )
 
+// serveNames keeps the name server of the machines running until ctx ends.
+func (a *Agent) serveNames(ctx context.Context) error {
+	if names, ok := a.o.Driver.(driver.Names); ok {
+		names.ServeNames(ctx)
+	}
+	return nil
+}
+
 // updateResolvers keeps the name servers of running machines up to date until ctx ends. The name servers of the host
 // change with its network, and may be unknown when the host starts.
 func (a *Agent) updateResolvers(ctx context.Context) error {

@@ -60,6 +60,10 @@ type Spec struct {
 	Lease time.Duration `json:"lease,omitempty"`
 	// Runtime has the settings of containers. They apply to all processes of the machine.
 	Runtime model.Runtime `json:"runtime,omitzero"`
+	// Project is the project that short names mean, in lower case; empty: unknown.
+	Project string `json:"project,omitempty"`
+	// App is the name of a replica's app without the project; empty: it is no replica.
+	App string `json:"app,omitempty"`
 }
 
 // Status describes a machine and its state.

@@ -73,6 +73,10 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (r
 		if r.ResolvConf, err = d.Resolver(); err != nil {
 			return record{}, err
 		}
+		if text := d.namesResolver(r.ResolvConf, spec); text != "" {
+			r.ResolvConf = text
+			r.Names = true
+		}
 		r.ResolvLater = r.ResolvConf == "" && d.opts.ResolvConf != ResolvOff
 	}
 	r.planPayload(img)
@@ -163,6 +167,7 @@ func (d *Driver) discardLocked(m machine, r record) (trash []string, err error) 
 	}
 	others := slices.DeleteFunc(all, func(s driver.Status) bool { return s.Spec.Machine == m.name })
 	if len(others) == 0 {
+		d.net.StopIfUnused()
 		if err := d.network.Clear(); err != nil {
 			return nil, err
 		}

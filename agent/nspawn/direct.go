@@ -43,14 +43,18 @@ func (l direct) place(_ context.Context, r *record) error {
 	return nil
 }
 
-func (l direct) prepare(r record) error {
+func (l direct) createSupervisors(r record) error {
 	err := r.Supervisors.Create()
 	if errors.Is(err, unix.EBUSY) { // on v2, this process is in the parent group
 		if err = l.makeRoom(); err == nil {
 			err = r.Supervisors.Create()
 		}
 	}
-	if err != nil {
+	return err
+}
+
+func (l direct) prepare(r record) error {
+	if err := l.createSupervisors(r); err != nil {
 		return err
 	}
 	if err := r.Group.Create(); err != nil {

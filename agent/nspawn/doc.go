@@ -9,6 +9,7 @@
 //	processes/      the processes of services, in the same form: processes/machines/MACHINE.NAME
 //	locks/NAME      held by the process in charge of the machine: the launching agent, then the supervisor
 //	disks/NAME/     files that the machine's payloads wrote; kept between generations
+//	net/            files of the process that answers DNS in machines; see package netd
 //
 // Records that the disk refuses are kept below /run/muster-agent until it accepts them, so that machines can be stopped
 // and removed on a disk that is read-only or full.
@@ -31,9 +32,8 @@
 // Process 1 of a machine from an OCI image is muster-init, unless the image boots. It starts the entrypoint, services
 // and commands for their supervisors, and has Docker's default capabilities; see decision record 0049.
 //
-// Not guaranteed: a limit on what a payload writes to a volume, or to a disk without a limit; name servers, if machines
-// can reach none of the host's; user namespaces. Root inside a machine is root outside, without the capabilities that
-// systemd-nspawn drops.
+// Not guaranteed: a limit on what a payload writes to a volume, or to a disk without a limit; user namespaces. Root
+// inside a machine is root outside, without the capabilities that systemd-nspawn drops.
 //
 // Users of the host cannot read the environment of a payload, unless a value has a line break: then the environment is
 // on the command line of systemd-nspawn, which they can read.

@@ -28,7 +28,8 @@ func hostname(spec driver.Spec) string {
 	return aroundDot.ReplaceAllString(strings.ReplaceAll(name, "_", "-"), ".")
 }
 
-// setHostname writes the machine's name to /etc/hostname, from which an init sets it again, and to /etc/hosts.
+// setHostname writes the machine's name to /etc/hostname, from which an init sets it again, and to /etc/hosts. There
+// the name of its app gets its own address too, because programs bind to that name.
 func (r rootfs) setHostname(spec driver.Spec) error {
 	name, address := hostname(spec), "127.0.1.1"
 	if spec.Addr != "" {
@@ -36,7 +37,7 @@ func (r rootfs) setHostname(spec driver.Spec) error {
 	}
 	hosts, err := r.text("/etc/hosts", maxHosts)
 	if err == nil {
-		err = r.replaceFile("/etc", "hosts", extraHosts(spec)+withHost(hosts, address, name), 0o644)
+		err = r.replaceFile("/etc", "hosts", extraHosts(spec)+withHost(hosts, address, name, spec.App), 0o644)
 	}
 	return errors.Join(err, r.replaceFile("/etc", "hostname", name+"\n", 0o644))
 }
@@ -56,9 +57,9 @@ func extraHosts(spec driver.Spec) string {
 	return lines.String()
 }
 
-// withHost returns the text of /etc/hosts with a line for the machine, and with localhost if that is missing. The new
+// withHost returns the text of /etc/hosts with a line for each name, and with localhost if that is missing. The new
 // lines come first, because the first match wins.
-func withHost(hosts, address, name string) string {
+func withHost(hosts, address string, names ...string) string {
 	var kept strings.Builder
 	added := "127.0.0.1 localhost" + hostsMark + "\n::1 localhost" + hostsMark + "\n"
 	for line := range strings.Lines(hosts) {
@@ -70,8 +71,10 @@ func withHost(hosts, address, name string) string {
 			added = ""
 		}
 	}
-	if !strings.EqualFold(name, "localhost") {
-		added += address + " " + name + hostsMark + "\n"
+	for _, name := range slices.Compact(names) {
+		if name != "" && !strings.EqualFold(name, "localhost") {
+			added += address + " " + name + hostsMark + "\n"
+		}
 	}
 	return added + kept.String()
 }

@@ -119,6 +119,9 @@ func (d *Driver) start(ctx context.Context, m machine, lock *os.File) (*os.File,
 	}
 	d.limitPool(ctx, r)
 	m.at(failpoint.LaunchGroups)
+	if d.opts.Names && r.Spec.Addr != "" {
+		d.net.Attach(ctx, netInstance(r.Spec))
+	}
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}

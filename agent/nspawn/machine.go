@@ -54,6 +54,7 @@ type record struct {
 	StartTimeout time.Duration `json:"startTimeout"`
 	ResolvConf   string        `json:"resolvConf,omitempty"`  // text of its /etc/resolv.conf; empty: the image's
 	ResolvLater  bool          `json:"resolvLater,omitempty"` // the host had no name servers for it yet: set them later
+	Names        bool          `json:"names,omitempty"`       // ResolvConf leads to net and has the settings of Spec
 	HostBoot     string        `json:"hostBoot"`              // the kernel's ID of the boot at launch
 	Cuts         int           `json:"cuts"`                  // interrupted launches in a row before this one
 

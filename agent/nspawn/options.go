@@ -12,6 +12,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/image"
+	"github.com/muster-cloud/muster/agent/internal/netd"
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/internal/applog"
 	"github.com/muster-cloud/muster/model"
@@ -34,6 +35,10 @@ type Options struct {
 	DropCapabilities model.CapabilitySet
 	Logger           *slog.Logger // default: none
 
+	// Names gives machines the name server 127.0.0.11, in a process that outlives this one. ServeNames has to run.
+	// Default: machines ask the host's name servers themselves.
+	Names bool
+
 	Reached failpoint.Hook // called after each step of work on a machine, for tests; default: none
 	Environ []string       // variables for supervisors, beside PATH and LANG; default: none
 }
@@ -43,6 +48,7 @@ type Driver struct {
 	opts    Options
 	images  *image.Store
 	network *network.Network
+	net     *netd.Client
 	choice  choice
 	keys    keys
 	slots   chan struct{}
@@ -87,6 +93,7 @@ func New(opts Options) *Driver {
 		slots:    make(chan struct{}, opts.Parallel),
 		children: map[string]*os.Process{},
 	}
+	d.net = d.newNetClient()
 	if opts.Reached != nil {
 		d.network.Made = func(what, machine string) { opts.Reached(failpoint.Step("launch:"+what+"-made"), machine) }
 	}

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/muster-cloud/muster/internal/nameserver"
 )
 
 // errPortTaken is the error for a port at which another process listens.
@@ -36,7 +38,9 @@ func (d *Driver) Listeners(ctx context.Context, name string) ([]netip.AddrPort, 
 	if err != nil {
 		return nil, err
 	}
-	return listenersOf(p.Leader)
+	all, err := listenersOf(p.Leader)
+	isNet := func(at netip.AddrPort) bool { return at.Addr().String() == nameserver.Address }
+	return slices.DeleteFunc(all, isNet), err
 }
 
 // listenersOf reads the tables of TCP sockets in the network of a process. In the format of proc(5), the second field

@@ -18,14 +18,14 @@ import (
 // Values of Options.ResolvConf, besides the path of a file.
 const (
 	// ResolvAuto gives machines the host's name servers that they can reach. Without any, the file of the image
-	// remains.
+	// remains. With Options.Names, it gives them the name server of the node.
 	ResolvAuto = "auto"
 	// ResolvOff keeps the file of the image.
 	ResolvOff = "off"
 )
 
-// Resolver returns the /etc/resolv.conf that a machine launched now would get. Empty means that the file of the image
-// remains. UNAVAILABLE: the file of Options.ResolvConf cannot be read.
+// Resolver returns the /etc/resolv.conf that a machine launched now would get without Options.Names. Empty means that
+// the file of the image remains. UNAVAILABLE: the file of Options.ResolvConf cannot be read.
 func (d *Driver) Resolver() (string, error) {
 	switch d.opts.ResolvConf {
 	case ResolvOff:
@@ -61,13 +61,21 @@ func withDNS(text string, s model.Runtime) string {
 	return text
 }
 
+// withSettings returns a resolv.conf of the record's kind with the machine's settings.
+func (r record) withSettings(text string) string {
+	if r.Names {
+		return text
+	}
+	return withDNS(text, r.Spec.Runtime)
+}
+
 // setResolver writes the machine's /etc/resolv.conf. The machine's root has to be mounted.
 func (m machine) setResolver(r record) error {
 	text := r.ResolvConf
 	if s := r.Spec.Runtime; text == "" && len(s.DNS)+len(s.DNSSearch)+len(s.DNSOptions) > 0 {
 		text, _ = rootfs(m.path("root")).text(resolvConf, maxResolvConf) // an unreadable file is replaced
 	}
-	if text = withDNS(text, r.Spec.Runtime); text == "" {
+	if text = r.withSettings(text); text == "" {
 		return nil
 	}
 	root, err := os.OpenRoot(m.path("root"))

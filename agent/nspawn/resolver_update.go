@@ -25,7 +25,7 @@ const maxResolvConf = 64 << 10
 // UpdateResolvers implements driver.Resolvers.
 func (d *Driver) UpdateResolvers(ctx context.Context) error {
 	text, err := d.Resolver()
-	if err != nil || text == "" { // without name servers, as while the host changes networks, keep the old ones
+	if err != nil {
 		return err
 	}
 	all, _, err := d.statuses()
@@ -57,6 +57,12 @@ func (d *Driver) updateResolver(ctx context.Context, m machine, text string) err
 	if err != nil || unknown != nil { // a damaged record is reported elsewhere
 		return nil
 	}
+	if r.Names {
+		text = d.namesResolver(text, r.Spec)
+	}
+	if text == "" { // without name servers, as while the host changes networks, keep the old ones
+		return nil
+	}
 	path := fmt.Sprintf("/proc/%d/root", p.Leader.PID)
 	if orZero(r.Spec.Runtime.ReadOnly) { // the mount that systemd-nspawn was given is writable
 		dir, _ := filepath.EvalSymlinks(m.dir()) // an absolute link would lead back to the agent's mounts
@@ -70,8 +76,8 @@ func (d *Driver) updateResolver(ctx context.Context, m machine, text string) err
 	if !p.Leader.alive() { // the PID may belong to another process
 		return nil
 	}
-	text = withDNS(text, r.Spec.Runtime)
-	given := []string{withDNS(r.ResolvConf, r.Spec.Runtime)}
+	text = r.withSettings(text)
+	given := []string{r.withSettings(r.ResolvConf)}
 	_ = m.read(resolversFile, &given) // missing until the first change
 	now, err := readResolver(root)
 	first := r.ResolvLater && !exists(m.path(resolversFile))

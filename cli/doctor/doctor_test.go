@@ -112,6 +112,7 @@ func TestExamine_SaysWhatToDo(t *testing.T) {
 		}, "leftovers", doctor.Warn, "the network of the deleted directory /srv/old/.muster/agent is left"},
 		{"leftovers without root", noRoot, "leftovers", doctor.Warn, "run muster doctor as root"},
 		{"names", func(*doctor.Facts) {}, "names", doctor.OK, "instances use 192.0.2.53"},
+		{"names of apps", func(f *doctor.Facts) { f.Names.Cluster = true }, "names", doctor.OK, "other names through 192.0.2.53"},
 		{"no name server that is reached", func(f *doctor.Facts) { f.Names = doctor.Names{} }, "names", doctor.Warn, "--resolv-conf"},
 		{"names that are the images' affair", func(f *doctor.Facts) { f.Names = doctor.Names{Left: true} }, "names", doctor.OK, "their images"},
 		{"a file of name servers that is not there", func(f *doctor.Facts) { f.Names = doctor.Names{Err: wrong} }, "names", doctor.Fail, "mend it"},

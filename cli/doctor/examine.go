@@ -255,11 +255,12 @@ func (f Facts) names() Finding {
 	case n.Left:
 		return Finding{"names", OK, "instances use the name servers of their images"}
 	case len(n.Servers) == 0:
-		return Finding{"names", Warn, "instances cannot reach the name servers of this machine, which are on " +
-			"loopback " +
-			"or have IPv6 addresses; name others in a file for --resolv-conf"}
+		return Finding{"names", Warn, "the file for --resolv-conf has no name server; add one, or use auto"}
+	case n.Cluster:
+		return Finding{"names", OK, "instances resolve apps, and other names through " + strings.Join(n.Servers, ", ")}
 	}
-	return Finding{"names", OK, "instances use " + strings.Join(n.Servers, ", ")}
+	return Finding{"names", OK, "instances use " + strings.Join(n.Servers, ", ") +
+		"; for the names of apps, add nameserver 127.0.0.11 to the file for --resolv-conf"}
 }
 
 func (f Facts) server(version string) Finding {

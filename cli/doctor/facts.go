@@ -68,6 +68,7 @@ type Network struct {
 // Names are the name servers of instances.
 type Names struct {
 	Servers []string
+	Cluster bool  // they ask the node, which knows the names of apps and forwards others to Servers
 	Left    bool  // left to the images
 	Err     error // the file with the name servers cannot be read
 }

@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -25,6 +26,7 @@ import (
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/loopback"
+	"github.com/muster-cloud/muster/internal/nameserver"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -136,10 +138,14 @@ func exists(path string) bool {
 func lookForNames(machines *nspawn.Driver, setting string) Names {
 	text, err := machines.Resolver()
 	n := Names{Left: setting == nspawn.ResolvOff, Err: err}
-	for line := range strings.Lines(text) {
-		if words := strings.Fields(line); len(words) > 1 && words[0] == "nameserver" {
-			n.Servers = append(n.Servers, words[1])
-		}
+	listed := nameserver.ParseResolvConf(text).Servers
+	n.Cluster = setting == "" || setting == nspawn.ResolvAuto || slices.Contains(listed, nameserver.Address)
+	if !n.Cluster {
+		n.Servers = listed
+		return n
+	}
+	for _, resolver := range machines.Forwarders() {
+		n.Servers = append(n.Servers, resolver.Addr().String())
 	}
 	return n
 }

@@ -17,7 +17,7 @@ func (f *agentFlags) machines(log *slog.Logger) *nspawn.Driver {
 	return nspawn.New(nspawn.Options{
 		StateDir: f.stateDir, CgroupPrefix: f.cgroupPrefix,
 		Launcher: nspawn.Launcher(f.launcher), ResolvConf: f.resolvConf, Logger: log,
-		DropCapabilities: f.dropped, AppLogs: f.appLogs,
+		DropCapabilities: f.dropped, AppLogs: f.appLogs, Names: true,
 		HostPaths: f.hostPaths, Reached: failpoint.FromEnvironment(), Environ: failpoint.Environ(),
 	})
 }

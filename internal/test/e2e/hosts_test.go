@@ -258,7 +258,7 @@ func (l *lightNode) within(pid int, script string) *exec.Cmd {
 func (l *lightNode) start(t *testing.T, program string) {
 	t.Helper()
 	conf := filepath.Join(l.dir, "resolv.conf")
-	if err := os.WriteFile(conf, []byte("nameserver "+addressOf(hostServer)+"\n"), 0o644); err != nil {
+	if err := os.WriteFile(conf, []byte("nameserver 127.0.0.11\nnameserver "+addressOf(hostServer)+"\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	l.agent = l.on(program, "agent", "--id", l.id(), "--join", l.join, "--listen", addressOf(l.k)+":8080",

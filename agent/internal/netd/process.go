@@ -1,0 +1,195 @@
+package netd
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/netip"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/directory"
+)
+
+// sweepInterval is the time between two looks for ended instances and for changes of the node's resolvers.
+const sweepInterval = time.Second
+
+// process is the state of net.
+type process struct {
+	dir       *os.File
+	log       *slog.Logger
+	end       context.CancelFunc
+	workers   sync.WaitGroup
+	resolvers atomic.Pointer[[]netip.AddrPort]
+
+	mu         sync.Mutex // held for a whole request; queries do not take it
+	sources    Sources
+	attached   map[string]*attachment // by machine
+	kept       map[string]*os.File
+	journal    journal
+	clients    int
+	awaitUntil time.Time // how long to wait for the first client
+
+	namesMu sync.RWMutex // writers also hold mu
+	names   directory.Directory
+}
+
+// Run is the process net, with its files in an existing directory. It returns when ctx ends, when a successor has taken
+// over, or when it has neither an agent nor an instance.
+func Run(ctx context.Context, path string, log *slog.Logger) error {
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	p := &process{
+		dir:        dir,
+		log:        log,
+		attached:   map[string]*attachment{},
+		kept:       map[string]*os.File{},
+		journal:    journal{path: pathIn(dir, "journal")},
+		awaitUntil: time.Now().Add(callTimeout),
+	}
+	p.resolvers.Store(new([]netip.AddrPort))
+	ctx, p.end = context.WithCancel(ctx)
+	defer p.close()
+	listener, err := p.takeOver(ctx)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+	p.workers.Go(func() { p.acceptClients(ctx, listener) })
+	for tick := time.Tick(sweepInterval); ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick:
+			p.sweep(ctx)
+		}
+	}
+}
+
+func (p *process) close() {
+	p.end()
+	p.mu.Lock()
+	for _, f := range p.kept {
+		_ = f.Close()
+	}
+	p.mu.Unlock()
+	p.workers.Wait()
+}
+
+func (p *process) nodeResolvers() []netip.AddrPort { return *p.resolvers.Load() }
+
+func (p *process) sweep(ctx context.Context) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.resolvers.Store(new(p.sources.Resolvers()))
+	p.detachEnded()
+	if ctx.Err() == nil && p.clients == 0 && time.Now().After(p.awaitUntil) {
+		p.quitIfUnused()
+	}
+}
+
+func (p *process) quitIfUnused() {
+	if len(p.attached) == 0 {
+		_ = os.Remove(p.journal.path) // the next net copes with both files
+		_ = os.Remove(pathIn(p.dir, socketFile))
+		p.end()
+	}
+}
+
+func (p *process) acceptClients(ctx context.Context, listener *net.UnixListener) {
+	for {
+		conn, err := listener.AcceptUnix()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil { // such as a lack of descriptors
+			time.Sleep(sweepInterval)
+			continue
+		}
+		p.workers.Go(func() { p.serveClient(ctx, &link{conn}) })
+	}
+}
+
+func (p *process) countClients(change int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.clients += change
+	p.awaitUntil = time.Time{}
+}
+
+func (p *process) serveClient(ctx context.Context, l *link) {
+	defer l.Close()
+	if peer, err := l.peer(); err != nil || int(peer.Uid) != os.Geteuid() {
+		return
+	}
+	defer context.AfterFunc(ctx, func() { _ = l.CloseRead() })()
+	p.countClients(1)
+	defer p.countClients(-1)
+	for {
+		var r request
+		files, err := l.receive(&r)
+		if err != nil {
+			return
+		}
+		if r.HandOver {
+			p.handOver(ctx, l)
+			return
+		}
+		answer, ok := p.handleRequest(ctx, r, files)
+		if !ok || l.send(answer) != nil {
+			return
+		}
+	}
+}
+
+// handleRequest applies and stores a request of the agent; false: net is ending.
+func (p *process) handleRequest(ctx context.Context, r request, files []*os.File) (response, bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if ctx.Err() != nil {
+		closeFiles(files)
+		return response{}, false
+	}
+	if r.Status || r.Quit {
+		p.detachEnded()
+		if r.Quit {
+			p.quitIfUnused()
+		}
+		return p.status(), true
+	}
+	if err := p.apply(ctx, r, files); err != nil {
+		return response{Error: err.Error()}, true
+	}
+	_ = p.journal.add(r, p.snapshot) // names have to work with a full disk, which has its own condition
+	return response{}, true
+}
+
+// apply changes the state. It takes over the files.
+func (p *process) apply(ctx context.Context, r request, files []*os.File) error {
+	switch {
+	case r.Attach != nil:
+		return p.attach(ctx, *r.Attach, files)
+	case r.Sources != nil:
+		p.sources = *r.Sources
+		p.resolvers.Store(new(p.sources.Resolvers()))
+	case r.Update != nil:
+		p.namesMu.Lock()
+		p.names.Apply(r.Update)
+		p.namesMu.Unlock()
+	case r.Keep != "":
+		_ = p.kept[r.Keep].Close() // may be nil
+		delete(p.kept, r.Keep)
+		if len(files) > 0 {
+			p.kept[r.Keep] = files[0]
+			files = files[1:]
+		}
+	}
+	closeFiles(files)
+	return nil
+}

@@ -1,0 +1,88 @@
+package nspawn
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	systemd "github.com/coreos/go-systemd/v22/dbus"
+
+	"github.com/muster-cloud/muster/agent/internal/netd"
+	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+)
+
+// verbNet runs the process net instead of a supervisor.
+const verbNet = "net"
+
+// netGroupVariable has the cgroup that net joins, as JSON. It is not set in a unit.
+const netGroupVariable = "NET_CGROUP"
+
+// runNet handles no signals: net has nothing to save, and systemd does not count SIGTERM as a failure.
+func runNet(dir string) error {
+	var group cgroup.Group
+	if json.Unmarshal([]byte(os.Getenv(netGroupVariable)), &group) == nil {
+		if err := group.Join(os.Getpid()); err != nil {
+			return err
+		}
+	}
+	return netd.Run(context.Background(), dir, slog.New(slog.NewTextHandler(os.Stderr, nil)))
+}
+
+func (l direct) startNet(ctx context.Context, dir string) (*os.Process, error) {
+	self, err := l.opts.self()
+	if err != nil {
+		return nil, err
+	}
+	var r record
+	if err := l.place(ctx, &r); err != nil {
+		return nil, err
+	}
+	if err := l.createSupervisors(r); err != nil {
+		return nil, err
+	}
+	group, err := json.Marshal(r.Supervisors)
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.Command(self, "shim", verbNet, dir)
+	cmd.Dir = "/"
+	cmd.Env = append(l.opts.environ(), netGroupVariable+"="+string(group))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	// Names have to work on a disk that accepts no log.
+	if log, err := os.OpenFile(filepath.Join(dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600); err == nil {
+		defer log.Close()
+		cmd.Stderr = log
+	}
+	err = cmd.Start()
+	return cmd.Process, err
+}
+
+// startNet gives each net a unit with a new name, because two run during a hand-over.
+func (l units) startNet(ctx context.Context, dir string) (*os.Process, error) {
+	self, err := l.opts.self()
+	if err != nil {
+		return nil, err
+	}
+	name := fmt.Sprintf("%s-net-%08x.service", l.opts.CgroupPrefix, rand.Uint32())
+	properties := []systemd.Property{
+		systemd.PropDescription("muster, DNS for the instances of this node"),
+		systemd.PropExecStart([]string{self, "shim", verbNet, strings.ReplaceAll(dir, "$", "$$")}, false),
+		systemd.PropBefore(l.opts.CgroupPrefix + ".slice"), // at a shutdown, it stops after the instances
+		property("Environment", l.opts.environ()),
+		property("SyslogIdentifier", "muster-net"),
+		property("Restart", "on-failure"),
+		property("CollectMode", "inactive-or-failed"),
+		property("OOMScoreAdjust", int32(-900)),
+	}
+	return nil, callSystemd(ctx, func(ctx context.Context, conn *systemd.Conn) error {
+		_, err := conn.StartTransientUnitContext(ctx, name, "fail", properties, nil)
+		return err
+	})
+}

@@ -18,6 +18,7 @@ func tools() map[string]func() {
 	return map[string]func(){
 		"get":     get,
 		"graphql": postGraphQL,
+		"lookup":  runLookup,
 		"report":  runReport,
 		"serve":   runServe,
 		"sql":     runSQL,

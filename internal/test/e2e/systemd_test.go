@@ -90,6 +90,7 @@ func TestSystemd_Units(t *testing.T) {
 	if before.PID == nil || !strings.Contains(n.Run(t, "machinectl", "list"), before.Machine) {
 		t.Fatalf("launched %+v, want a PID, and machinectl to list it", before)
 	}
+	firstNet := n.netUnits(t)
 	for what, happens := range map[string]func(){
 		"the agent was upgraded": func() {
 			n.Run(t, "systemctl", "stop", "muster-agent.service")
@@ -109,7 +110,9 @@ func TestSystemd_Units(t *testing.T) {
 		}
 		n.alive(t, *before.PID)
 	}
+	n.netSurvives(t, before.shown, firstNet)
 	n.muster(t, "instance", "terminate", launched.ID, "--wait")
+	until(t, "net has ended", func() bool { return len(n.netUnits(t)) == 0 })
 	if left := n.Run(t, "systemctl", "--no-legend", "list-units", "muster-"+before.Machine+"*"); left != "" {
 		t.Errorf("left: %s", left)
 	}

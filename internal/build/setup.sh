@@ -41,6 +41,8 @@ program_of() {
 	util-linux) echo nsenter ;;
 	procps) echo ps ;;
 	xfsprogs) echo mkfs.xfs ;;
+	default-jdk-headless) echo javac ;;
+	dnsmasq-base) echo dnsmasq ;;
 	dbus) echo dbus-daemon ;;
 	systemd-sysv) echo systemctl ;;
 	*) echo "$1" ;;

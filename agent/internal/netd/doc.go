@@ -8,7 +8,7 @@
 //	log      its error messages, unless systemd runs it
 //
 // A net that finds another one at its start takes over that one's state and sockets, so an upgrade loses no query.
-// After a crash, queries are refused until the agent or systemd has started the next one.
+// After a crash, queries get no answer until the agent or systemd has started the next one.
 //
 // Different versions exchange requests, so fields may be added but must never change their meaning.
 package netd

@@ -210,7 +210,7 @@ func (n *node) expect(instance, name, want string) {
 
 func (n *node) await(instance, name, want string) {
 	n.t.Helper()
-	n.until(name+" is "+want, func() bool { return ask(instance, "udp", inside, name) == want })
+	n.until(name+" is "+want, func() bool { return ask(instance, "tcp", inside, name) == want }) // UDP would time out
 	n.expect(instance, name, want)
 }
 

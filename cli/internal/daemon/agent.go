@@ -217,9 +217,11 @@ func (f *agentFlags) run(ctx context.Context, api *client.Client, log *slog.Logg
 	machines := f.machines(log)
 	publisher := network.NewPublisher(machines.Network(), network.PublisherOptions{Logger: log})
 	defer func() { _ = publisher.Close() }()
+	router := f.router(machines, publisher, log)
+	defer router.Close()
 	return asUnit(ctx, log, func(ctx context.Context, ready func(net.Addr)) error {
 		o := agent.Options{
-			Driver: machines, Registry: api, Credentials: f.credentials, Router: f.router(machines, publisher, log),
+			Driver: machines, Registry: api, Credentials: f.credentials, Router: router,
 			Images: f.puller(api, log), StateDir: f.stateDir, ID: model.NodeID(f.id),
 			Listen: f.listen, Advertise: f.advertise, AdvertisePort: f.advertisePort, CPUs: f.cpus, MemoryMB: f.memory,
 			Role: model.NodeRole(strings.ToUpper(f.role)), Labels: f.labels, Version: buildversion.Current(),

@@ -24,8 +24,13 @@ func (f *agentFlags) machines(log *slog.Logger) *nspawn.Driver {
 
 // router returns the router between instances of this node and of others.
 func (f *agentFlags) router(machines *nspawn.Driver, p *network.Publisher, log *slog.Logger) *network.Router {
-	return network.NewRouter(machines.Network(),
-		network.RouterOptions{NoRoutes: !f.nodeRoutes, NoMasquerade: !f.masquerade, Publisher: p, Logger: log})
+	return network.NewRouter(machines.Network(), network.RouterOptions{
+		NoRoutes:     !f.nodeRoutes,
+		NoMasquerade: !f.masquerade,
+		Publisher:    p,
+		Keeper:       machines,
+		Logger:       log,
+	})
 }
 
 // puller returns the downloader for images from the server.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
 )
 
 // runLookup is testdata/lookup/lookup.c with Go's own resolver.
@@ -72,7 +73,7 @@ func (s *dnsSite) deploy(name string) (replica shown, address string) {
 	s.muster(slices.Concat([]string{"deploy", name, "--image", "host", "--type", "SMALL", "--port", "53"}, s.mounts,
 		[]string{"--stable-for", "0s", "--drain-for", "0s", "--skip-image-check", "--wait", "--"},
 		[]string{"/bin/sh", "-c", "echo " + name + " >/index.html; exec busybox httpd -f -p 53 -h /"})...)
-	app, err := s.api.App(s.t.Context(), name)
+	app, err := s.api.App(s.t.Context(), model.AppID(name))
 	check(s.t, err)
 	s.deployed++
 	return s.show(fmt.Sprint("i-", s.deployed)), app.Address

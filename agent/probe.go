@@ -28,11 +28,23 @@ type prober interface {
 	driver.Listeners
 }
 
+// resolverReader is a driver that can tell which name servers a machine uses.
+type resolverReader interface {
+	NameServers(ctx context.Context, machine string) ([]string, error)
+}
+
+// pathInspector is a Router that knows why packets do not arrive.
+type pathInspector interface {
+	Refused(ctx context.Context, from, to netip.Addr, port int) (bool, error)
+	RouteProblem(node model.NodeID) string
+}
+
 // answerProbe examines one link of a connection. model.ProbeRequest describes the results.
 func (a *Agent) answerProbe(ctx context.Context, request model.ProbeRequest) model.AgentAnswerInput {
 	probe := map[model.LinkKind]func(context.Context, prober, model.ProbeRequest) (string, error){
 		model.LinkName:     probeName,
-		model.LinkRoute:    probeRoute,
+		model.LinkRoute:    a.probeRoute,
+		model.LinkFilter:   a.probeFilter,
 		model.LinkListener: probeListeners,
 	}[request.Kind]
 	machines, able := a.o.Driver.(prober)
@@ -49,6 +61,12 @@ func (a *Agent) answerProbe(ctx context.Context, request model.ProbeRequest) mod
 }
 
 func probeName(ctx context.Context, machines prober, request model.ProbeRequest) (string, error) {
+	if reader, ok := machines.(resolverReader); ok {
+		servers, _ := reader.NameServers(ctx, request.Machine) // the query is still worth a try
+		if len(servers) > 0 && !slices.Contains(servers, nameServer) {
+			return model.ProbeRefused, nil
+		}
+	}
 	resolver := net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return machines.DialMachine(ctx, request.Machine, network, nameServer+":53")
 	}}
@@ -59,8 +77,25 @@ func probeName(ctx context.Context, machines prober, request model.ProbeRequest)
 	return joinAddresses(found), nil
 }
 
-func probeRoute(ctx context.Context, machines prober, request model.ProbeRequest) (string, error) {
-	conn, err := machines.DialMachine(ctx, request.Machine, "tcp", request.Target)
+// probeFilter returns ProbeRefused if the filter has refused a connection. Its target ends with the sender's address.
+func (a *Agent) probeFilter(ctx context.Context, _ prober, request model.ProbeRequest) (string, error) {
+	target, sender, _ := strings.Cut(request.Target, " ")
+	to, toErr := netip.ParseAddrPort(target)
+	from, fromErr := netip.ParseAddr(sender)
+	router, ok := a.o.Router.(pathInspector)
+	if err := errors.Join(toErr, fromErr); err != nil || !ok {
+		return "", err
+	}
+	if refused, err := router.Refused(ctx, from, to.Addr(), int(to.Port())); !refused {
+		return "", err
+	}
+	return model.ProbeRefused, nil
+}
+
+// probeRoute connects to a target, which may end with the id of the receiver's node.
+func (a *Agent) probeRoute(ctx context.Context, machines prober, request model.ProbeRequest) (string, error) {
+	target, node, _ := strings.Cut(request.Target, " ")
+	conn, err := machines.DialMachine(ctx, request.Machine, "tcp", target)
 	_, ofNetwork := errors.AsType[*net.OpError](err)
 	switch {
 	case err == nil:
@@ -68,6 +103,11 @@ func probeRoute(ctx context.Context, machines prober, request model.ProbeRequest
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return model.ProbeRefused, nil
 	case ofNetwork, ctx.Err() != nil:
+		if router, ok := a.o.Router.(pathInspector); ok && node != "" {
+			if problem := router.RouteProblem(model.NodeID(node)); problem != "" {
+				return model.ProbeNoAnswer + ": " + model.Printable(problem, 300), nil
+			}
+		}
 		return model.ProbeNoAnswer, nil
 	}
 	return "", err

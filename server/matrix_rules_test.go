@@ -73,6 +73,9 @@ func queries() map[string]rule {
 		"service":        reading(about(`service(id: %q) { id }`, "own service"), about(`service(id: %q) { id }`, "foreign service"), null),
 		"services":       list(`services(first: 100) { edges { node { id } } }`),
 		"app":            none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`app(id: "none") { id }`)),
+		"project":        none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`project(name: "none") { name }`)),
+		"projects":       reading(plain(`projects { totalCount }`), nil, ""),
+		"reach":          none(admin+operator, plain(`reach(from: "none", to: "db:1") { summary }`)),
 		"apps":           reading(plain(`apps { totalCount }`), nil, ""),
 		"planApp":        only(admin+operator, plain(`planApp(input: {name: "planned", command: ["x"]}) { release }`)),
 		"planDrain":      operating(plain(`planDrain(id: "a1") { action }`), plain(`planDrain(id: "b1") { action }`)),
@@ -193,6 +196,9 @@ func mutations() map[string]rule {
 		"setVolumeBackupKey":    only(admin, plain(`setVolumeBackupKey(input: {replace: true}) { revision }`)),
 		"revealVolumeBackupKey": none(admin, plain(`revealVolumeBackupKey(input: {}) { revision }`)),
 		"deployApp":             only(admin+operator, plain(`deployApp(input: {name: "idle", replicas: 0, command: ["x"]}) { revision }`)),
+		"closeProject":          only(admin+operator, plain(`closeProject(input: {name: "empty"}) { revision }`)),
+		"openProject":           only(admin+operator, plain(`openProject(input: {name: "main"}) { revision }`)),
+		"allowProject":          only(admin+operator, plain(`allowProject(input: {name: "main", add: "blog"}) { revision }`)),
 		"scaleApp":              none(admin+operator, plain(`scaleApp(input: {id: "none", replicas: 1}) { revision }`)),
 		"rollbackApp":           none(admin+operator, plain(`rollbackApp(input: {id: "none"}) { revision }`)),
 		"launchOneOff":          none(admin+operator, plain(`launchOneOff(input: {id: "none"}) { revision }`)),
@@ -253,6 +259,8 @@ func subscriptions() map[string]rule {
 		"instanceLogs":        reading(about(`instanceLogs(id: %q) { text }`, "own instance"), about(`instanceLogs(id: %q) { text }`, "foreign instance"), "NOT_FOUND"),
 		"appLogs":             none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`appLogs(id: "none") { place }`)),
 		"serviceLogs":         reading(about(`serviceLogs(id: %q) { text }`, "own service"), about(`serviceLogs(id: %q) { text }`, "foreign service"), "NOT_FOUND"),
+		"projectChanges":      reading(plain(`projectChanges { type }`), nil, ""),
+		"directory":           ofAgents(`directory(uid: %q, incarnation: 1) { more }`),
 		"agentRequests":       ofAgents(`agentRequests(uid: %q, incarnation: 1) { id }`),
 	}
 }

@@ -74,6 +74,7 @@ func namedCalls() map[string]namedCall {
 	add("changes.objectId", "service", "query", "objectId: %q", "edges { node { objectId } }")
 	add("why.id", "service", "query", "id: %q", "id")
 	add("usageHistory.id", "service", "query", "id: %q", "step")
+	add("reach.from", "service", "query", `from: %q, to: "db:1"`, "summary")
 	add("timeline.filter.objectId", "service", "query", "filter: {objectId: %q}", "edges { node { change { objectId } } }")
 	add("auditLog.filter.key", "accessKey", "query", "filter: {key: %q}", "edges { node { key } }")
 	add("auditLog.filter.target", "accessKey", "query", "filter: {target: %q}", "edges { node { target } }")

@@ -29,6 +29,7 @@ type Options struct {
 
 	DataDir        string   // directory of the database; default: DefaultDataDir
 	Listen         string   // host:port; default: DefaultListen. Port 0 selects a free one
+	DNSListen      string   // IP address and port at which anyone can resolve the cluster's names; default: none
 	Insecure       bool     // serve other machines without TLS; default: false
 	Keyless        bool     // require no access key, on loopback only; default: false
 	NewAdminKey    bool     // create another ADMIN key at the start, replacing that of the first start; default: false

@@ -40,6 +40,7 @@ type Server struct {
 	options      Options
 	log          *slog.Logger
 	listener     *cappedListener
+	dns          *dnsSockets  // nil: none
 	cluster      string       // its uid
 	store        *store.Store // nil: the server only votes
 	unlock       func()       // frees the data directory of such a server
@@ -124,7 +125,10 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	return s, nil
 }
 
-func (s *Server) assemble(ctx context.Context) error {
+func (s *Server) assemble(ctx context.Context) (err error) {
+	if s.dns, err = listenForDNS(s.options.DNSListen); err != nil {
+		return err
+	}
 	m, joined, err := s.membership(ctx)
 	if err != nil {
 		return err
@@ -207,6 +211,7 @@ func (s *Server) Run(ctx context.Context) error {
 	defer context.AfterFunc(s.closingDown, cancel)()
 	begun := func() {
 		group.Go(s.serve)
+		group.Go(func() error { return s.serveDNS(s.closingDown) })
 		group.Go(func() error { return s.scanFiles(s.closingDown) })
 		close(s.serving)
 		s.log.Info("serving", "url", s.URL(), "addr", s.Addr().String(), "data_dir", s.options.DataDir)
@@ -305,6 +310,7 @@ func (s *Server) close() error {
 		<-running
 	}
 	s.agents.close()
+	s.dns.close()
 	err := s.listener.Close()
 	if s.first != nil {
 		err = errors.Join(err, s.first.close())

@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/watch"
 	"github.com/muster-cloud/muster/server/internal/quorum"
+	"github.com/muster-cloud/muster/server/internal/zone"
 )
 
 // deposedTimeout is drainTimeout for a server that no longer leads. Its requests cannot succeed.
@@ -30,6 +31,7 @@ type term struct {
 	execs     execs
 	discovery *discovery
 	backups   *backups
+	zone      *zone.Zone
 	members   members
 	lostFiles lostFiles
 	handler   http.Handler
@@ -69,6 +71,7 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 		return t, err
 	}
 	t.auth = newAuthenticator(t)
+	t.zone = zone.New(t.feedEntries)
 	t.transport = t.graphql()
 	t.handler = ownPages(o.AllowedOrigins, t.mux())
 	return t, nil
@@ -93,6 +96,7 @@ func (t *term) run(stop context.Context, begun func(), drain func(context.Contex
 	group.Go(func() error { return t.sweepFiles(background) })
 	group.Go(func() error { return t.repairFiles(background) })
 	group.Go(func() error { return t.watchTargets(background) })
+	group.Go(func() error { return t.updateZone(background) })
 	publishing, stopPublishing := context.WithCancel(background)
 	defer stopPublishing()
 	group.Go(func() error { return t.discovery.run(publishing) })

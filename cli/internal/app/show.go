@@ -131,6 +131,7 @@ func printApp(cli *kit.CLI, w io.Writer, d appDetails) {
 	shown := []string{
 		"id", string(o.ID), "name", o.Name, "project", o.Project, "status", output.AppState(o),
 		"reason", o.StatusReason,
+		"full name", o.DomainName, "stable address", o.Address,
 		"replicas", fmt.Sprintf("%d of %d ready", o.ReadyReplicas, o.Replicas), "release", releaseText(o),
 		"rollout", fmt.Sprintf("surge %d, unavailable %d, deadline %s",
 			o.Rollout.Surge, o.Rollout.Unavailable, output.FormatDuration(o.Rollout.Deadline)),

@@ -87,6 +87,8 @@ func serverFlags(f *pflag.FlagSet, o *server.Options) {
 		"further `HOSTS` for which requests are accepted, separated by commas")
 	f.StringSliceVar(&o.AllowedOrigins, "allowed-origins", nil,
 		"`ORIGINS` of other web pages that may call the API, separated by commas")
+	f.StringVar(&o.DNSListen, "dns-listen", "",
+		"`ADDRESS` and port at which anyone can resolve the names of apps and of the discovery feed")
 	f.IntVar(&o.MaxConnections, "max-connections", o.MaxConnections,
 		"maximum number of open connections; further ones are refused")
 	f.StringVar(&o.DefaultRegistry, "default-registry", "docker.io",

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,6 +29,7 @@ db.shop.internal. Services and instances outside of apps belong to the project m
 
 // Command returns `muster project`.
 func Command(cli *kit.CLI) *cobra.Command {
+	cli.SetCompletion("PROJECT", completeProjects)
 	closing := verbCommand(cli, "close", "Refuse connections from other projects", (*client.Client).CloseProject)
 	closing.Long = closeLong
 	return kit.NewGroup("project", "Projects: apps that find each other by name, and who may connect to them",
@@ -36,6 +38,15 @@ func Command(cli *kit.CLI) *cobra.Command {
 		closing,
 		verbCommand(cli, "open", "Accept connections from every instance again", (*client.Client).OpenProject),
 		allowCommand(cli))
+}
+
+func completeProjects(
+	ctx context.Context, cli *kit.CLI, _ *cobra.Command, _ string,
+) ([]cobra.Completion, cobra.ShellCompDirective) {
+	all := func(ctx context.Context, api *client.Client) iter.Seq2[*client.Project, error] {
+		return api.AllProjects(ctx)
+	}
+	return kit.CompleteObjects(ctx, cli, all, func(p *client.Project) cobra.Completion { return p.Name })
 }
 
 func listCommand(cli *kit.CLI) *cobra.Command {

@@ -40,15 +40,15 @@ type machine struct {
 
 // project is a web app with its database.
 type project struct {
-	name, web, db   string
-	webPort, dbPort string
-	version         string // that the web app must answer with
-	visitors        *visitors
-	backedUp        int // how many of the acknowledged rows the last backup must have
+	name, web, db string
+	webPort       string
+	version       string // that the web app must answer with
+	visitors      *visitors
+	backedUp      int // how many of the acknowledged rows the last backup must have
 }
 
-func newProject(name, webPort, dbPort string) *project {
-	return &project{name: name, web: name + "/web", db: name + "/db", webPort: webPort, dbPort: dbPort, version: "1"}
+func newProject(name, webPort string) *project {
+	return &project{name: name, web: name + "/web", db: name + "/db", webPort: webPort, version: "1"}
 }
 
 func newJourney(t *testing.T) *journey {
@@ -58,8 +58,8 @@ func newJourney(t *testing.T) *journey {
 		net:    newNetwork(t, 0),
 		first:  &machine{node: newNodeOn(t, o), name: "first", number: 1},
 		second: &machine{node: newNodeOn(t, o), name: "second", number: 2},
-		shop:   newProject("shop", "8080", "5432"),
-		blog:   newProject("blog", "80", "5433"),
+		shop:   newProject("shop", "8080"),
+		blog:   newProject("blog", "80"),
 	}
 	j.startUnits(j.first)
 	data := filepath.Join(j.first.Dir, "var-tmp/private/muster-server")
@@ -201,11 +201,6 @@ func (j *journey) hostsOf(app string) (hosts []*machine) {
 		}
 	}
 	return hosts
-}
-
-func (j *journey) databaseAddress(p *project) string {
-	hosts := j.hostsOf(p.db)
-	return addressOf(hosts[len(hosts)-1].number) + ":" + p.dbPort
 }
 
 func (j *journey) projectWithDatabaseOn(m *machine) *project {

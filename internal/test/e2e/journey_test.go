@@ -16,6 +16,7 @@ import (
 func TestJourney(t *testing.T) {
 	j := newJourney(t)
 	j.step("deploy", j.deployProjects)
+	j.step("close a project", j.closeShop)
 	j.step("update", j.updateShop)
 	j.step("a bad release", j.breakBlog)
 	j.step("slips with volumes", j.misuseVolumes)
@@ -44,14 +45,14 @@ func (j *journey) deployProjects() {
 	for i, p := range j.projects() {
 		other := []*machine{j.second, j.first}[i] // later steps need a database on each host, which no rule promises
 		j.muster("node", "cordon", other.name)
-		j.muster("deploy", p.db, "--image", "postgres", "--publish", p.dbPort, "--stable-for", "1s", "--stop-grace", "1m")
+		j.muster("deploy", p.db, "--image", "postgres", "--stable-for", "1s", "--stop-grace", "1m")
 		until(j.t, p.db+" has a host", func() bool { return len(j.hostsOf(p.db)) == 1 })
 		j.muster("node", "uncordon", other.name)
 	}
 	for _, p := range j.projects() {
 		j.awaitApp(p.db, model.AppRunning)
 		j.muster("deploy", p.web, "--image", "guestbook", "--replicas", "2", "--publish", p.webPort,
-			"--env", "PROJECT="+p.name, "--env", "VERSION="+p.version, "--env", "DB="+j.databaseAddress(p),
+			"--env", "PROJECT="+p.name, "--env", "VERSION="+p.version, "--env", "DB=db",
 			"--before-deploy", "/guestbook migrate", "--stable-for", "1s", "--drain-for", "1s")
 	}
 	for _, p := range j.projects() {
@@ -142,5 +143,4 @@ func (j *journey) loseSecondHost() {
 	says(j.t, j.muster("app", "recover", p.db), "the data is as of", "boots and reaches no server")
 	says(j.t, j.muster("app", "show", p.db), "stop grace")
 	j.muster("node", "remove", j.second.name)
-	j.muster("deploy", p.web, "--env", "DB="+j.databaseAddress(p), "--wait")
 }

@@ -140,7 +140,8 @@ func (b *book) judgeStepLocked(row, before *model.Change) {
 		legal = legal || model.InstanceStatus(status).MayBecome(row.Instance.Status)
 	case model.KindService:
 		legal = legal || model.ServiceStatus(status).MayBecome(row.Service.Status)
-	case model.KindRegistration, model.KindApp, model.KindRelease, model.KindImage, model.KindVolume, model.KindVolumeJob:
+	case model.KindRegistration, model.KindApp, model.KindRelease, model.KindImage, model.KindVolume, model.KindVolumeJob,
+		model.KindAddress:
 		legal = true
 	case model.KindCluster:
 		legal = status != row.Status

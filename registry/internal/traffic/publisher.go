@@ -125,6 +125,9 @@ func (p *publisher) addAffected(v View, c *model.Change, to map[model.InstanceID
 		for s := range v.ReplicasOf(c.App.ID) {
 			to[s.InstanceID] = true
 		}
+		for i := range v.InstancesIn(model.Unknown) { // they may be replicas of a new or a removed app
+			to[i.ID] = true
+		}
 	case c.Kind == model.KindProject:
 		for m := range p.stream.directory.Group(core.Projects.Changed(c).Name) {
 			to[model.InstanceID(m.ID)] = true

@@ -107,7 +107,7 @@ func findCaller(v View, given string) (*directory.Member, error) {
 			return m, nil
 		}
 	}
-	return nil, model.Errorf(model.Conflict, "%s has no running instance to connect from: see muster why %[1]s", given)
+	return nil, model.Errorf(model.Conflict, "%s has no running instance to connect from: see muster why %s", given, id)
 }
 
 func (p *path) lookUpTarget(d *directory.Directory) {

@@ -89,11 +89,12 @@ func (p *path) examineName(ctx context.Context) *model.Link {
 	switch {
 	case failed != nil:
 		return failed
-	case got == model.ProbeRefused, got == model.ProbeNoAnswer:
+	case got == model.ProbeRefused:
 		return broken(kind,
-			fmt.Sprintf("restart %s if it is older than the node's upgrade; otherwise see muster why %s",
-				p.owner(p.from), n.ID),
-			"muster's name server does not answer in %s", p.describe(p.from))
+			"restart "+p.owner(p.from)+" if it is older than the node's upgrade; otherwise see the agent's --resolv-conf",
+			"/etc/resolv.conf of %s does not have muster's name server", p.describe(p.from))
+	case got == model.ProbeNoAnswer:
+		return broken(kind, "see muster why "+string(n.ID), "the name server of %s does not answer", p.describe(p.from))
 	case !slices.ContainsFunc(p.answer.Addresses, isExpected):
 		return broken(kind, "see muster why "+string(n.ID), "%s resolves %s to %s instead of %s",
 			p.describe(p.from), p.host, cmp.Or(got, "nothing"), p.answer.Addresses[0])
@@ -156,7 +157,7 @@ func (p *path) examineRoute(ctx context.Context) *model.Link {
 		return broken(kind, "see muster why "+object, "%s leads to nothing that runs", p.host)
 	}
 	direct := netip.AddrPortFrom(to.Address, uint16(p.port))
-	got, failed := p.askNode(ctx, kind, p.from, direct.String())
+	got, failed := p.askNode(ctx, kind, p.from, direct.String()+" "+string(p.nodeOf(to).ID))
 	if failed != nil {
 		return failed
 	}
@@ -164,6 +165,9 @@ func (p *path) examineRoute(ctx context.Context) *model.Link {
 	if got == model.ProbeRefused {
 		if p.listener = p.findMissingListener(ctx, direct); p.listener != nil {
 			return arrives
+		}
+		if seen, _ := p.askNode(ctx, model.LinkFilter, to, direct.String()+" "+p.from.Address.String()); seen == got {
+			got = "the filter of the receiver's node is out of date, and has refused it"
 		}
 	}
 	if stable := p.answer.Addresses[0]; got == model.ProbeConnected && stable != to.Address {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/muster-cloud/muster/internal/directory"
@@ -78,6 +79,14 @@ func memberRecord(v View, i *model.Instance) *directory.Member {
 func addService(v View, m *directory.Member, i *model.Instance, s *model.Service) {
 	switch {
 	case s.Gone(), s.OneOff():
+	case s.Status == model.ServiceUnknown && s.OwnsInstance && i.AppPath != "" && v.AppAt(i.AppPath) != nil:
+		// A replica that is newer than a restored backup serves its app until a known one is published.
+		a := v.AppAt(i.AppPath)
+		if number, err := strconv.Atoi(strings.TrimPrefix(s.Name, a.Name+"-")); err == nil {
+			m.App = string(a.ID)
+			m.Number = number
+			m.Port = s.Port
+		}
 	case s.Replica == nil:
 		state := serviceState(v, i, s)
 		for _, name := range append([]string{s.Name}, s.Runtime.Aliases...) {

@@ -186,7 +186,7 @@ func TestAppAddresses_RunOutRestAndGiveWay(t *testing.T) {
 			InstanceNetwork: netip.MustParsePrefix("10.8.0.0/23"),
 			AddressRest:     15 * time.Second,
 		}}
-		f := &farm{t: t, world: open(t, s)}
+		f := &farm{t: t, world: open(t, s), disks: disks{volumes: map[model.NodeUID]map[string]string{}}}
 		f.add(4096)
 		addressOf := func(app model.AppID) string { return f.Seen(ctx).App(app).Address }
 		for k := 1; k <= 254; k++ {

@@ -84,7 +84,9 @@ func (s *dnsSite) expect(replica shown, script, want string) {
 	s.t.Helper()
 	var got []byte
 	if !poll(func() bool {
-		got, _ = exec.Command("nsenter", "--target", strconv.Itoa(*replica.PID), "--all", "/bin/sh", "-c", script).CombinedOutput()
+		cmd := exec.Command("nsenter", "--target", strconv.Itoa(*replica.PID), "--all", "/bin/sh", "-c", script)
+		cmd.Env = []string{"PATH=/usr/local/bin:/usr/bin"}
+		got, _ = cmd.CombinedOutput()
 		return string(got) == want
 	}) {
 		s.t.Fatalf("%s:\n%s\nwant:\n%s", script, got, want)

@@ -19,7 +19,7 @@ node_packages=(systemd-container busybox-static e2fsprogs iproute2 nftables util
 quick_packages=(curl dbus postgresql restic systemd-sysv)
 ci_packages=(buildah caddy chromium-headless-shell docker-registry haproxy musl-tools nats-server nginx
 	prometheus redis-server runc skopeo strace xfsprogs)
-all_packages=(default-jdk-headless dnsmasq-base mmdebstrap openssh-server qemu-user-static rpm sudo)
+all_packages=(default-jdk-headless mmdebstrap openssh-server qemu-user-static rpm sudo)
 
 installed() {
 	if command -v dpkg-query >/dev/null; then
@@ -42,7 +42,6 @@ program_of() {
 	procps) echo ps ;;
 	xfsprogs) echo mkfs.xfs ;;
 	default-jdk-headless) echo javac ;;
-	dnsmasq-base) echo dnsmasq ;;
 	dbus) echo dbus-daemon ;;
 	systemd-sysv) echo systemctl ;;
 	*) echo "$1" ;;

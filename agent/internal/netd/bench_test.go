@@ -1,3 +1,5 @@
+//go:build dnsmasq
+
 package netd_test
 
 import (

@@ -71,20 +71,25 @@ func Leftovers() ([]Leftover, error) {
 
 // supervisedBy returns the machine that a process supervises; false: the process is not the supervisor of a machine.
 func supervisedBy(pid int) (machine, bool) {
+	verb, path := shimArguments(pid)
+	ours := slices.Contains([]string{verbRun, verbUnit, verbAdopt}, verb) && filepath.IsAbs(path)
+	return machineAt(path), ours && filepath.Base(filepath.Dir(path)) == "machines"
+}
+
+// shimArguments returns the arguments of `muster shim`. They are empty unless a process runs that as root.
+func shimArguments(pid int) (verb, path string) {
 	dir := fmt.Sprintf("/proc/%d", pid)
 	info, err := os.Stat(dir)
 	if err != nil {
-		return machine{}, false
+		return "", ""
 	}
 	owner, ok := info.Sys().(*syscall.Stat_t)
 	text, err := os.ReadFile(dir + "/cmdline")
 	args := bytes.Split(bytes.TrimSuffix(text, []byte{0}), []byte{0})
 	if err != nil || !ok || owner.Uid != 0 || len(args) != 4 || string(args[1]) != "shim" {
-		return machine{}, false
+		return "", ""
 	}
-	verb, path := string(args[2]), string(args[3])
-	ours := slices.Contains([]string{verbRun, verbUnit, verbAdopt}, verb) && filepath.IsAbs(path)
-	return machineAt(path), ours && filepath.Base(filepath.Dir(path)) == "machines"
+	return string(args[2]), string(args[3])
 }
 
 // movedTo returns the state directory that contains the open files of a machine's supervisor; "": they were deleted.
@@ -126,9 +131,29 @@ func (l Leftover) Remove(ctx context.Context, grace time.Duration) error {
 		}
 	}
 	if len(errs) == 0 && !exists(l.StateDir) {
-		errs = append(errs, network.New(l.StateDir).Discard())
+		errs = append(errs, endNet(ctx, l.StateDir), network.New(l.StateDir).Discard())
 	}
 	return errors.Join(errs...)
+}
+
+// endNet ends the process net of a deleted state directory, and with it the tables that it holds.
+func endNet(ctx context.Context, stateDir string) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	entries, err := os.ReadDir("/proc")
+	for _, entry := range entries {
+		pid, _ := strconv.Atoi(entry.Name())
+		p, missing := identify(pid)
+		verb, path := shimArguments(pid)
+		if missing != nil || verb != verbNet || filepath.Dir(path) != stateDir || !sharesHost(pid) {
+			continue
+		}
+		err = errors.Join(err, p.signal(unix.SIGTERM), poll(ctx, func() (bool, error) {
+			threads, _ := strconv.Atoi(statusField(pid, "Threads")) // its files close with the last one
+			return !p.alive() && threads <= 1, nil
+		}))
+	}
+	return err
 }
 
 // endSupervised ends a machine by its supervisor, which then removes the machine's cgroup, mounts and network.

@@ -40,6 +40,9 @@ func TestResolver_FollowsTheHost(t *testing.T) {
 		run(t, open(), m)
 	}
 	inside(own, "echo nameserver 192.0.2.99 >/etc/resolv.conf")
+	if got, err := open().NameServers(t.Context(), own.Machine); len(got) != 1 || got[0] != "192.0.2.99" {
+		t.Errorf("NameServers: %v, %v", got, err)
+	}
 	inside(odd, "rm /etc/resolv.conf && mkfifo /etc/resolv.conf")
 	for _, now := range []string{"nameserver 192.0.2.2\n", "", "nameserver 192.0.2.3\n", "nameserver 192.0.2.1\n"} {
 		host(now)

@@ -47,4 +47,5 @@ func TestNames_WithTheOperatorsFile(t *testing.T) {
 			t.Errorf("%s: its programs listen on %v, %v", name, all, err)
 		}
 	}
+	remove(t, d)
 }

@@ -164,7 +164,7 @@ func launcherFlags(f *pflag.FlagSet, flags *agentFlags) {
 	f.StringVar(&flags.cgroupPrefix, "cgroup-prefix", "muster",
 		"`NAME` of the cgroup or systemd slice that contains the cgroups of all instances")
 	f.StringVar(&flags.resolvConf, "resolv-conf", nspawn.ResolvAuto,
-		"`FILE` for /etc/resolv.conf in instances; auto: names of apps, then this machine's resolvers; off: the image's")
+		"`FILE` for /etc/resolv.conf in instances; auto: apps, then this machine's name servers; off: the image's")
 }
 
 // address returns the address on which the agent listens, or last tried to.

@@ -41,7 +41,8 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"graph", []string{"model", "registry", "registry/watch", "graph/scalar", "graph/generated", "graph/transport"}, "resolvers parse, call once, and return"},
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
-	{"server", []string{"model", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub"}, "the one place where the control plane is put together"},
+	{"server/internal/zone", []string{"model", "internal/directory", "internal/nameserver"}, "it answers from what it is given"},
+	{"server", []string{"model", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
 	{"client", []string{"model", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
 	{"agent/driver", []string{"model"}, "the seam: it knows no way to run an instance"},
@@ -56,7 +57,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/internal/pid1/init", []string{"agent/internal/pid1"}, "it is in every instance: small, static, and without decisions"},
 	{"agent/internal/mountcache", []string{"model", "internal/upload", "internal/replace"}, "a cache of files, which knows no instance"},
 	{"agent/...", []string{"model", "agent/driver"}, "leaves never import each other: the agent connects them"},
-	{"agent", []string{"model", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog"}, "a node needs the API and its driver, nothing of the control plane"},
+	{"agent", []string{"model", "internal/directory", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog"}, "a node needs the API and its driver, nothing of the control plane"},
 	{"cli/render", []string{"model", "client", "internal/replace", "internal/textfile", "cli/internal/yamlfile"}, "an output that reads the API"},
 	{"cli/render/tooltest", nil, "only a test"},
 	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
@@ -99,12 +100,12 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 // areaLayers returns the rows of the registry's areas: each may import only the areas before it.
 func areaLayers() (rows []layer) {
 	below := []string{
-		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog",
+		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
 		"registry/watch", "registry/scheduler", "registry/liveness", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 	}
 	for area := range strings.FieldsSeq(`controller core network volumes heartbeats access catalog agentcalls fleet
-		discovery apps backups nodesync insight`) {
+		discovery projects traffic apps backups nodesync insight`) {
 		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})
 		below = append(below, "registry/internal/"+area)
 	}
@@ -121,7 +122,7 @@ func commandLayers() (rows []layer) {
 		"internal/imageref", "internal/distro", "internal/agentport", "internal/applog",
 	}
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help spec access image discovery volume inspect
-		session instance service app node cluster daemon`) {
+		session instance service app project node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
 			below = append(below, "server", "agent")
 		}

@@ -38,6 +38,7 @@ func rules() []rule {
 		newRule(quick, "command scripts and the journey", e2e+`\.Test(Scripts|Journey)`, "root"),
 		newRule(ci, "an installed package", e2e+`\.TestPackages_Native`, "root"),
 		newRule(all, "upgrades from the first release and of three servers", e2e+`\.TestUpgrade_.*`, "root"),
+		newRule(all, "a change among 10,000 replicas", e2e+`\.TestDirectory_AmongManyReplicas`, "root"),
 		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, "root"),
 		newRule(ci, "backups of volumes in S3", e2e+`\.TestOCI_VolumeBackupsInS3`, "root", "weed"),
 		newRule(ci, "end-to-end scenarios", e2e+`\..*`, "root"),

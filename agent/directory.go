@@ -2,9 +2,12 @@ package agent
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/directory"
@@ -137,7 +140,16 @@ func (a *Agent) updateDirectory(ctx context.Context, node model.NodeUID, u *dire
 		return m.Closed && m.Node == string(node) && (before == nil || !slices.Equal(before.Accepts, m.Accepts))
 	})
 	c.records.Apply(u)
-	a.passOnDirectory(ctx, u, c.journal.Store(c.records, u, changesFilter))
+	a.passOnDirectory(ctx, u, c.storeUpdate(u, changesFilter))
+}
+
+// storeUpdate leaves the names of temporary files out of its error: each new text of a condition costs a commit.
+func (c *directoryCopy) storeUpdate(u *directory.Update, durable bool) error {
+	err := c.journal.Store(c.records, u, durable)
+	if cause, ok := errors.AsType[syscall.Errno](err); ok {
+		return fmt.Errorf("write %s: %w", c.journal.Path, cause)
+	}
+	return err
 }
 
 // passOnDirectory brings the consumers up to date, and reports their errors and that of the journal. The caller holds
@@ -165,7 +177,7 @@ func (a *Agent) passOnDirectory(ctx context.Context, u *directory.Update, failur
 	c.retryDue.raise()
 	a.setConditions("directory", []model.NodeConditionInput{{
 		Code:    model.DirectoryNotApplied,
-		Message: "names, addresses of apps or the filter are out of date: " + model.Printable(failure.Error(), 300),
+		Message: "names, addresses of apps or the filter may be out of date: " + model.Printable(failure.Error(), 300),
 		Fix:     "muster doctor",
 	}})
 }
@@ -176,7 +188,7 @@ func (a *Agent) retryDirectory(ctx context.Context) error {
 	for c.retryDue.wait(ctx) && sleep(ctx, directoryRetry, nil) {
 		c.mu.Lock()
 		nothing := &directory.Update{}
-		a.passOnDirectory(ctx, nothing, c.journal.Store(c.records, nothing, false))
+		a.passOnDirectory(ctx, nothing, c.storeUpdate(nothing, false))
 		c.mu.Unlock()
 	}
 	return nil

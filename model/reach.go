@@ -39,8 +39,9 @@ const (
 
 // ProbeRequest asks an agent to examine a link from inside a machine. The result is the message of its answer:
 //
-//   - LinkName: the addresses of the name Target, or a Probe constant
-//   - LinkRoute: a Probe constant for a TCP connection to the address and port Target
+//   - LinkName: the addresses of the name Target; ProbeRefused if the machine uses other name servers; ProbeNoAnswer
+//   - LinkFilter: ProbeRefused if the filter has refused the Target "ADDRESS:PORT SENDER"
+//   - LinkRoute: a Probe constant for a TCP connection to the Target "ADDRESS:PORT [NODE]", perhaps with a reason
 //   - LinkListener: the addresses on which programs listen, those with the port of Target first
 //
 // Addresses are separated by spaces.

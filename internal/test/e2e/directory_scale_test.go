@@ -11,12 +11,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/model"
 )
 
-// TestDirectory_AmongManyReplicas scales simulated apps down, and measures the time until an instance on a real node
-// resolves one replica less. The agent updates its rules before its names, so that time includes both.
+// TestDirectory_AmongManyReplicas scales simulated apps down, and measures the time from the commit that withdraws a
+// replica until an instance on a real node no longer resolves it. The agent updates its rules before its names, so that
+// time includes both.
 func TestDirectory_AmongManyReplicas(t *testing.T) {
 	const perApp, perNode, changes = 50, 100, 20
 	most := load.Size(200, 10_000)
@@ -54,14 +56,18 @@ func TestDirectory_AmongManyReplicas(t *testing.T) {
 		for k := range apps {
 			awaitPublished(fmt.Sprint("web", k), perApp, 200*time.Millisecond)
 		}
+		services, err := h.api.AppServices(t.Context(), model.AppID(app))
+		check(t, err)
 		var took []time.Duration
 		before := processTime(t, node.agent.Process.Pid)
 		for left := perApp - 1; left >= perApp-changes; left-- {
-			began := time.Now()
-			_, err := h.api.ScaleApp(t.Context(), model.ScaleAppInput{ID: model.AppID(app), Replicas: left})
+			info, err := h.api.ServerInfo(t.Context())
+			check(t, err)
+			_, err = h.api.ScaleApp(t.Context(), model.ScaleAppInput{ID: model.AppID(app), Replicas: left})
 			check(t, err)
 			awaitPublished(app, left, 5*time.Millisecond)
-			took = append(took, time.Since(began).Round(time.Millisecond))
+			seen := time.Now()
+			took = append(took, seen.Sub(withdrawnAt(h, info.Cursor, string(services[left].ID))).Round(time.Millisecond))
 		}
 		slices.Sort(took)
 		t.Logf("among %d replicas: median %s, longest %s, %s of the agent's CPU for each change",
@@ -69,9 +75,18 @@ func TestDirectory_AmongManyReplicas(t *testing.T) {
 		if load.IsFull() && took[changes/2] > time.Second {
 			t.Error("a change takes more than a second")
 		}
-		_, err := h.api.ScaleApp(t.Context(), model.ScaleAppInput{ID: model.AppID(app), Replicas: perApp})
+		_, err = h.api.ScaleApp(t.Context(), model.ScaleAppInput{ID: model.AppID(app), Replicas: perApp})
 		check(t, err)
 	}
+}
+
+// withdrawnAt returns the time of a service's first change after a cursor.
+func withdrawnAt(h *hosts, cursor, service string) time.Time {
+	page, err := h.api.Changes(h.t.Context(), client.ChangesInput{Since: cursor, ObjectID: service, First: 1})
+	if err != nil || len(page.Edges) == 0 {
+		h.t.Fatalf("%s has not changed: %v", service, err)
+	}
+	return page.Edges[0].Node.At
 }
 
 // simulateNodes adds nodes with room for a number of NANO instances each. It removes all apps at the end of the test.

@@ -4,7 +4,13 @@ import "strings"
 
 // closeShop keeps the blog away from the shop's database. The shop stays closed in all later steps.
 func (j *journey) closeShop() {
-	why := func(from *project, to string) string { return j.muster("why", from.web, "--to", to) }
+	why := func(from *project, to string) (out string) {
+		until(j.t, "the probes end within their time", func() bool {
+			out = j.muster("why", from.web, "--to", to)
+			return !strings.Contains(out, "answer")
+		})
+		return out
+	}
 	const database = "db.shop.internal:5432"
 	says(j.t, why(j.blog, database), "blog/web reaches")
 	says(j.t, j.muster("project", "close", "shop"), "shop is closed", "published port 8080")

@@ -24,7 +24,9 @@ const (
 
 // directorySource is a Registry that streams the directory.
 type directorySource interface {
-	FollowDirectory(ctx context.Context, uid model.NodeUID, incarnation int64, known string, each func([]byte) error) error
+	FollowDirectory(
+		ctx context.Context, uid model.NodeUID, incarnation int64, known string, each func([]byte) error,
+	) error
 }
 
 // directoryConsumer is a Router or a Driver that needs the directory. Its first update is complete, and so is the first
@@ -106,7 +108,8 @@ func (a *Agent) receiveDirectory(ctx context.Context, source directorySource) er
 			a.directory.due.raise()
 		}
 	})
-	return source.FollowDirectory(connected, is.UID, is.Incarnation, a.directory.digest(is.UID), func(text []byte) error {
+	known := a.directory.digest(is.UID)
+	return source.FollowDirectory(connected, is.UID, is.Incarnation, known, func(text []byte) error {
 		u, err := directory.Decode(text)
 		if err == nil {
 			a.updateDirectory(ctx, is.UID, u)

@@ -15,9 +15,8 @@ type Project = operations.Project
 
 // Project returns a project. It returns NOT_FOUND if that has neither apps nor settings.
 func (c *Client) Project(ctx context.Context, name string) (*Project, error) {
-	answer, err := repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.GetProjectResponse, error) {
-		return operations.GetProject(ctx, api, name)
-	})
+	whole := func(r *operations.GetProjectResponse) *operations.GetProjectResponse { return r }
+	answer, err := repeat(ctx, c, newCall(operations.GetProject, name, whole))
 	switch {
 	case err != nil:
 		return nil, err

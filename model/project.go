@@ -49,7 +49,8 @@ type AllowProjectInput struct {
 
 // Validate refuses invalid names.
 func (in *AllowProjectInput) Validate() error {
-	return first(CheckProjectName("name", in.Name), in.checkCallers("add", in.Add), in.checkCallers("remove", in.Remove))
+	return first(CheckProjectName("name", in.Name),
+		in.checkCallers("add", in.Add), in.checkCallers("remove", in.Remove))
 }
 
 func (in *AllowProjectInput) checkCallers(field string, callers []string) error {
@@ -62,7 +63,8 @@ func (in *AllowProjectInput) checkCallers(field string, callers []string) error 
 			return InvalidField(field, "%.80q is not a project or an app; use PROJECT or PROJECT/APP", caller)
 		}
 		if strings.EqualFold(project, in.Name) {
-			return InvalidField(field, "%q is in the project itself, where apps connect if they share a network", caller)
+			return InvalidField(field, "%q is in the project itself, where apps connect if they share a network",
+				caller)
 		}
 	}
 	return nil
@@ -86,7 +88,8 @@ var (
 func parseName(pattern *regexp.Regexp) func(string) (string, error) {
 	return func(name string) (string, error) {
 		if !pattern.MatchString(name) {
-			return "", Errorf(Invalid, "%.80q is not a name; use up to 63 letters, digits, hyphens and underscores", name)
+			return "", Errorf(Invalid, "%.80q is not a name; use up to 63 letters, digits, hyphens and underscores",
+				name)
 		}
 		return strings.ToLower(name), nil
 	}

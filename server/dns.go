@@ -36,7 +36,8 @@ func listenForDNS(address string) (*dnsSockets, error) {
 		}
 		err = errors.Join(err, udp.Close())
 	}
-	return nil, model.InvalidField("dns-listen", "%v; choose an address of this machine and a free port above 1023", err)
+	return nil, model.InvalidField("dns-listen",
+		"%v; choose an address of this machine and a free port above 1023", err)
 }
 
 // close may follow serveDNS, which closes the sockets too.

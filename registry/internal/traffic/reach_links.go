@@ -91,7 +91,7 @@ func (p *path) examineName(ctx context.Context) *model.Link {
 		return failed
 	case got == model.ProbeRefused:
 		return broken(kind,
-			"restart "+p.owner(p.from)+" if it is older than the node's upgrade; otherwise see the agent's --resolv-conf",
+			"restart "+p.owner(p.from)+" if it is older than the node's upgrade; otherwise see its --resolv-conf",
 			"/etc/resolv.conf of %s does not have muster's name server", p.describe(p.from))
 	case got == model.ProbeNoAnswer:
 		return broken(kind, "see muster why "+string(n.ID), "the name server of %s does not answer", p.describe(p.from))

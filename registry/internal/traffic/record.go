@@ -43,6 +43,7 @@ func memberRecord(v View, i *model.Instance) *directory.Member {
 	}
 	project, app := core.OwnerOf(v, i)
 	added, _ := model.ParseCapabilities("", i.AddedCapabilities) // they were checked at the launch
+	isNetAdmin := func(name string) bool { return strings.HasSuffix(name, "NET_ADMIN") }
 	m := &directory.Member{
 		ID:      string(i.ID),
 		Node:    string(i.NodeUID),
@@ -51,7 +52,7 @@ func memberRecord(v View, i *model.Instance) *directory.Member {
 		Project: project,
 		State:   instanceState(i),
 		Groups:  []string{project},
-		Routes:  slices.ContainsFunc(added.Names(), func(name string) bool { return strings.HasSuffix(name, "NET_ADMIN") }),
+		Routes:  slices.ContainsFunc(added.Names(), isNetAdmin),
 	}
 	var settings model.Runtime
 	for _, s := range v.ServicesOf(i.ID) {

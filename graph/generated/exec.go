@@ -14384,7 +14384,8 @@ enum VolumeUse {
 type Warning {
   """
   Identifies the effect: ` + "`" + `VOLUME_SHARED` + "`" + `, ` + "`" + `VOLUME_LEFT_BEHIND` + "`" + `, ` + "`" + `VOLUME_HIDDEN` + "`" + `, ` + "`" + `VOLUME_NOT_MIGRATED` + "`" + `,
-  ` + "`" + `VOLUME_NOT_BACKED_UP` + "`" + `, ` + "`" + `VOLUME_AT_TMP` + "`" + `, ` + "`" + `FILE_UNMOUNTED` + "`" + `, ` + "`" + `PORT_TARGET` + "`" + `, ` + "`" + `REPLICA_MAY_RETURN` + "`" + ` or ` + "`" + `TAG_MOVED` + "`" + `.
+  ` + "`" + `VOLUME_NOT_BACKED_UP` + "`" + `, ` + "`" + `VOLUME_AT_TMP` + "`" + `, ` + "`" + `FILE_UNMOUNTED` + "`" + `, ` + "`" + `PORT_TARGET` + "`" + `, ` + "`" + `REPLICA_MAY_RETURN` + "`" + `, ` + "`" + `TAG_MOVED` + "`" + ` or
+  ` + "`" + `NO_ADDRESS` + "`" + `.
   Later versions may add codes.
   """
   code: String!
@@ -16963,7 +16964,7 @@ type ProbeRequest {
   kind: LinkKind!
   "The name of the machine."
   machine: String!
-  "For NAME the name, otherwise the address and the port."
+  "For NAME the name, otherwise ADDRESS:PORT. FILTER adds the sender, and ROUTE may add the receiver's node."
   target: String!
 }
 

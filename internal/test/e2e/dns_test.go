@@ -29,9 +29,9 @@ func runLookup() {
 // dnsSite is a cloud whose resolver listens on loopback and answers every name, also db.corp.test.
 type dnsSite struct {
 	*cloud
-	conf    string
-	mounts  []string // flags that give a replica the clients
-	clients []string
+	conf     string
+	mounts   []string // flags that give a replica the clients
+	clients  []string
 	deployed int
 }
 
@@ -106,12 +106,16 @@ func (s *dnsSite) expectNames(replica shown, addresses map[string]string) {
 }
 
 func (s *dnsSite) netProcesses() []int {
-	return pidsOf(func(words []string) bool { return slices.Equal(words[1:], []string{"shim", "net", s.dir + "/agent/net"}) })
+	return pidsOf(func(words []string) bool {
+		return slices.Equal(words[1:], []string{"shim", "net", s.dir + "/agent/net"})
+	})
 }
 
 func TestDNS(t *testing.T) {
 	s := newDNSSite(t)
-	t.Cleanup(func() { s.until("net has ended with the last replica", func() bool { return len(s.netProcesses()) == 0 }) })
+	t.Cleanup(func() {
+		s.until("net has ended with the last replica", func() bool { return len(s.netProcesses()) == 0 })
+	})
 	db, shopDB := s.deploy("shop/db")
 	_, blogDB := s.deploy("blog/db")
 	shop, shopWeb := s.deploy("shop/web")

@@ -281,6 +281,8 @@ export type RuntimeInput = {
   dns?: InputMaybe<Array<Scalars['String']['input']>>;
   dnsSearch?: InputMaybe<Array<Scalars['String']['input']>>;
   dnsOptions?: InputMaybe<Array<Scalars['String']['input']>>;
+  aliases?: InputMaybe<Array<Scalars['String']['input']>>;
+  networks?: InputMaybe<Array<Scalars['String']['input']>>;
   ports?: InputMaybe<Array<PortMappingInput>>;
 };
 
@@ -385,7 +387,18 @@ export type ReportCheckInput = {
 };
 
 export type ChangeKind =
-  'NODE' | 'INSTANCE' | 'CLUSTER' | 'SERVICE' | 'REGISTRATION' | 'IMAGE' | 'APP' | 'RELEASE' | 'VOLUME' | 'VOLUME_JOB';
+  | 'NODE'
+  | 'INSTANCE'
+  | 'CLUSTER'
+  | 'SERVICE'
+  | 'REGISTRATION'
+  | 'IMAGE'
+  | 'APP'
+  | 'RELEASE'
+  | 'VOLUME'
+  | 'VOLUME_JOB'
+  | 'PROJECT'
+  | 'ADDRESS';
 
 export type EventType = 'PRESENT' | 'SYNCED' | 'CHANGE' | 'PROGRESS';
 
@@ -519,6 +532,24 @@ export type PauseRolloutInput = {
 export type ResumeRolloutInput = {
   id: Scalars['ID']['input'];
 };
+
+export type CloseProjectInput = {
+  name: Scalars['String']['input'];
+};
+
+export type OpenProjectInput = {
+  name: Scalars['String']['input'];
+};
+
+export type AllowProjectInput = {
+  name: Scalars['String']['input'];
+  add?: InputMaybe<Array<Scalars['String']['input']>>;
+  remove?: InputMaybe<Array<Scalars['String']['input']>>;
+};
+
+export type LinkKind = 'NAME' | 'FILTER' | 'ROUTE' | 'LISTENER';
+
+export type LinkStatus = 'OK' | 'BROKEN' | 'UNKNOWN';
 
 export type EntryStatus = 'REGISTERED' | 'STALE';
 

@@ -17,7 +17,7 @@ import (
 // maxHostBytes is the length of the longest domain name.
 const maxHostBytes = 254
 
-// path is what the directory knows about a connection. Nodes are asked only about addresses that it has.
+// path has the facts of the directory about a connection. Nodes are asked only about addresses that it has.
 type path struct {
 	area *Area
 	view View

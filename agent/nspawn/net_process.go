@@ -24,6 +24,9 @@ const verbNet = "net"
 // netGroupVariable has the cgroup that net joins, as JSON. It is not set in a unit.
 const netGroupVariable = "NET_CGROUP"
 
+// maxNetLog is the size in bytes above which the log of net is emptied at its start.
+const maxNetLog = 1 << 20
+
 // runNet handles no signals: net has nothing to save, and systemd does not count SIGTERM as a failure.
 func runNet(dir string) error {
 	var group cgroup.Group
@@ -58,6 +61,9 @@ func (l direct) startNet(ctx context.Context, dir string) (*os.Process, error) {
 	// Names have to work on a disk that accepts no log.
 	if log, err := os.OpenFile(filepath.Join(dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600); err == nil {
 		defer log.Close()
+		if info, err := log.Stat(); err == nil && info.Size() > maxNetLog {
+			_ = log.Truncate(0)
+		}
 		cmd.Stderr = log
 	}
 	err = cmd.Start()

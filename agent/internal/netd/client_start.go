@@ -66,8 +66,12 @@ func (c *Client) startProcess(ctx context.Context, previous int) error {
 	if child != nil {
 		c.children = append(c.children, child)
 	}
+	wait := callTimeout
+	if c.failure != nil { // all callers wait meanwhile, and the next attempt finds a slow net
+		wait = checkInterval / 4
+	}
 	// Also after the end of ctx: StopIfUnused could not find a net that does not listen yet.
-	for deadline := time.Now().Add(callTimeout); time.Now().Before(deadline); time.Sleep(pollInterval) {
+	for deadline := time.Now().Add(wait); time.Now().Before(deadline); time.Sleep(pollInterval) {
 		if pid := c.connect(); pid != 0 && pid != previous {
 			return nil
 		}
@@ -77,7 +81,7 @@ func (c *Client) startProcess(ctx context.Context, previous int) error {
 			return fmt.Errorf("it has ended; see %s/log", c.o.Dir)
 		}
 	}
-	return fmt.Errorf("it does not answer after %s; see journalctl -t muster-net, or %s/log", callTimeout, c.o.Dir)
+	return fmt.Errorf("it does not answer; see journalctl -t muster-net, or %s/log", c.o.Dir)
 }
 
 // connect sets link if net listens. It returns the PID of net, or 0.

@@ -127,7 +127,7 @@ func (p *process) newServer(a *attachment) *nameserver.Server {
 		}
 		return nameserver.Answer(&p.names, asker, query)
 	}
-	// Whoever deploys chooses these addresses. From the node, queries would reach its loopback and closed projects.
+	// A deployment chooses these addresses. From the node, queries would reach its loopback and closed projects.
 	if own := otherResolvers(a.Resolvers); len(own) > 0 {
 		o.Resolvers = func() []netip.AddrPort { return own }
 		o.Dial = a.dial

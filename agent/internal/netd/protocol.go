@@ -31,7 +31,7 @@ type Instance struct {
 	Project string `json:"project"`
 	// Namespace is the path of its network namespace. net serves the instance until this file is removed.
 	Namespace string `json:"namespace"`
-	// Resolvers has the addresses of its own name servers; empty: those of the node.
+	// Resolvers has the name servers from its settings; empty: those of the node.
 	Resolvers []string `json:"resolvers,omitempty"`
 }
 

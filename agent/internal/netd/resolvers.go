@@ -35,7 +35,7 @@ func (s Sources) Resolvers() []netip.AddrPort {
 	return nameserver.ParseResolvers(servers)
 }
 
-// ReadResolvConf returns the settings in a file. One that cannot be read has none.
+// ReadResolvConf returns the settings in a file. An unreadable file has none.
 func ReadResolvConf(path string) nameserver.ResolvConf {
 	text, _ := textfile.Read(path, maxResolvConf)
 	return nameserver.ParseResolvConf(string(text))

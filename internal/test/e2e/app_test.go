@@ -68,8 +68,8 @@ func TestApps_FixedPort(t *testing.T) {
 
 	load := s.load(url)
 	s.light[0].killed(t)
-	// A firewall that was saved with muster's rules can be loaded again.
-	saved := s.light[0].on("sh", "-c", "{ echo flush ruleset; nft list ruleset; } | nft -f -")
+	// A firewall that was saved with muster's rules can be loaded again, once the anchor has another name.
+	saved := s.light[0].on("sh", "-c", "{ echo flush ruleset; nft list ruleset; } | sed s/-anchor-/-old-/ | nft -f -")
 	if out, err := saved.CombinedOutput(); err != nil {
 		t.Errorf("load the saved rules: %v: %s", err, out)
 	}

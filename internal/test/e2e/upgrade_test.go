@@ -41,13 +41,17 @@ func TestUpgrade(t *testing.T) {
 	t.Run("agents first", func(t *testing.T) {
 		u := newUpgrade(t, lastRelease)
 		checkApps := u.keepApps()
+		checkConnections := u.keepConnections()
 		u.runUnderLoad(u.upgradeAgents, u.upgradeServer)
+		checkConnections()
 		checkApps()
 	})
 	t.Run("server first", func(t *testing.T) {
 		u := newUpgrade(t, lastRelease)
 		checkApps := u.keepApps()
+		checkConnections := u.keepConnections()
 		u.runUnderLoad(u.upgradeServer, u.upgradeAgents)
+		checkConnections()
 		checkApps()
 	})
 }

@@ -171,7 +171,7 @@ func (n *Network) led() ([]Publication, error) {
 		return nil, ifSupported(err)
 	}
 	if !slices.ContainsFunc(tables, func(t *nftables.Table) bool { return t.Name == n.ports().Name }) {
-		return nil, nil
+		return n.anchoredPorts(), nil
 	}
 	return n.ledIn(conn, n.sharedIn(conn))
 }

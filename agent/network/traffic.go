@@ -115,11 +115,17 @@ func (n *Network) repairTraffic(saved []SavedRuleset) (repaired bool, err error)
 }
 
 // takeCharge reports whether this agent knows enough to replace the tables of an earlier one.
-func (t *trafficState) takeCharge() bool {
-	if !t.inCharge {
-		anchored, plain := t.writer.FindCopies(nftables.TableFamilyBridge)
-		t.inCharge = !anchored && !plain || t.hasDirectory && (t.subnet.IsValid() || !anchored)
+func (n *Network) takeCharge() bool {
+	t := n.traffic
+	if t.inCharge {
+		return true
 	}
+	n.adoptRules()
+	anchor, _ := t.writer.FindCopies(nftables.TableFamilyIPv4)
+	bridgeAnchor, plain := t.writer.FindCopies(nftables.TableFamilyBridge) // only written from a directory
+	awaitsPeers := anchor != "" && !t.subnet.IsValid()
+	awaitsDirectory := (bridgeAnchor != "" || plain) && !t.hasDirectory
+	t.inCharge = !awaitsPeers && !awaitsDirectory
 	return t.inCharge
 }
 
@@ -135,7 +141,7 @@ func (n *Network) settleTraffic() error {
 		return n.writeTraffic(nil, nil)
 	case err != nil:
 		return fmt.Errorf("look for bridge %s: %w", n.Bridge(), err)
-	case !t.takeCharge():
+	case !n.takeCharge():
 		return nil
 	}
 	n.routeBlocks(bridge)

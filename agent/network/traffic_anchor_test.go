@@ -41,7 +41,11 @@ func TestAnchor_StandsInForPublishedPortsAndMasquerading(t *testing.T) {
 	s.shell(n.name, "{ echo flush ruleset; nft list ruleset; } >"+n.firewall+"; nft flush ruleset")
 	s.wantAnswer(s.connect(host, "tcp4", "10.77.0.11"), "10.213.0.3 from 10.77.0.2")
 	s.wantRefused(host, "10.77.0.1")
-	s.repair(n)
+
+	s.stopAgent(n)
+	s.startAgent(n) // finds the port only in the anchor
+	s.wantAnswer(s.connect(host, "tcp4", "10.77.0.11"), "10.213.0.3 from 10.77.0.2")
+	s.wantRefused(host, "10.77.0.1")
 	s.shell(n.name, "nft -f "+n.firewall)
 }
 

@@ -33,7 +33,7 @@ func (f fallback) setPorts(ports []Publication) {
 	all, public, limited := map[string]string{}, map[string]string{}, map[string]string{}
 	for i, e := range elements(ports) {
 		key, value := string(e.Key), string(e.Val)
-		all[key] = value
+		all[key] = value + e.Comment
 		if at := ports[i].At; !at.IsValid() {
 			public[key] = value
 		} else if at.Is4() && !at.IsLoopback() {
@@ -43,6 +43,20 @@ func (f fallback) setPorts(ports []Publication) {
 	f.all.ReplaceMap(all)
 	f.public.ReplaceMap(public)
 	f.limited.ReplaceMap(limited)
+}
+
+// anchoredPorts returns the ports in the anchor of an earlier agent, which has the only record of them after a reload.
+func (n *Network) anchoredPorts() (ports []Publication) {
+	if n.traffic == nil {
+		return nil
+	}
+	found, _ := n.traffic.writer.ReadElements(nftables.TableFamilyIPv4, n.traffic.fallback.all) // fails without anchor
+	for _, e := range found {
+		if p, ok := publicationOf(e); ok {
+			ports = append(ports, p)
+		}
+	}
+	return ports
 }
 
 // withFallback returns the tables of the anchor. plain is empty, or begins with the table of the ip family.

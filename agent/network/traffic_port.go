@@ -49,6 +49,7 @@ func (n *Network) guardPort(machine string, addr netip.Addr) error {
 		_ = n.settleTraffic() // Repair retries and reports the error
 		return nil
 	}
+	n.adoptRules()
 	t.inCharge = true
 	if err := n.settleTraffic(); err != nil && !t.writer.IsCurrent() {
 		return err

@@ -24,7 +24,8 @@ type Chain struct {
 // Rule is a rule or a part of one. It refers to sets by name.
 type Rule = []expr.Any
 
-// Set is a set or a map that tracks its changes. Keys and values are in the kernel's encoding.
+// Set is a set or a map that tracks its changes. Keys and values are in the kernel's encoding. Text after a value is
+// the comment of its element.
 type Set struct {
 	definition nftables.Set
 	elements   map[string]string
@@ -91,7 +92,7 @@ func (s *Set) setElement(key string, next element) {
 
 func (s *Set) allElements() (all []nftables.SetElement) {
 	for key, value := range s.elements {
-		all = append(all, nftables.SetElement{Key: []byte(key), Val: []byte(value)})
+		all = append(all, s.encode(key, value))
 	}
 	return all
 }
@@ -102,7 +103,7 @@ func (s *Set) changedElements() (deleted, added []nftables.SetElement) {
 			deleted = append(deleted, nftables.SetElement{Key: []byte(key)})
 		}
 		if value, present := s.elements[key]; present {
-			added = append(added, nftables.SetElement{Key: []byte(key), Val: []byte(value)})
+			added = append(added, s.encode(key, value))
 		}
 	}
 	return deleted, added
@@ -114,4 +115,9 @@ func (s *Set) in(table *nftables.Table) *nftables.Set {
 	set.Table = table
 	set.ID = 1 // the kernel finds it by name; for 0, the library would increment a global without a lock
 	return &set
+}
+
+func (s *Set) encode(key, value string) nftables.SetElement {
+	size := s.definition.DataType.Bytes
+	return nftables.SetElement{Key: []byte(key), Val: []byte(value[:size]), Comment: value[size:]}
 }

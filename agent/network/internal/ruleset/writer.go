@@ -1,6 +1,7 @@
 package ruleset
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -118,22 +119,23 @@ func (w *Writer) AvoidName(name string) {
 	}
 }
 
-// FindCopies reports which copies of a family's table exist, also if another process wrote them.
-func (w *Writer) FindCopies(family nftables.TableFamily) (anchored, plain bool) {
+// FindCopies returns the name of a family's anchor or "", and whether its plain copy exists. Another process may have
+// written them.
+func (w *Writer) FindCopies(family nftables.TableFamily) (anchor string, plain bool) {
 	tables, _ := new(nftables.Conn).ListTablesOfFamily(family) // Write reports a kernel without nftables
 	for _, table := range tables {
-		anchored = anchored || strings.HasPrefix(table.Name, w.prefix)
+		if strings.HasPrefix(table.Name, w.prefix) {
+			anchor = table.Name
+		}
 		plain = plain || table.Name == w.plain.name
 	}
-	return anchored, plain
+	return anchor, plain
 }
 
 // ReadElements returns the kernel's elements of a set, from the copy that packets pass first.
 func (w *Writer) ReadElements(family nftables.TableFamily, s *Set) ([]nftables.SetElement, error) {
-	table := &nftables.Table{Family: family, Name: w.plain.name}
-	if w.anchor != nil {
-		table.Name = w.anchor.name
-	}
+	anchor, _ := w.FindCopies(family)
+	table := &nftables.Table{Family: family, Name: cmp.Or(anchor, w.plain.name)}
 	return new(nftables.Conn).GetSetElements(s.in(table))
 }
 

@@ -2,6 +2,7 @@ package e2e_test
 
 import (
 	"bufio"
+	"encoding/json"
 	"fmt"
 	"net"
 	"os"
@@ -106,9 +107,10 @@ func (s *appSite) firstInstance(app model.AppID) *client.Instance {
 	return i
 }
 
-func (s *appSite) addressOfApp(app model.AppID) string {
-	o, err := s.api.App(s.t.Context(), app)
-	check(s.t, err)
+// addressOfApp uses the command line, because a client that has talked to an older server omits the field.
+func (s *appSite) addressOfApp(app string) string {
+	var o struct{ Address string }
+	check(s.t, json.Unmarshal([]byte(s.mustCLI("app", "show", app, "-o", "json")), &o))
 	return o.Address
 }
 

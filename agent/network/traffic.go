@@ -48,7 +48,8 @@ func (r *Router) ApplyDirectory(ctx context.Context, _ string, u *directory.Upda
 		n.traffic.redirected[app] = true
 	}
 	n.traffic.hasDirectory = true
-	return errors.Join(n.holdBridge(), n.settleTraffic())
+	_ = n.holdBridge() // Repair retries and reports the error
+	return n.settleTraffic()
 }
 
 // Refused reports whether this node's filter has refused a connection from one instance to a TCP or UDP port of another

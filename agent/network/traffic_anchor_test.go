@@ -88,6 +88,12 @@ func TestAnchor_SavedRulesetMeansTheSame(t *testing.T) {
 	s.list(db, web, stranger)
 	s.wantRefused(stranger.Machine, db.ID)
 	s.shell(n.name, "{ echo flush ruleset; nft list ruleset; } >"+n.firewall)
+	if said := s.shell(n.name, "! LC_ALL=C nft -f "+n.firewall); !strings.Contains(said, "Operation not permitted") {
+		t.Errorf("loading the present anchor: %s", said)
+	}
+	if rest := s.shell(n.name, "sed '/^table [a-z]* muster-mb/,/^}/d' "+n.firewall); rest != "flush ruleset\n" {
+		t.Errorf("the manual's command leaves:\n%s", rest)
+	}
 	s.repair(n)
 	s.stopAgent(n)
 	must(t, n.Keep("", nil))

@@ -2,7 +2,6 @@ package e2e_test
 
 import (
 	"bufio"
-	"encoding/json"
 	"fmt"
 	"net"
 	"os"
@@ -107,10 +106,18 @@ func (s *appSite) firstInstance(app model.AppID) *client.Instance {
 	return i
 }
 
-// addressOfApp uses the command line, because a client that has talked to an older server omits the field.
-func (s *appSite) addressOfApp(app string) string {
-	var o struct{ Address string }
-	check(s.t, json.Unmarshal([]byte(s.mustCLI("app", "show", app, "-o", "json")), &o))
+// addressOfApp waits for the address. It uses a new client, because one that has met an older server omits the field.
+func (s *appSite) addressOfApp(app model.AppID) string {
+	key := firstKey(s.t, filepath.Join(s.dir, "server"))
+	transport := s.net.transport(hostServer)
+	api, err := client.New(client.Options{URL: "http://127.0.0.1:9000", Key: key, Transport: transport})
+	check(s.t, err)
+	defer api.Close()
+	var o *client.App
+	until(s.t, "the app has an address", func() bool {
+		o, err = api.App(s.t.Context(), app)
+		return err == nil && o.Address != ""
+	})
 	return o.Address
 }
 

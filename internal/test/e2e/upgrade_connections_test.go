@@ -47,7 +47,6 @@ func (u *upgrade) keepConnections() func() {
 		}
 	}
 	return func() {
-		until(u.t, "the app has an address", func() bool { return site.addressOfApp("echo") != "" })
 		u.awaitReach(callers, site.addressOfApp("echo")+":7000", true)
 		cancel()
 		talkers.Wait()

@@ -163,7 +163,7 @@ func (n *Network) writeTraffic(anchored, plain []ruleset.Table) error {
 	if err != nil {
 		return err
 	}
-	// If nobody else has changed rules meanwhile, the other tables need not be read again.
+	// If no other program has changed rules meanwhile, the other tables need not be read again.
 	if after := before + transactions; before != 0 && transactions > 0 && generation() == after {
 		for _, checked := range []*uint32{&n.done.generation, &n.confirmed.generation, &n.firewall.generation} {
 			if *checked == before {

@@ -83,12 +83,12 @@ func (n *Network) fallbackChains(subnets []netip.Prefix) []ruleset.Chain {
 	if n.want.masquerade != nil {
 		source = append(source, n.want.masquerade.rules()...)
 	}
-	chain := func(name string, hook *nftables.ChainHook, base *nftables.ChainPriority, r ...ruleset.Rule) ruleset.Chain {
+	chain := func(name string, hook *nftables.ChainHook, at *nftables.ChainPriority, r ...ruleset.Rule) ruleset.Chain {
 		return ruleset.Chain{
 			Name:     "fallback-" + name,
 			Type:     nftables.ChainTypeNAT,
 			Hook:     hook,
-			Priority: *base + 20,
+			Priority: *at + 20,
 			Rules:    r,
 		}
 	}

@@ -15,7 +15,7 @@ import (
 type routedBlocks struct {
 	bridge int // its index; 0: the routes have to be checked
 	wanted []netip.Prefix
-	usable []netip.Prefix // those that hide no network of the node
+	usable []netip.Prefix // without blocks that overlap a network of the node
 	err    error
 }
 

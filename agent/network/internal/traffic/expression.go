@@ -22,7 +22,7 @@ const (
 	beforeSNAT     = 80
 )
 
-// register is where values and keys begin. A register has registerSize bytes, and longer values continue in the next.
+// register is the first register of values and keys. Each has registerSize bytes, and longer values use several.
 const (
 	register     = unix.NFT_REG32_00
 	registerSize = 4

@@ -4,7 +4,7 @@ package model
 type Reach struct {
 	Reachable bool   `json:"reachable"`
 	Summary   string `json:"summary"`
-	// Links has the examined links in order. It ends with the first one that does not work.
+	// Links has the examined links in order. It ends with the first link that is not OK.
 	Links []*Link `json:"links"`
 }
 

@@ -180,8 +180,8 @@ func (d *Directory) Replicas(app string) []*Member {
 	return sortedMembers(maps.Keys(d.membersByApp[app]))
 }
 
-// Backends returns the replicas to which the address of an app leads, oldest first: those that are Published, or else
-// those that are Running.
+// Backends returns the replicas to which the address of an app leads, oldest first: the Published replicas, or else
+// the Running replicas.
 func (d *Directory) Backends(app string) []*Member {
 	replicas, wanted := d.Replicas(app), Running
 	for _, m := range replicas {

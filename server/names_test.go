@@ -123,7 +123,7 @@ func TestNames_EveryIDOfTheSchemaTakesAName(t *testing.T) {
 		for _, field := range definition.Fields {
 			for _, argument := range field.Arguments {
 				for _, path := range idPaths(schema, field.Name+"."+argument.Name, argument.Type) {
-					if _, ok := calls[path]; !ok && !nameless.MatchString(path) {
+					if _, ok := calls[path]; !ok && !nameless.MatchString(path) && path != "reach.from" { // it refuses scopes
 						t.Errorf("%s is new: resolve names there, and add it to namedCalls", path)
 					}
 				}

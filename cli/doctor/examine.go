@@ -125,6 +125,14 @@ func (f Facts) nspawn() Finding {
 }
 
 func (f Facts) nftables() Finding {
+	var saved []string
+	for _, file := range f.SavedRulesets {
+		saved = append(saved, strings.Join(file.Tables, ", ")+" from "+file.Path)
+	}
+	if len(saved) > 0 {
+		return Finding{"nftables", Warn, "the saved firewall contains tables of muster, so loading it can fail or " +
+			"restore outdated rules; the agent writes these tables itself, so delete " + strings.Join(saved, " and ")}
+	}
 	if !f.Nft {
 		return Finding{"nftables", Warn, "nft is not in PATH; instances work, but packet filters cannot be " +
 			"inspected; " +
@@ -247,11 +255,12 @@ func (f Facts) names() Finding {
 	case n.Left:
 		return Finding{"names", OK, "instances use the name servers of their images"}
 	case len(n.Servers) == 0:
-		return Finding{"names", Warn, "instances cannot reach the name servers of this machine, which are on " +
-			"loopback " +
-			"or have IPv6 addresses; name others in a file for --resolv-conf"}
+		return Finding{"names", Warn, "the file for --resolv-conf has no name server; add one, or use auto"}
+	case n.Cluster:
+		return Finding{"names", OK, "instances resolve apps, and other names through " + strings.Join(n.Servers, ", ")}
 	}
-	return Finding{"names", OK, "instances use " + strings.Join(n.Servers, ", ")}
+	return Finding{"names", OK, "instances use " + strings.Join(n.Servers, ", ") +
+		"; for the names of apps, add nameserver 127.0.0.11 to the file for --resolv-conf"}
 }
 
 func (f Facts) server(version string) Finding {

@@ -35,6 +35,8 @@ type Facts struct {
 	Droppers    []network.Dropper // firewalls that drop forwarded traffic of instances
 	DroppersErr error             // why they could not be determined
 
+	SavedRulesets []network.SavedRuleset // files of the firewall that contain tables of muster
+
 	Leftovers    []nspawn.Leftover // instances that run although their files were deleted
 	LeftoversErr error             // why they could not be determined
 }
@@ -66,6 +68,7 @@ type Network struct {
 // Names are the name servers of instances.
 type Names struct {
 	Servers []string
+	Cluster bool  // they ask the node, which knows the names of apps and forwards others to Servers
 	Left    bool  // left to the images
 	Err     error // the file with the name servers cannot be read
 }

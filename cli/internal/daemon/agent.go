@@ -164,7 +164,7 @@ func launcherFlags(f *pflag.FlagSet, flags *agentFlags) {
 	f.StringVar(&flags.cgroupPrefix, "cgroup-prefix", "muster",
 		"`NAME` of the cgroup or systemd slice that contains the cgroups of all instances")
 	f.StringVar(&flags.resolvConf, "resolv-conf", nspawn.ResolvAuto,
-		"`FILE` for /etc/resolv.conf in instances; auto: this machine's name servers, not loopback; off: the image's")
+		"`FILE` for /etc/resolv.conf in instances; auto: apps, then this machine's name servers; off: the image's")
 }
 
 // address returns the address on which the agent listens, or last tried to.
@@ -217,9 +217,11 @@ func (f *agentFlags) run(ctx context.Context, api *client.Client, log *slog.Logg
 	machines := f.machines(log)
 	publisher := network.NewPublisher(machines.Network(), network.PublisherOptions{Logger: log})
 	defer func() { _ = publisher.Close() }()
+	router := f.router(machines, publisher, log)
+	defer router.Close()
 	return asUnit(ctx, log, func(ctx context.Context, ready func(net.Addr)) error {
 		o := agent.Options{
-			Driver: machines, Registry: api, Credentials: f.credentials, Router: f.router(machines, publisher, log),
+			Driver: machines, Registry: api, Credentials: f.credentials, Router: router,
 			Images: f.puller(api, log), StateDir: f.stateDir, ID: model.NodeID(f.id),
 			Listen: f.listen, Advertise: f.advertise, AdvertisePort: f.advertisePort, CPUs: f.cpus, MemoryMB: f.memory,
 			Role: model.NodeRole(strings.ToUpper(f.role)), Labels: f.labels, Version: buildversion.Current(),

@@ -41,26 +41,30 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"graph", []string{"model", "registry", "registry/watch", "graph/scalar", "graph/generated", "graph/transport"}, "resolvers parse, call once, and return"},
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
-	{"server", []string{"model", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub"}, "the one place where the control plane is put together"},
+	{"server/internal/zone", []string{"model", "internal/directory", "internal/nameserver"}, "it answers from what it is given"},
+	{"server", []string{"model", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
 	{"client", []string{"model", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
 	{"agent/driver", []string{"model"}, "the seam: it knows no way to run an instance"},
 	{"agent/driver/drivertest", []string{"model", "agent/driver"}, "every driver passes it, so it knows none"},
 	{"agent/image", []string{"model", "archive", "agent/driver", "internal/distro"}, "a store of trees, which it unpacks"},
-	{"agent/network", []string{"model", "agent/driver", "internal/thread"}, "a leaf like the others, which enters namespaces"},
-	{"agent/nspawn", []string{"model", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "internal/applog"}, "a driver is put together from parts that know neither it nor each other"},
+	{"agent/network", []string{"model", "agent/driver", "agent/network/...", "internal/thread", "internal/directory"}, "a leaf like the others, which enters namespaces"},
+	{"agent/network/internal/ruleset", nil, "it writes tables, and knows no rule"},
+	{"agent/network/internal/traffic", []string{"agent/network/internal/ruleset", "internal/directory"}, "it turns the directory into rules"},
+	{"agent/nspawn", []string{"model", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/netd", "internal/directory", "internal/nameserver", "internal/applog"}, "a driver is put together from parts that know neither it nor each other"},
 	{"agent/deploy", []string{"model", "agent/driver", "agent/proc", "agent/check", "agent/artifact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{"model", "internal/replace"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/thread"}, "it runs a program, and knows neither jobs nor instances"},
+	{"agent/internal/netd", []string{"model", "internal/directory", "internal/nameserver", "internal/textfile", "internal/thread"}, "it outlives the agent, and knows instances only as network namespaces"},
 	{"agent/internal/pid1/init", []string{"agent/internal/pid1"}, "it is in every instance: small, static, and without decisions"},
 	{"agent/internal/mountcache", []string{"model", "internal/upload", "internal/replace"}, "a cache of files, which knows no instance"},
 	{"agent/...", []string{"model", "agent/driver"}, "leaves never import each other: the agent connects them"},
-	{"agent", []string{"model", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog"}, "a node needs the API and its driver, nothing of the control plane"},
+	{"agent", []string{"model", "internal/directory", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog"}, "a node needs the API and its driver, nothing of the control plane"},
 	{"cli/render", []string{"model", "client", "internal/replace", "internal/textfile", "cli/internal/yamlfile"}, "an output that reads the API"},
 	{"cli/render/tooltest", nil, "only a test"},
 	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
 	{"cli/machine", []string{"model", "examples/systemd"}, "it carries the program and its units to another machine, and knows nothing of either"},
-	{"cli/doctor", []string{"model", "client", "agent/...", "internal/distro"}, "it asks the packages whose needs it checks"},
+	{"cli/doctor", []string{"model", "client", "agent/...", "internal/distro", "internal/nameserver"}, "it asks the packages whose needs it checks"},
 	{"cmd/muster", []string{"cli"}, "main hands over"},
 	{"examples/systemd", nil, "only files"},
 	{"internal/keepalive", nil, "both ends of a connection tell a dead peer in the same way"},
@@ -84,6 +88,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"cli/internal/envfile", []string{"internal/textfile"}, "a file format knows no command"},
 	{"cli/internal/filecopy", nil, "it knows tar streams, and not where they go"},
 	{"cli/internal/yamlfile", []string{"internal/units"}, "callers describe their formats to it"},
+	{"internal/nameserver", []string{"internal/directory"}, "nodes and servers give the same answers"},
 	{"internal/naming", []string{"model"}, "client and registry resolve names by the same rules"},
 	{"internal/phrase", []string{"model"}, "commands and explanations word the same things alike"},
 	{"internal/upload", []string{"model", "archive", "internal/replace"}, "commands, server and nodes share it, so it imports none of them"},
@@ -97,12 +102,12 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 // areaLayers returns the rows of the registry's areas: each may import only the areas before it.
 func areaLayers() (rows []layer) {
 	below := []string{
-		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog",
+		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
 		"registry/watch", "registry/scheduler", "registry/liveness", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 	}
 	for area := range strings.FieldsSeq(`controller core network volumes heartbeats access catalog agentcalls fleet
-		discovery apps backups nodesync insight`) {
+		discovery projects traffic apps backups nodesync insight`) {
 		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})
 		below = append(below, "registry/internal/"+area)
 	}
@@ -119,7 +124,7 @@ func commandLayers() (rows []layer) {
 		"internal/imageref", "internal/distro", "internal/agentport", "internal/applog",
 	}
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help spec access image discovery volume inspect
-		session instance service app node cluster daemon`) {
+		session instance service app project node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
 			below = append(below, "server", "agent")
 		}

@@ -1,0 +1,19 @@
+package nspawn
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/muster-cloud/muster/internal/nameserver"
+)
+
+// NameServers returns the name servers in the /etc/resolv.conf of a running machine. It has the errors of DialMachine.
+func (d *Driver) NameServers(ctx context.Context, name string) ([]string, error) {
+	_, p, err := d.runningMachine(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	// The machine's root is not mounted in the agent's namespace.
+	text, err := rootfs(fmt.Sprintf("/proc/%d/root", p.Leader.PID)).text(resolvConf, maxResolvConf)
+	return nameserver.ParseResolvConf(text).Servers, err
+}

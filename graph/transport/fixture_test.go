@@ -322,3 +322,7 @@ func within(t testing.TB, what string, holds func() bool) {
 func (f *fixture) ClusterHealth() generated.ClusterHealthResolver { return nil }
 func (f *fixture) State() generated.StateResolver                 { return nil }
 func (f *fixture) Why() generated.WhyResolver                     { return nil }
+
+func (f *fixture) Project() generated.ProjectResolver { return nil }
+
+func (f *fixture) ProjectChange() generated.ProjectChangeResolver { return nil }

@@ -58,7 +58,8 @@ func rules() []rule {
 		newRule(quick, "backups with restic",
 			`internal/test/compat/data\.TestBackup_OfAVolume|agent/internal/restic\..*`, "restic"),
 		newRule(quick, "real instances, networks and file owners",
-			`(archive|registry/images|agent/(nspawn|nspawn/cgroup|network|image|internal/netd)|internal/test/isolate)\..*`,
+			`(archive|registry/images|agent/(nspawn|nspawn/cgroup|network|image|internal/netd)|`+
+				`internal/test/isolate)\..*`,
 			"root"),
 		newRule(quick, "mounted file systems",
 			`.*\.Test(Manager_MakesRoom|Store_CheckDisk|Servers_OfADynamicUser)`, "root"),

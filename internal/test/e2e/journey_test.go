@@ -28,6 +28,7 @@ func TestJourney(t *testing.T) {
 	}
 	j.step("more ports", j.addPorts)
 	j.step("mount a file", j.mountVersionFile)
+	j.step("harden", j.hardenShop)
 	j.step("a wrong size and port", j.misjudgeAnApp)
 	j.outage("work on a stopped database", j.maintainDatabase)
 	j.outage("reboot", func() { j.reboot(j.first, true) })
@@ -37,6 +38,7 @@ func TestJourney(t *testing.T) {
 	j.step("back up", j.backUpDatabases)
 	j.outage("a boot without the data disk", j.bootWithoutDisk)
 	j.outage("lose a host and recover", j.loseSecondHost)
+	j.checkHardening()
 }
 
 func (j *journey) deployProjects() {

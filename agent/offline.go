@@ -30,8 +30,8 @@ type offlinePlan struct {
 	Peers       *model.Peers      `json:"peers"`
 }
 
-// fromServer returns the assignments, or nil if they are those of the offline plan. These are old and incomplete, so
-// nothing may be reported, forgotten or deleted because of them.
+// fromServer returns the assignments, or nil if they come from the offline plan. That plan is old and incomplete, so
+// nothing may be reported, forgotten or deleted because of it.
 func (s *state) fromServer(assignments *model.Assignments) *model.Assignments {
 	if s.offline != nil && assignments == &s.offline.Assignments {
 		return nil

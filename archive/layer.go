@@ -159,7 +159,7 @@ func (r *reader) addEntry(h *tar.Header) (*tar.Header, error) {
 		h.Linkname = "/" + target
 	}
 	isPipe := h.Typeflag == tar.TypeFifo
-	if isPipe { // the rules are those of an empty file
+	if isPipe { // check it like an empty file
 		h.Typeflag = tar.TypeReg
 		h.Size = 0
 	}

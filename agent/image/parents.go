@@ -34,7 +34,7 @@ func selectLayers(layers []string, wanted func(string) bool) []string {
 }
 
 // restoreBelow creates the directories below to whose attributes a layer hides, and reports whether there are any.
-// stack has that directory in each layer, the highest first; suspects are those of layers that omit entries.
+// stack lists that directory in each layer, the highest first; suspects lists it in the layers that omit entries.
 func restoreBelow(to string, stack, suspects []string) (made bool, err error) {
 	names := map[string]bool{}
 	for _, dir := range suspects {

@@ -35,7 +35,7 @@ func (p *Publisher) Sync(wanted []Publication) (refused []error, err error) {
 	releaseExcept(p.all, next)
 	for g, old := range p.all {
 		if one := next[g]; one != nil && one.Owner != old.Owner {
-			one.six.close() // its connections are those of the former owner
+			one.six.close() // its connections belong to the former owner
 			one.six = nil
 		}
 	}

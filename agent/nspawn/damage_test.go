@@ -280,7 +280,7 @@ func TestDamage_OfWhatRunsInAMachine(t *testing.T) {
 				StateDir: h.state, CgroupPrefix: h.prefix + "group", Launcher: testLauncher(), Logger: slog.New(slog.NewTextHandler(&log, nil)),
 			})
 			m := await(t, next, spec.Machine, func(driver.Status) bool { return true })
-			// The recovered time is that of the first process, which starts before the machine is ready.
+			// Recovery reads the start time of the first process, which starts before the machine is ready.
 			duringLaunch := m.Started.After(launched.Add(-time.Second)) && m.Started.Before(first.Started.Add(time.Second))
 			if m.State != driver.Running || m.PID != first.PID || m.Damage != "" || !duringLaunch {
 				t.Errorf("it is %+v, want %+v", m, first)

@@ -42,7 +42,7 @@ func (l *lineFlags) filter(now time.Time) (model.LogFilter, error) {
 }
 
 // parseLogTime reads an age, a date with an optional time, or a time of today; for --since, of yesterday if that is
-// still to come. The default zone is that of now. Empty text is nil.
+// still to come. A time without a zone uses now.Location(). Empty text gives nil.
 func parseLogTime(flag, text string, now time.Time) (*time.Time, error) {
 	if text == "" {
 		return nil, nil

@@ -149,8 +149,8 @@ func (p *copier) noteSkipped(name string) {
 	p.cli.Notify("%s was left out: it is not a file, a directory or a link", output.Quote(name))
 }
 
-// copyingUser returns the user who reads and writes in the instance; empty for the service's. That is root, unless root
-// lacks the capabilities for the files of others.
+// copyingUser returns the user for a copy: --user, or else root. If root lacks the capabilities for other users' files,
+// the default is "", which means the service's user.
 func (p *copier) copyingUser() string {
 	needed := func(capability string) bool {
 		name := strings.TrimPrefix(strings.ToUpper(capability), "CAP_")

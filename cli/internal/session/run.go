@@ -18,7 +18,7 @@ afterwards. It has the app's image, files, variables, user, size and volumes, li
 instance of --before-deploy. It gets no requests, and the image's entrypoint does not run.
 The app may be stopped. If no release has ever succeeded, the latest one is used.
 
-Terminal, input and exit codes are those of muster exec. The command is killed if the
+Terminal, input and exit codes work as in muster exec. The command is killed if the
 connection is lost, but not by a deployment. Its output is not kept in the app's log.`
 
 const runExamples = `  muster run web -- ./manage migrate

@@ -69,15 +69,13 @@ func releaseChanges(before, after *model.Release) []model.FieldChange {
 		was = releaseSettings(before)
 	}
 	changes := differences(was, releaseSettings(after))
-	for i, change := range changes {
-		if change.Field == "ports" { // a single port is stored outside of the list
+	for i, c := range changes {
+		switch {
+		case c.Field == "ports": // a single port is stored outside of the list
 			changes[i].From = core.JoinFunc(before.Spec.Ports(), "; ", model.PortMapping.String)
 			changes[i].To = core.JoinFunc(after.Spec.Ports(), "; ", model.PortMapping.String)
-		}
-	}
-	for k, c := range changes {
-		if was != nil && (c.Field == "cpuReservation" || c.Field == "memReservationMb") {
-			changes[k].From, changes[k].To = cmp.Or(c.From, "(the limit)"), cmp.Or(c.To, "(the limit)")
+		case was != nil && (c.Field == "cpuReservation" || c.Field == "memReservationMb"):
+			changes[i].From, changes[i].To = cmp.Or(c.From, "(the limit)"), cmp.Or(c.To, "(the limit)")
 		}
 	}
 	names := slices.Concat(before.EnvNames, after.EnvNames)

@@ -27,8 +27,8 @@ type RouterOptions struct {
 	// Keeper holds the socket of the anchor, the tables that a firewall reload cannot remove. Default: there is no
 	// anchor, and a reload resets translated connections.
 	Keeper Keeper
-	// FirewallFiles are searched for a saved copy of the anchor, which is then renamed; default: see SavedRulesets.
-	FirewallFiles []string
+	// FirewallFile is searched for a saved copy of the anchor, which is then renamed; default: see SavedRulesets.
+	FirewallFile string
 }
 
 // Keeper holds files open in a process that outlives the agent.
@@ -121,7 +121,7 @@ func (r *Router) Repair(ctx context.Context, address string) []model.NodeConditi
 	defer r.mu.Unlock()
 	repaired, err := r.network.Repair()
 	dropped := r.dropped(ctx) // before repairTraffic, which depends on the firewalls
-	restored, trafficErr := r.network.repairTraffic(SavedRulesets(r.o.FirewallFiles...))
+	restored, trafficErr := r.network.repairTraffic(SavedRulesets(r.o.FirewallFile))
 	if restored {
 		repaired = append(repaired, "the rules for apps and projects")
 	}

@@ -19,10 +19,11 @@ var (
 	savedInclude = regexp.MustCompile(`^include\s+"([^"]+)"`)
 )
 
-// SavedRulesets searches files of nft, and the files that they include, for tables of muster. The default is the files
-// that nftables.service loads. Files that cannot be read are skipped.
-func SavedRulesets(paths ...string) (found []SavedRuleset) {
-	if len(paths) == 0 {
+// SavedRulesets searches a file of nft, and the files that it includes, for tables of muster. If file is empty, it
+// searches the files that nftables.service loads. Files that cannot be read are skipped.
+func SavedRulesets(file string) (found []SavedRuleset) {
+	paths := []string{file}
+	if file == "" {
 		paths = []string{"/etc/nftables.conf", "/etc/sysconfig/nftables.conf"}
 	}
 	seen := map[string]bool{}

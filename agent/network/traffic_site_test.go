@@ -115,7 +115,7 @@ func (s *site) shell(namespace, script string) string {
 // startAgent does what an agent does before it has a directory.
 func (s *site) startAgent(n *siteNode) {
 	n.network = network.New(n.name)
-	n.router = network.NewRouter(n.network, network.RouterOptions{Keeper: n, FirewallFiles: []string{n.firewall}})
+	n.router = network.NewRouter(n.network, network.RouterOptions{Keeper: n, FirewallFile: n.firewall})
 	s.repair(n)
 	other := 1 - n.number
 	p := peers(&model.Peer{ID: "other", Addr: fmt.Sprint("10.77.0.", other+1), Subnet: subnetOf(other)})

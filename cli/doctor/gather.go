@@ -65,7 +65,7 @@ func Gather(ctx context.Context, o Options) (Facts, error) {
 	f.Names = lookForNames(machines, o.Machines.ResolvConf)
 	f.Server = lookAtServer(ctx, o)
 	f.Droppers, f.DroppersErr = machines.Network().Droppers(ctx)
-	f.SavedRulesets = network.SavedRulesets()
+	f.SavedRulesets = network.SavedRulesets("")
 	f.Leftovers, f.LeftoversErr = nspawn.Leftovers()
 	f.Network = o.lookAtNetwork(ctx, machines, o.Client != nil && f.Server.Err == nil)
 	return f, ctx.Err()

@@ -70,6 +70,10 @@ models:
     model: github.com/muster-cloud/muster/model.Event
     fields:
       kind: {fieldName: ObjectKind}
+  ProjectMoveChange:
+    model: github.com/muster-cloud/muster/model.Event
+    fields:
+      kind: {fieldName: ObjectKind}
   ProjectChange:
     model: github.com/muster-cloud/muster/model.Event
     fields:

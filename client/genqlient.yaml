@@ -242,3 +242,15 @@ bindings:
     type: github.com/muster-cloud/muster/model.VolumeStatus
   AcceptVolumeInput:
     type: github.com/muster-cloud/muster/model.AcceptVolumeInput
+  ProjectMove:
+    type: github.com/muster-cloud/muster/model.ProjectMove
+  ProjectMoveStatus:
+    type: github.com/muster-cloud/muster/model.ProjectMoveStatus
+  MovedReplica:
+    type: github.com/muster-cloud/muster/model.MovedReplica
+  MovedVolume:
+    type: github.com/muster-cloud/muster/model.MovedVolume
+  MoveProjectInput:
+    type: github.com/muster-cloud/muster/model.MoveProjectInput
+  RecoverProjectInput:
+    type: github.com/muster-cloud/muster/model.RecoverProjectInput

@@ -69,6 +69,8 @@ type JobVolume struct {
 	VolumeID string `json:"volumeId,omitempty"`
 	// ExpectsBackups fails a scan that finds no backup, because the target may not be mounted.
 	ExpectsBackups bool `json:"expectsBackups,omitempty"`
+	// Joint marks a backup for several apps, which follows the settings of all that mount its volumes.
+	Joint bool `json:"joint,omitempty"`
 }
 
 // VolumeJobKind is the purpose of a job.
@@ -129,11 +131,16 @@ type VolumeTask struct {
 	Key     string    // of the repositories; empty for RenameTask
 	Now     time.Time // by the server's clock, which dates the backups
 
+	// Images is for ReceiveTask: the images to download before the apps stop, as by ImageRef.
+	Images []string
+
 	// The other fields are for BackupTask.
 
 	Policy  *BackupPolicy
 	Service ServiceID // whose instance runs the commands of the policy; empty: they do not run
 	Retain  []string  // ids of backups to retain in any case
+	// Hooks replaces Service and the commands of Policy in a backup for several apps.
+	Hooks []BackupHook
 }
 
 // VolumeTaskResult is the outcome of a task.

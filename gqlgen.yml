@@ -74,6 +74,10 @@ models:
     model: github.com/muster-cloud/muster/model.Event
     fields:
       kind: {fieldName: ObjectKind}
+  HostChange:
+    model: github.com/muster-cloud/muster/model.Event
+    fields:
+      kind: {fieldName: ObjectKind}
   ProjectChange:
     model: github.com/muster-cloud/muster/model.Event
     fields:

@@ -196,6 +196,20 @@ bindings:
     type: github.com/muster-cloud/muster/model.ProjectNetwork
   Reach:
     type: github.com/muster-cloud/muster/model.Reach
+  Host:
+    type: github.com/muster-cloud/muster/model.Host
+  HostConnection:
+    type: github.com/muster-cloud/muster/model.HostConnection
+  HostCertificate:
+    type: github.com/muster-cloud/muster/model.HostCertificate
+  HostCertificateConnection:
+    type: github.com/muster-cloud/muster/model.HostCertificateConnection
+  Ingress:
+    type: github.com/muster-cloud/muster/model.Ingress
+  ReportIngressInput:
+    type: github.com/muster-cloud/muster/model.ReportIngressInput
+  RequestStats:
+    type: github.com/muster-cloud/muster/model.RequestStats
   DirectoryPart:
     type: github.com/muster-cloud/muster/model.DirectoryPart
   Severity:

@@ -80,6 +80,9 @@ type DeployAppInput struct {
 	RequestID string `json:"requestId,omitzero"`
 	// Acknowledge has the codes of the warnings to omit from the plan and the result.
 	Acknowledge []string `json:"acknowledge,omitzero"`
+	// Hosts are added to those of the app, like Env. They are no part of a release.
+	Hosts       []HostInput `json:"hosts,omitzero"`
+	RemoveHosts []string    `json:"removeHosts,omitzero"`
 }
 
 // AppSettingNames returns the names that DeployAppInput.Reset accepts.

@@ -39,6 +39,8 @@ type LogFilter struct {
 	Service ServiceID  `json:"service,omitempty"`
 	Stream  *LogStream `json:"stream,omitempty"`
 	Grep    string     `json:"grep,omitempty"` // a regular expression in RE2 syntax
+	// Access selects the requests that the ingress has recorded, instead of the output of replicas.
+	Access bool `json:"access,omitempty"`
 }
 
 // Validate returns INVALID with the field that is wrong.

@@ -325,4 +325,6 @@ func (f *fixture) Why() generated.WhyResolver                     { return nil }
 
 func (f *fixture) Project() generated.ProjectResolver { return nil }
 
+func (f *fixture) HostChange() generated.HostChangeResolver { return nil }
+
 func (f *fixture) ProjectChange() generated.ProjectChangeResolver { return nil }

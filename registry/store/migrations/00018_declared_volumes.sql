@@ -1,0 +1,3 @@
+-- +goose Up
+
+ALTER TABLE volume_records ADD COLUMN declared numeric NOT NULL DEFAULT false;

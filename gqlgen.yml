@@ -131,6 +131,14 @@ models:
     model: github.com/muster-cloud/muster/model.CheckResult
   RestartPolicyInput:
     model: github.com/muster-cloud/muster/model.RestartPolicy
+  SecretMountInput:
+    model: github.com/muster-cloud/muster/model.SecretMount
+  VolumeFillInput:
+    model: github.com/muster-cloud/muster/model.VolumeFill
+  FillCheckInput:
+    model: github.com/muster-cloud/muster/model.FillCheck
+  FillFileInput:
+    model: github.com/muster-cloud/muster/model.FillFile
   FileMountInput:
     model: github.com/muster-cloud/muster/model.FileMount
   RuntimeInput:

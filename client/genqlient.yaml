@@ -254,6 +254,8 @@ bindings:
     type: github.com/muster-cloud/muster/model.PlannedVolume
   VolumeStatus:
     type: github.com/muster-cloud/muster/model.VolumeStatus
+  FillCheckInput:
+    type: github.com/muster-cloud/muster/model.FillCheck
   AcceptVolumeInput:
     type: github.com/muster-cloud/muster/model.AcceptVolumeInput
   ProjectMove:

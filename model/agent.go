@@ -257,6 +257,7 @@ type AgentRequest struct {
 
 	AppLog *AppLogRequest `json:"appLog,omitempty"`
 	Probe  *ProbeRequest  `json:"probe,omitempty"`
+	Fill   *FillCheck     `json:"fill,omitempty"`
 }
 
 // CheckRequest passes on the result of a TTL check that a service reported.

@@ -25,6 +25,7 @@ const (
 	KindVolume       ChangeKind = "VOLUME"
 	KindVolumeJob    ChangeKind = "VOLUME_JOB"
 	KindProject      ChangeKind = "PROJECT"
+	KindSecretValue  ChangeKind = "SECRET_VALUE"
 	KindAddress      ChangeKind = "ADDRESS"
 	// Changes of access keys and join tokens are internal: no query or subscription returns them.
 	KindKey   ChangeKind = "KEY"

@@ -63,18 +63,18 @@ func (m FileMount) Permissions() (uint32, bool) {
 	return uint32(bits), err == nil
 }
 
-// MountedFileIDs returns the ids of MountFiles, sorted and without repetitions.
+// MountedFileIDs returns the ids of StoredMounts, sorted and without repetitions.
 func (r Runtime) MountedFileIDs() (ids []string) {
-	for _, m := range r.MountFiles {
+	for _, m := range r.StoredMounts() {
 		ids = append(ids, m.ID)
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
 }
 
-// FileMountPoints returns a mount without a source for the path of each of MountFiles.
+// FileMountPoints returns a mount without a source for the path of each of FilesAndSecrets.
 func (r Runtime) FileMountPoints() (mounts []VolumeMount) {
-	for _, m := range r.MountFiles {
+	for _, m := range r.FilesAndSecrets() {
 		mounts = append(mounts, VolumeMount{Path: m.Path, ReadOnly: !m.Writable})
 	}
 	return mounts
@@ -83,7 +83,7 @@ func (r Runtime) FileMountPoints() (mounts []VolumeMount) {
 // FileMountField returns the field of an element of Runtime.MountFiles, for errors.
 func FileMountField(index int) string { return fmt.Sprintf("runtime.mountFiles[%d]", index) }
 
-// checkMountFiles refuses invalid MountFiles, and those whose path has another mount.
+// checkMountFiles refuses invalid MountFiles, Secrets and VolumeFills, and those whose path has another mount.
 func (r Runtime) checkMountFiles(volumes []VolumeMount) error {
 	if n := len(r.MountFiles); n > MaxFileMounts {
 		return InvalidField("runtime.mountFiles", "there are %d, at most %d are allowed; mount their directory instead",
@@ -107,7 +107,7 @@ func (r Runtime) checkMountFiles(volumes []VolumeMount) error {
 		}
 		taken[m.Path] = true
 	}
-	return nil
+	return first(r.checkSecrets(taken), r.checkVolumeFills())
 }
 
 func (m FileMount) checkContent(at string) error {

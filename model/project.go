@@ -8,6 +8,8 @@ import (
 const (
 	// DefaultNetwork is the network of apps and services that name none.
 	DefaultNetwork = "default"
+	// ExternalNetworkPrefix begins the name of a network that all projects share.
+	ExternalNetworkPrefix = "external:"
 	// MaxAllowed is the maximum length of Project.Allowed.
 	MaxAllowed = 128
 )
@@ -81,7 +83,7 @@ func CheckProjectName(field, name string) error {
 
 var (
 	aliasPattern   = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$`)
-	networkPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
+	networkPattern = regexp.MustCompile(`^(external:)?[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
 )
 
 // parseName returns a parser for checkEntries that accepts the names of a pattern, whatever their case.

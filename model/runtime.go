@@ -15,6 +15,10 @@ type Runtime struct {
 	StopGrace *time.Duration `json:"stopGrace,omitzero" feature:"stop-grace"`
 	// MountFiles lists files and directories from the server to mount.
 	MountFiles []FileMount `json:"mountFiles,omitzero" feature:"mounted-files" of:"instance"`
+	// Secrets lists files to mount from memory.
+	Secrets []SecretMount `json:"secrets,omitzero" feature:"secrets" of:"instance"`
+	// VolumeFills lists files to copy into volumes that the instance mounts.
+	VolumeFills []VolumeFill `json:"volumeFills,omitzero" feature:"volume-fills" of:"instance"`
 	// Init says whether muster-init is process 1. If false, the program is. The default is true, except for images
 	// with s6-overlay.
 	Init *bool `json:"init,omitzero" feature:"container-settings" of:"instance"`
@@ -54,6 +58,8 @@ type Runtime struct {
 	Aliases []string `json:"aliases,omitzero" feature:"names"`
 	// Networks lists the networks of the project to join. The default is DefaultNetwork.
 	Networks []string `json:"networks,omitzero" feature:"filter" of:"instance"`
+	// Internal says whether connections from the instance to addresses outside of the cluster are refused.
+	Internal *bool `json:"internal,omitzero" feature:"internal-networks" of:"instance"`
 	// Ports are the node ports of a service for which Publish is not enough.
 	Ports []PortMapping `json:"ports,omitzero" feature:"port-lists"`
 }

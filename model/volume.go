@@ -40,6 +40,13 @@ type VolumeMount struct {
 	Shared bool `json:"shared,omitempty"`
 	// Subpath is the directory or file in the volume to mount, relative to it; empty: the whole volume.
 	Subpath string `json:"subpath,omitempty"`
+	// NoCopy leaves an empty volume without the files that the image has at Path.
+	NoCopy bool `json:"noCopy,omitempty"`
+	// CreateHostPath creates a missing HostPath as a directory.
+	CreateHostPath bool `json:"createHostPath,omitempty"`
+	// Tmpfs, unless empty, keeps the files of the volume in memory while instances use it. It has the options of the
+	// file system, such as "size=64m", or "rw" for none.
+	Tmpfs string `json:"tmpfs,omitempty"`
 }
 
 // Volume is a named directory on a node that persists after the instances that use it.
@@ -147,7 +154,7 @@ func (m *VolumeMount) check(at string) error {
 			return err
 		}
 	}
-	return first(checkMountPoint(at+".path", m.Path), m.checkSubpath(at+".subpath"))
+	return first(checkMountPoint(at+".path", m.Path), m.checkSubpath(at+".subpath"), m.checkOptions(at))
 }
 
 // checkMountPoint refuses a path of an instance at which nothing can be mounted.
@@ -170,6 +177,9 @@ func checkMountPoint(field, p string) error {
 
 // AllowsHostPath reports whether the node allows a host path by its text. The agent also resolves symbolic links.
 func (n *Node) AllowsHostPath(p string) bool {
+	if IsTimeZoneFile(p) && slices.Contains(n.Features, FeatureMountOptions) {
+		return true
+	}
 	return slices.ContainsFunc(n.HostPaths, func(dir string) bool { return Within(p, dir) })
 }
 

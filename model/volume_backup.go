@@ -103,6 +103,8 @@ type VolumeRecord struct {
 	Home NodeUID `gorm:"column:home" json:"home"`
 	// VolumeID is the id of the volume on Home; empty if it has none yet.
 	VolumeID string `gorm:"column:volume_id" json:"volumeId,omitempty"`
+	// Declared reports that an operator has created the volume, which gets its node at the first use.
+	Declared bool `gorm:"column:declared" json:"declared,omitempty"`
 	// Superseded has the ids of the copies that restores and recoveries have given up, oldest first.
 	Superseded []string `gorm:"column:superseded;serializer:json" json:"superseded,omitempty"`
 	// Owner is the path of the app that used the volume first, which may have been removed since; empty for none.

@@ -35,6 +35,12 @@ func (m VolumeMount) FlagValue() string {
 	if m.Shared {
 		options = append(options, "shared")
 	}
+	if m.NoCopy {
+		options = append(options, "nocopy")
+	}
+	if m.CreateHostPath {
+		options = append(options, "create")
+	}
 	if m.Subpath != "" {
 		options = append(options, "subpath="+m.Subpath)
 	}

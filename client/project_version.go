@@ -1,0 +1,111 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"strings"
+
+	"github.com/Khan/genqlient/graphql"
+
+	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
+)
+
+// PlanProject returns what ApplyProject would do. It needs neither the consents nor the uploads of the input.
+func (c *Client) PlanProject(
+	ctx context.Context, input model.ApplyProjectInput, image model.PlanImage,
+) (*model.ProjectPlan, error) {
+	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*model.ProjectPlan, error) {
+		answer, err := operations.PlanProject(ctx, api, input, image)
+		return orZero(answer).PlanProject, err
+	})
+}
+
+// ApplyProject deploys all apps of a project in one commit, and returns while they are rolled out. For retries, see
+// DeployApp. The result of a repeated request lists no apps.
+func (c *Client) ApplyProject(ctx context.Context, input model.ApplyProjectInput) (*model.ProjectPlan, error) {
+	input.RequestID = cmp.Or(input.RequestID, rand.Text())
+	pick := func(r *operations.ApplyProjectResponse) *model.ProjectPlan { return orZero(r.ApplyProject).Plan }
+	return repeat(ctx, c, newCall(operations.ApplyProject, input, pick))
+}
+
+// PlanProjectRollback returns what RollbackProject would do.
+func (c *Client) PlanProjectRollback(
+	ctx context.Context, input model.RollbackProjectInput,
+) (*model.ProjectPlan, error) {
+	pick := func(r *operations.PlanProjectRollbackResponse) *model.ProjectPlan { return r.PlanProjectRollback }
+	return repeat(ctx, c, newCall(operations.PlanProjectRollback, input, pick))
+}
+
+// RollbackProject restores an earlier version of a project as a new version. For retries, see ApplyProject.
+func (c *Client) RollbackProject(ctx context.Context, input model.RollbackProjectInput) (*model.ProjectPlan, error) {
+	input.RequestID = cmp.Or(input.RequestID, rand.Text())
+	pick := func(r *operations.RollbackProjectResponse) *model.ProjectPlan { return orZero(r.RollbackProject).Plan }
+	return repeat(ctx, c, newCall(operations.RollbackProject, input, pick))
+}
+
+// PlanProjectRemoval returns what RemoveProject would do.
+func (c *Client) PlanProjectRemoval(ctx context.Context, input model.RemoveProjectInput) (*model.ProjectPlan, error) {
+	pick := func(r *operations.PlanProjectRemovalResponse) *model.ProjectPlan { return r.PlanProjectRemoval }
+	return repeat(ctx, c, newCall(operations.PlanProjectRemoval, input, pick))
+}
+
+// RemoveProject begins to remove the apps that were applied with a project. For retries, see ApplyProject. NOT_FOUND:
+// the project was never applied, or nothing is left of it.
+func (c *Client) RemoveProject(ctx context.Context, input model.RemoveProjectInput) (*model.ProjectPlan, error) {
+	input.RequestID = cmp.Or(input.RequestID, rand.Text())
+	pick := func(r *operations.RemoveProjectResponse) *model.ProjectPlan { return orZero(r.RemoveProject).Plan }
+	return repeat(ctx, c, newCall(operations.RemoveProject, input, pick))
+}
+
+// ProjectVersions returns the retained versions of a project, newest first.
+func (c *Client) ProjectVersions(ctx context.Context, name string) ([]model.ProjectVersion, error) {
+	whole := func(r *operations.ProjectVersionsResponse) *operations.ProjectVersionsResponse { return r }
+	answer, err := repeat(ctx, c, newCall(operations.ProjectVersions, name, whole))
+	switch {
+	case err != nil:
+		return nil, err
+	case answer.Project == nil:
+		return nil, missing("there is no project %q: see muster project list", name)
+	}
+	return answer.Project.Versions, nil
+}
+
+// WatchProjects watches the settings and the status of projects; see WatchHealth.
+func (c *Client) WatchProjects(ctx context.Context, o WatchOptions, each func(Event) error) error {
+	return c.watch(ctx, subscription{"WatchProjects", operations.WatchProjects_Operation, nil}, o, each)
+}
+
+var errProjectSettled = errors.New("the project has settled")
+
+// WaitForProject returns the state of a project once it is neither DEPLOYING nor REMOVING. One that is not applied
+// counts as REMOVED. progress, unless nil, gets each state before that.
+func (c *Client) WaitForProject(
+	ctx context.Context, name string, progress func(*model.AppliedProject),
+) (*model.AppliedProject, error) {
+	var last *model.AppliedProject
+	err := c.WatchProjects(ctx, WatchOptions{StartOver: true}, func(e Event) error {
+		switch {
+		case e.Type == EventRestart:
+			last = nil
+			return nil
+		case e.Project != nil && strings.EqualFold(e.Project.Name, name):
+			last = e.Project.Applied
+		case e.Cursor == "" || last != nil: // the first cursor ends the list of the present projects
+			return nil
+		}
+		if last == nil || last.Status != model.ProjectDeploying && last.Status != model.ProjectRemoving {
+			return errProjectSettled
+		}
+		if progress != nil {
+			progress(last)
+		}
+		return nil
+	})
+	if !errors.Is(err, errProjectSettled) {
+		return nil, err
+	}
+	return cmp.Or(last, &model.AppliedProject{Status: model.ProjectRemoved}), nil
+}

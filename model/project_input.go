@@ -1,0 +1,89 @@
+package model
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+)
+
+// The limits of an applied project.
+const (
+	MaxProjectApps  = 256
+	MaxProjectBinds = 1024
+	KeptVersions    = 10
+)
+
+// ApplyProjectInput describes all apps of a project.
+type ApplyProjectInput struct {
+	Name string `json:"name"`
+	// Source identifies where the description comes from, such as the path of its directory.
+	Source string            `json:"source,omitzero"`
+	Apps   []ProjectAppInput `json:"apps"`
+	// Prune removes the apps of earlier versions that are neither in Apps nor in Keep.
+	Prune bool     `json:"prune,omitzero"`
+	Keep  []string `json:"keep,omitzero"`
+	// ExternalVolumes must exist, and are never deleted with the project.
+	ExternalVolumes []string `json:"externalVolumes,omitzero"`
+	// Binds replace the remembered binds that have the same source.
+	Binds []Bind `json:"binds,omitzero"`
+	// Notes replace the remembered notes, unless they are nil. Everybody can read them.
+	Notes Map `json:"notes,omitzero"`
+	// BaseVersion, unless nil, is the version that the project must still have.
+	BaseVersion *int `json:"baseVersion,omitzero"`
+	// TakeOver consents to ProjectPlan.TakesOver.
+	TakeOver bool `json:"takeOver,omitzero"`
+	// Close says whether the first version closes the project. nil closes it, unless ProjectPlan.Closes needs consent.
+	Close     *bool  `json:"close,omitzero"`
+	RequestID string `json:"requestId,omitzero"`
+}
+
+// ProjectAppInput is an app of an ApplyProjectInput.
+type ProjectAppInput struct {
+	// App has all settings, as with Replace. Only the settings of backups keep their values if they are omitted.
+	App       DeployAppInput `json:"app"`
+	DependsOn []Dependency   `json:"dependsOn,omitzero"`
+	// ImagePending lets a plan assume an image that the cluster lacks, because it is still to be built.
+	ImagePending bool `json:"imagePending,omitzero"`
+}
+
+// RollbackProjectInput restores an earlier version of a project.
+type RollbackProjectInput struct {
+	Name    string `json:"name"`
+	Version int    `json:"version,omitzero"` // 0: AppliedProject.FormerVersion
+	// RunOneShots runs the one-shots of that version again, if they or their dependents change.
+	RunOneShots bool   `json:"runOneShots,omitzero"`
+	RequestID   string `json:"requestId,omitzero"`
+}
+
+// RemoveProjectInput removes the apps that were applied with a project.
+type RemoveProjectInput struct {
+	Name string `json:"name"`
+	// Volumes also deletes the volumes that the project has created and nobody else uses.
+	Volumes   bool   `json:"volumes,omitzero"`
+	RequestID string `json:"requestId,omitzero"`
+}
+
+// AppNameOf returns a valid name of an app for any name of a Compose service. A valid name stays as it is.
+func AppNameOf(service string) string {
+	if checkAppName("name", service) == nil {
+		return service
+	}
+	return derivedName(service, MaxAppNameBytes)
+}
+
+// ProjectVolumeName returns the name of a project's volume: PROJECT.NAME, or a valid name that is derived from that.
+func ProjectVolumeName(project, name string) string {
+	if whole := project + "." + name; CheckName("name", whole) == nil {
+		return whole
+	}
+	return project + "." + derivedName(name, MaxNameBytes-len(project)-1)
+}
+
+// derivedName returns the letters and digits of a text, and a checksum that keeps similar texts apart.
+func derivedName(text string, limit int) string {
+	sum := sha256.Sum256([]byte(text))
+	suffix := fmt.Sprintf("-x%x", sum[:3]) // digits alone could look like an id
+	name := notInName.ReplaceAllString(text, "-")
+	name = name[:max(min(len(name), limit-len(suffix)), 0)]
+	return strings.TrimLeft(strings.TrimRight(name, "-")+suffix, "-")
+}

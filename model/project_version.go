@@ -1,0 +1,176 @@
+package model
+
+import "time"
+
+// KindProjectVersion is the kind of the changes of a ProjectVersion.
+const KindProjectVersion ChangeKind = "PROJECT_VERSION"
+
+// AppliedProject is the state of a project that is deployed as a whole.
+type AppliedProject struct {
+	Source  string `json:"source"`
+	Version int    `json:"version"`
+	// FormerVersion is the newest earlier version that has completed; 0 for none.
+	FormerVersion int           `json:"formerVersion"`
+	Status        ProjectStatus `json:"status"`
+	StatusReason  string        `json:"statusReason"`
+	Binds         []Bind        `json:"binds"` // sorted by source
+	Notes         Map           `json:"notes"`
+	// Volumes has the names of the volumes that the project has created, without those of Binds. It is sorted.
+	Volumes []string `json:"volumes"`
+	// DeletesVolumes reports that the removal in progress includes Volumes.
+	DeletesVolumes bool `json:"deletesVolumes,omitempty"`
+}
+
+// ProjectStatus is the observed status of an applied project.
+type ProjectStatus string
+
+// The statuses of a project.
+const (
+	ProjectDeploying ProjectStatus = "DEPLOYING" // apps are being started, replaced or removed, or wait for others
+	ProjectRunning   ProjectStatus = "RUNNING"   // every app runs or has completed
+	ProjectDegraded  ProjectStatus = "DEGRADED"  // some apps are unhealthy, paused, stopped or without room
+	ProjectFailed    ProjectStatus = "FAILED"    // the latest release of an app has failed
+	ProjectStopped   ProjectStatus = "STOPPED"
+	ProjectRemoving  ProjectStatus = "REMOVING"
+	ProjectRemoved   ProjectStatus = "REMOVED" // only volumes and remembered decisions are left
+)
+
+// Bind records what a local path of a project has become.
+type Bind struct {
+	Source string   `json:"source"` // relative to the project's directory, such as ./data
+	Kind   BindKind `json:"kind"`
+	Volume string   `json:"volume,omitempty"` // that has the live copy; empty for BindFiles
+}
+
+// BindKind says where the content of a bound path is.
+type BindKind string
+
+// The kinds of binds.
+const (
+	BindFiles        BindKind = "FILES"         // in each release
+	BindVolume       BindKind = "VOLUME"        // a directory, in a volume
+	BindWritableFile BindKind = "WRITABLE_FILE" // a file, in a copy that outlives replicas
+)
+
+// Dependency names an app of the same project that comes first.
+type Dependency struct {
+	App       string              `json:"app"`
+	Condition DependencyCondition `json:"condition"`
+	// Optional lets the dependent start although the app is absent or has failed.
+	Optional bool `json:"optional,omitempty"`
+	// Restart replaces the dependent's replicas when a version changes the app.
+	Restart bool `json:"restart,omitempty"`
+}
+
+// DependencyCondition is what a dependent waits for.
+type DependencyCondition string
+
+// The conditions of dependencies.
+const (
+	DependencyStarted   DependencyCondition = "STARTED"
+	DependencyHealthy   DependencyCondition = "HEALTHY"
+	DependencyCompleted DependencyCondition = "COMPLETED"
+)
+
+// Member is the place of an app in an applied project.
+type Member struct {
+	DependsOn []Dependency `json:"dependsOn"`
+	// OneShot reports that another app waits for this one to complete.
+	OneShot bool `json:"oneShot,omitempty"`
+	// Waits reports that no replica of the target starts until DependsOn is met.
+	Waits bool `json:"waits,omitempty"`
+	// CompletedRelease is the last release whose replicas have all ended with status 0; 0 for none.
+	CompletedRelease int `json:"completedRelease,omitempty"`
+	// Node is the node that was planned for the app, or on which it ran last.
+	Node NodeUID `json:"node,omitempty"`
+}
+
+// HasCompleted reports whether the app is a one-shot whose target has run to its end, so that it needs no replica.
+func (a *App) HasCompleted() bool {
+	return a.Member != nil && a.TargetRelease > 0 && a.Member.CompletedRelease == a.TargetRelease
+}
+
+// EditMember gives a clone of an app its own copy of Member, and returns that.
+func (a *App) EditMember() *Member {
+	a.Member = new(valueOr(a.Member, Member{}))
+	return a.Member
+}
+
+// ProjectVersion is a numbered state of all apps of an applied project.
+type ProjectVersion struct {
+	Project string       `json:"project,omitempty"`
+	Number  int          `json:"number"`
+	Apps    []VersionApp `json:"apps"` // sorted by name
+	// RollbackOf is the version that this one restores; 0 for none.
+	RollbackOf int `json:"rollbackOf"`
+	// Completed reports that the rollouts of all its apps have completed.
+	Completed bool      `json:"completed"`
+	Actor     string    `json:"actor"`
+	CreatedAt time.Time `json:"createdAt"`
+}
+
+// VersionApp is an app in a ProjectVersion. The server retains its release, also after the removal of the app.
+type VersionApp struct {
+	Name      string          `json:"name"`
+	AppID     AppID           `json:"appId,omitempty"`
+	Release   int             `json:"release"`
+	Replicas  int             `json:"replicas"`
+	DependsOn []Dependency    `json:"dependsOn,omitempty"`
+	Rollout   RolloutSettings `json:"rollout,omitzero"`
+	Backup    BackupSettings  `json:"backup,omitzero"`
+	// Ended reports that the release has run to its end as a one-shot.
+	Ended bool `json:"ended,omitempty"`
+}
+
+// ProjectPlan describes the effect of applying, rolling back or removing a project.
+type ProjectPlan struct {
+	// BaseVersion is the version before the change, 0 for a new project. Version is the one after it.
+	BaseVersion int `json:"baseVersion"`
+	Version     int `json:"version"`
+	// RollbackOf is the version that a rollback restores.
+	RollbackOf int  `json:"rollbackOf"`
+	Changed    bool `json:"changed"`
+	// TakesOver and Closes describe effects that need the consent of ApplyProjectInput. They are empty without these.
+	TakesOver string       `json:"takesOver"`
+	Closes    string       `json:"closes"`
+	Apps      []PlannedApp `json:"apps"` // each after its dependencies
+	// Volumes has the volumes of the apps that are removed.
+	Volumes  []LeftVolume `json:"volumes"`
+	Warnings []Warning    `json:"warnings"`
+}
+
+// PlannedApp is the part of a ProjectPlan for one app.
+type PlannedApp struct {
+	Name   string    `json:"name"`
+	Action AppAction `json:"action"`
+	Reason string    `json:"reason"` // empty if the action needs no explanation
+	Plan   *AppPlan  `json:"plan"`   // nil for ActionRemove and ActionOrphan
+}
+
+// AppAction is the planned action for an app of a project.
+type AppAction string
+
+// The actions of a ProjectPlan.
+const (
+	ActionCreate AppAction = "CREATE"
+	ActionUpdate AppAction = "UPDATE"
+	ActionRerun  AppAction = "RERUN" // its settings are the same, but its replicas start again
+	ActionKeep   AppAction = "KEEP"
+	ActionRemove AppAction = "REMOVE"
+	ActionOrphan AppAction = "ORPHAN" // it is no longer in the input, and stays
+)
+
+// LeftVolume is a volume of an app that is removed.
+type LeftVolume struct {
+	Name    string `json:"name"`
+	Deleted bool   `json:"deleted"`
+	Reason  string `json:"reason"` // why it would not be deleted even on request
+}
+
+// The codes of the warnings of a ProjectPlan.
+const (
+	// WarnRolloutSuperseded: the present version is still being rolled out.
+	WarnRolloutSuperseded = "ROLLOUT_SUPERSEDED"
+	// WarnOneShotRestart: an app that has to complete gets the restart policy ON_FAILURE instead of ALWAYS.
+	WarnOneShotRestart = "ONE_SHOT_RESTART"
+)

@@ -33,6 +33,8 @@ type Event struct {
 	App          *App       `json:"app,omitempty"`
 	Registration *Entry     `json:"registration,omitempty"`
 	Condition    *Condition `json:"condition,omitempty"` // of the cluster itself
+
+	Project *model.Project `json:"project,omitempty"`
 }
 
 // name sets ObjectID if the subscription does not include it.
@@ -41,6 +43,8 @@ func (e *Event) name() {
 	case e.ObjectID != "":
 	case e.Registration != nil:
 		e.ObjectID = "registration/" + e.Registration.Key
+	case e.Project != nil:
+		e.ObjectID = "project:" + e.Project.Name
 	case e.App != nil:
 		e.ObjectID = string(e.App.ID)
 	case e.Service != nil:

@@ -190,6 +190,21 @@ bindings:
   DeployAppInput:
     type: github.com/muster-cloud/muster/model.DeployAppInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalDeployAppInput
+  AppliedProject:
+    type: github.com/muster-cloud/muster/model.AppliedProject
+  Member:
+    type: github.com/muster-cloud/muster/model.Member
+  ProjectPlan:
+    type: github.com/muster-cloud/muster/model.ProjectPlan
+  ProjectVersion:
+    type: github.com/muster-cloud/muster/model.ProjectVersion
+  RollbackProjectInput:
+    type: github.com/muster-cloud/muster/model.RollbackProjectInput
+  RemoveProjectInput:
+    type: github.com/muster-cloud/muster/model.RemoveProjectInput
+  ApplyProjectInput:
+    type: github.com/muster-cloud/muster/model.ApplyProjectInput
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalApplyProjectInput
   AllowProjectInput:
     type: github.com/muster-cloud/muster/model.AllowProjectInput
   ProjectNetwork:

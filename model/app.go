@@ -49,6 +49,8 @@ type App struct {
 	Paused   bool          `gorm:"column:paused" json:"paused"`
 	// Address is the stable address that leads to its replicas; empty if none was free.
 	Address string `gorm:"column:address" json:"address,omitempty"`
+	// Member is nil unless the app was applied with its project. It is shared between clones: see EditMember.
+	Member *Member `gorm:"column:member;serializer:json" json:"member,omitempty"`
 
 	// TargetRelease is the release that all replicas should run; 0 if the only releases have failed.
 	TargetRelease int `gorm:"column:target_release" json:"targetRelease"`
@@ -136,6 +138,7 @@ const (
 	AppStopping  AppStatus = "STOPPING"
 	AppStopped   AppStatus = "STOPPED"
 	AppRemoving  AppStatus = "REMOVING"
+	AppCompleted AppStatus = "COMPLETED" // a one-shot of an applied project has ended with status 0
 )
 
 // Rollout determines how the replicas of an app are replaced.

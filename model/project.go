@@ -21,6 +21,8 @@ type Project struct {
 	Closed bool `json:"closed"`
 	// Allowed lists other projects as PROJECT, and single apps as PROJECT/APP. It is sorted.
 	Allowed []string `json:"allowed"`
+	// Applied is nil unless the project is deployed as a whole.
+	Applied *AppliedProject `json:"applied,omitempty"`
 }
 
 // ProjectNetwork is a network of a project, with the names of its apps.
@@ -82,7 +84,7 @@ func CheckProjectName(field, name string) error {
 }
 
 var (
-	aliasPattern   = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$`)
+	aliasPattern   = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_-]{0,62}(\.[A-Za-z0-9_-]{1,63}){0,7}$`)
 	networkPattern = regexp.MustCompile(`^(external:)?[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
 )
 

@@ -88,13 +88,14 @@ func (s AppSettings) service(name string) DeployServiceInput {
 	}
 }
 
-// expose gives a service with a port a check and an entry, unless the settings have their own lists.
+// expose gives a service with a port a check and an entry, unless the settings have their own lists. The apps of an
+// applied project get no check, because a worker often has the image of a web server.
 func (s AppSettings) expose(in *DeployServiceInput, app *App) {
 	protocol := "tcp"
 	if in.Publish != nil && in.Publish.Protocol == UDP {
 		protocol = "udp"
 	}
-	if in.Port != 0 && protocol == "tcp" && s.Checks == nil && len(in.Checks) == 0 {
+	if in.Port != 0 && protocol == "tcp" && s.Checks == nil && len(in.Checks) == 0 && app.Member == nil {
 		in.Checks = []Check{portCheck()}
 	}
 	if slices.ContainsFunc(in.Checks, func(c Check) bool { return c.Kind == HTTPCheck }) {

@@ -144,6 +144,9 @@ func MarshalRegisterInput(in *model.RegisterInput) ([]byte, error) { return mars
 // MarshalDeployAppInput writes the settings of an app.
 func MarshalDeployAppInput(in *model.DeployAppInput) ([]byte, error) { return marshal(in) }
 
+// MarshalApplyProjectInput writes the apps of a project.
+func MarshalApplyProjectInput(in *model.ApplyProjectInput) ([]byte, error) { return marshal(in) }
+
 // MarshalVolumeJob writes a job as it came.
 func MarshalVolumeJob(o *model.VolumeJob) ([]byte, error) { return marshal(o) }
 

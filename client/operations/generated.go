@@ -148,6 +148,31 @@ func (v *AccessKeyEdge) GetCursor() string { return v.Cursor }
 // GetNode returns AccessKeyEdge.Node, and is useful for accessing the field via an interface.
 func (v *AccessKeyEdge) GetNode() *AccessKey { return v.Node }
 
+// AddHostCertificateAddHostCertificateAddHostCertificatePayload includes the requested fields of the GraphQL type AddHostCertificatePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `addHostCertificate`.
+type AddHostCertificateAddHostCertificateAddHostCertificatePayload struct {
+	// The certificate.
+	Certificate *model.HostCertificate `json:"certificate"`
+}
+
+// GetCertificate returns AddHostCertificateAddHostCertificateAddHostCertificatePayload.Certificate, and is useful for accessing the field via an interface.
+func (v *AddHostCertificateAddHostCertificateAddHostCertificatePayload) GetCertificate() *model.HostCertificate {
+	return v.Certificate
+}
+
+// AddHostCertificateResponse is returned by AddHostCertificate on success.
+type AddHostCertificateResponse struct {
+	// Stores a certificate of your own. Each host that it covers uses it. It replaces one with the same first name.
+	AddHostCertificate *AddHostCertificateAddHostCertificateAddHostCertificatePayload `json:"addHostCertificate"`
+}
+
+// GetAddHostCertificate returns AddHostCertificateResponse.AddHostCertificate, and is useful for accessing the field via an interface.
+func (v *AddHostCertificateResponse) GetAddHostCertificate() *AddHostCertificateAddHostCertificateAddHostCertificatePayload {
+	return v.AddHostCertificate
+}
+
 // AdoptInstanceAdoptInstanceAdoptInstancePayload includes the requested fields of the GraphQL type AdoptInstancePayload.
 // The GraphQL type's documentation follows.
 //
@@ -474,6 +499,37 @@ type AppByIDResponse struct {
 // GetApp returns AppByIDResponse.App, and is useful for accessing the field via an interface.
 func (v *AppByIDResponse) GetApp() *App { return v.App }
 
+// AppHostsApp includes the requested fields of the GraphQL type App.
+// The GraphQL type's documentation follows.
+//
+// A number of equal replicas. Each is a service in an instance of its own.
+type AppHostsApp struct {
+	// The id of the app, such as `app-1`; never reused.
+	Id string `json:"id"`
+	// Its present hosts, sorted by name and path.
+	Hosts []model.Host `json:"hosts"`
+	// The requests to its hosts in the last five minutes, or since the server began to lead.
+	Requests model.RequestStats `json:"requests"`
+}
+
+// GetId returns AppHostsApp.Id, and is useful for accessing the field via an interface.
+func (v *AppHostsApp) GetId() string { return v.Id }
+
+// GetHosts returns AppHostsApp.Hosts, and is useful for accessing the field via an interface.
+func (v *AppHostsApp) GetHosts() []model.Host { return v.Hosts }
+
+// GetRequests returns AppHostsApp.Requests, and is useful for accessing the field via an interface.
+func (v *AppHostsApp) GetRequests() model.RequestStats { return v.Requests }
+
+// AppHostsResponse is returned by AppHosts on success.
+type AppHostsResponse struct {
+	// Returns an app, or null. A key that is limited to some nodes sees no apps.
+	App *AppHostsApp `json:"app"`
+}
+
+// GetApp returns AppHostsResponse.App, and is useful for accessing the field via an interface.
+func (v *AppHostsResponse) GetApp() *AppHostsApp { return v.App }
+
 // AppLogsResponse is returned by AppLogs on success.
 type AppLogsResponse struct {
 	// Streams the output of an app's present and former replicas, merged by time. Each node stores its own lines. A node
@@ -525,6 +581,31 @@ type AppServicesResponse struct {
 
 // GetApp returns AppServicesResponse.App, and is useful for accessing the field via an interface.
 func (v *AppServicesResponse) GetApp() *AppServicesApp { return v.App }
+
+// ApplyProjectApplyProjectApplyProjectPayload includes the requested fields of the GraphQL type ApplyProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `applyProject`.
+type ApplyProjectApplyProjectApplyProjectPayload struct {
+	// What the request has begun. For a repeated request it has only the versions.
+	Plan *model.ProjectPlan `json:"plan"`
+}
+
+// GetPlan returns ApplyProjectApplyProjectApplyProjectPayload.Plan, and is useful for accessing the field via an interface.
+func (v *ApplyProjectApplyProjectApplyProjectPayload) GetPlan() *model.ProjectPlan { return v.Plan }
+
+// ApplyProjectResponse is returned by ApplyProject on success.
+type ApplyProjectResponse struct {
+	// Deploys all apps of a project in one commit, or none. The server then rolls them out in the order of their
+	// dependencies; follow it with `projectChanges`. NO_CAPACITY: an app fits on no node. CONFLICT: a consent is missing,
+	// or the project no longer has `baseVersion`.
+	ApplyProject *ApplyProjectApplyProjectApplyProjectPayload `json:"applyProject"`
+}
+
+// GetApplyProject returns ApplyProjectResponse.ApplyProject, and is useful for accessing the field via an interface.
+func (v *ApplyProjectResponse) GetApplyProject() *ApplyProjectApplyProjectApplyProjectPayload {
+	return v.ApplyProject
+}
 
 // AuditConnection includes the GraphQL fields of AuditConnection requested by the fragment AuditConnection.
 // The GraphQL type's documentation follows.
@@ -611,6 +692,15 @@ func (v *AuditEntry) GetReason() string { return v.Reason }
 
 // GetCount returns AuditEntry.Count, and is useful for accessing the field via an interface.
 func (v *AuditEntry) GetCount() int { return v.Count }
+
+// BackUpProjectResponse is returned by BackUpProject on success.
+type BackUpProjectResponse struct {
+	// Backs up all volumes of a project. Those on one node are of one moment, except for apps that allow no pause.
+	BackUpProject *ProjectBackup `json:"backUpProject"`
+}
+
+// GetBackUpProject returns BackUpProjectResponse.BackUpProject, and is useful for accessing the field via an interface.
+func (v *BackUpProjectResponse) GetBackUpProject() *ProjectBackup { return v.BackUpProject }
 
 // BackUpVolumeBackUpVolumeBackUpVolumePayload includes the requested fields of the GraphQL type BackUpVolumePayload.
 // The GraphQL type's documentation follows.
@@ -727,6 +817,31 @@ func (v *Brake) GetSince() *time.Time { return v.Since }
 
 // GetReleasesAt returns Brake.ReleasesAt, and is useful for accessing the field via an interface.
 func (v *Brake) GetReleasesAt() *time.Time { return v.ReleasesAt }
+
+// CancelProjectMoveCancelProjectMoveCancelProjectMovePayload includes the requested fields of the GraphQL type CancelProjectMovePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `cancelProjectMove`.
+type CancelProjectMoveCancelProjectMoveCancelProjectMovePayload struct {
+	// The move.
+	Move *model.ProjectMove `json:"move"`
+}
+
+// GetMove returns CancelProjectMoveCancelProjectMoveCancelProjectMovePayload.Move, and is useful for accessing the field via an interface.
+func (v *CancelProjectMoveCancelProjectMoveCancelProjectMovePayload) GetMove() *model.ProjectMove {
+	return v.Move
+}
+
+// CancelProjectMoveResponse is returned by CancelProjectMove on success.
+type CancelProjectMoveResponse struct {
+	// Cancels a move, and starts its replicas where they were. CONFLICT: the copies have become the volumes.
+	CancelProjectMove *CancelProjectMoveCancelProjectMoveCancelProjectMovePayload `json:"cancelProjectMove"`
+}
+
+// GetCancelProjectMove returns CancelProjectMoveResponse.CancelProjectMove, and is useful for accessing the field via an interface.
+func (v *CancelProjectMoveResponse) GetCancelProjectMove() *CancelProjectMoveCancelProjectMoveCancelProjectMovePayload {
+	return v.CancelProjectMove
+}
 
 // CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload includes the requested fields of the GraphQL type CancelVolumeJobPayload.
 // The GraphQL type's documentation follows.
@@ -1103,6 +1218,29 @@ type CreateSignInResponse struct {
 
 // GetCreateSignIn returns CreateSignInResponse.CreateSignIn, and is useful for accessing the field via an interface.
 func (v *CreateSignInResponse) GetCreateSignIn() *SignIn { return v.CreateSignIn }
+
+// CreateVolumeCreateVolumeCreateVolumePayload includes the requested fields of the GraphQL type CreateVolumePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `createVolume`.
+type CreateVolumeCreateVolumeCreateVolumePayload struct {
+	// The volume.
+	Volume *Volume `json:"volume"`
+}
+
+// GetVolume returns CreateVolumeCreateVolumeCreateVolumePayload.Volume, and is useful for accessing the field via an interface.
+func (v *CreateVolumeCreateVolumeCreateVolumePayload) GetVolume() *Volume { return v.Volume }
+
+// CreateVolumeResponse is returned by CreateVolume on success.
+type CreateVolumeResponse struct {
+	// Creates an empty volume, which gets its node at the first use. If the volume exists, nothing changes.
+	CreateVolume *CreateVolumeCreateVolumeCreateVolumePayload `json:"createVolume"`
+}
+
+// GetCreateVolume returns CreateVolumeResponse.CreateVolume, and is useful for accessing the field via an interface.
+func (v *CreateVolumeResponse) GetCreateVolume() *CreateVolumeCreateVolumeCreateVolumePayload {
+	return v.CreateVolume
+}
 
 // CreatedKey includes the requested fields of the GraphQL type CreateAccessKeyPayload.
 // The GraphQL type's documentation follows.
@@ -1653,6 +1791,15 @@ type ForgetNodeResponse struct {
 func (v *ForgetNodeResponse) GetForgetNode() *ForgetNodeForgetNodeForgetNodePayload {
 	return v.ForgetNode
 }
+
+// GetIngressResponse is returned by GetIngress on success.
+type GetIngressResponse struct {
+	// Returns the nodes that answer for hosts, and where certificates come from.
+	Ingress *model.Ingress `json:"ingress"`
+}
+
+// GetIngress returns GetIngressResponse.Ingress, and is useful for accessing the field via an interface.
+func (v *GetIngressResponse) GetIngress() *model.Ingress { return v.Ingress }
 
 // GetProjectResponse is returned by GetProject on success.
 type GetProjectResponse struct {
@@ -2703,6 +2850,26 @@ type ListChangesResponse struct {
 // GetChanges returns ListChangesResponse.Changes, and is useful for accessing the field via an interface.
 func (v *ListChangesResponse) GetChanges() *ChangeConnection { return v.Changes }
 
+// ListHostCertificatesResponse is returned by ListHostCertificates on success.
+type ListHostCertificatesResponse struct {
+	// Lists the certificates of hosts, sorted by name. No query returns their keys.
+	HostCertificates *model.HostCertificateConnection `json:"hostCertificates"`
+}
+
+// GetHostCertificates returns ListHostCertificatesResponse.HostCertificates, and is useful for accessing the field via an interface.
+func (v *ListHostCertificatesResponse) GetHostCertificates() *model.HostCertificateConnection {
+	return v.HostCertificates
+}
+
+// ListHostsResponse is returned by ListHosts on success.
+type ListHostsResponse struct {
+	// Lists the hosts of all apps and of the console, sorted by name and path.
+	Hosts *model.HostConnection `json:"hosts"`
+}
+
+// GetHosts returns ListHostsResponse.Hosts, and is useful for accessing the field via an interface.
+func (v *ListHostsResponse) GetHosts() *model.HostConnection { return v.Hosts }
+
 // ListImagesResponse is returned by ListImages on success.
 type ListImagesResponse struct {
 	// Lists the images of the server, sorted by name. Nodes can have additional local images.
@@ -3211,6 +3378,30 @@ type LookUpRegistrationsResponse struct {
 // GetRegistrations returns LookUpRegistrationsResponse.Registrations, and is useful for accessing the field via an interface.
 func (v *LookUpRegistrationsResponse) GetRegistrations() *Entries { return v.Registrations }
 
+// MoveProjectMoveProjectMoveProjectPayload includes the requested fields of the GraphQL type MoveProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `moveProject`.
+type MoveProjectMoveProjectMoveProjectPayload struct {
+	// The move.
+	Move *model.ProjectMove `json:"move"`
+}
+
+// GetMove returns MoveProjectMoveProjectMoveProjectPayload.Move, and is useful for accessing the field via an interface.
+func (v *MoveProjectMoveProjectMoveProjectPayload) GetMove() *model.ProjectMove { return v.Move }
+
+// MoveProjectResponse is returned by MoveProject on success.
+type MoveProjectResponse struct {
+	// Starts to move the replicas and volumes of a project to a node. If the same move is in progress, it returns that one.
+	// NO_CAPACITY: a replica does not fit there. CONFLICT: something ties an app or a volume to its node.
+	MoveProject *MoveProjectMoveProjectMoveProjectPayload `json:"moveProject"`
+}
+
+// GetMoveProject returns MoveProjectResponse.MoveProject, and is useful for accessing the field via an interface.
+func (v *MoveProjectResponse) GetMoveProject() *MoveProjectMoveProjectMoveProjectPayload {
+	return v.MoveProject
+}
+
 // Node includes the GraphQL fields of Node requested by the fragment Node.
 // The GraphQL type's documentation follows.
 //
@@ -3675,6 +3866,46 @@ type PlanDrainResponse struct {
 // GetPlanDrain returns PlanDrainResponse.PlanDrain, and is useful for accessing the field via an interface.
 func (v *PlanDrainResponse) GetPlanDrain() []model.Move { return v.PlanDrain }
 
+// PlanProjectMoveResponse is returned by PlanProjectMove on success.
+type PlanProjectMoveResponse struct {
+	// Returns what `moveProject` would move, or its error. It changes nothing.
+	PlanProjectMove *model.ProjectMove `json:"planProjectMove"`
+}
+
+// GetPlanProjectMove returns PlanProjectMoveResponse.PlanProjectMove, and is useful for accessing the field via an interface.
+func (v *PlanProjectMoveResponse) GetPlanProjectMove() *model.ProjectMove { return v.PlanProjectMove }
+
+// PlanProjectRemovalResponse is returned by PlanProjectRemoval on success.
+type PlanProjectRemovalResponse struct {
+	// Returns what `removeProject` would do, or its error.
+	PlanProjectRemoval *model.ProjectPlan `json:"planProjectRemoval"`
+}
+
+// GetPlanProjectRemoval returns PlanProjectRemovalResponse.PlanProjectRemoval, and is useful for accessing the field via an interface.
+func (v *PlanProjectRemovalResponse) GetPlanProjectRemoval() *model.ProjectPlan {
+	return v.PlanProjectRemoval
+}
+
+// PlanProjectResponse is returned by PlanProject on success.
+type PlanProjectResponse struct {
+	// Returns what `applyProject` would do, or its error. It needs neither uploads nor consents.
+	PlanProject *model.ProjectPlan `json:"planProject"`
+}
+
+// GetPlanProject returns PlanProjectResponse.PlanProject, and is useful for accessing the field via an interface.
+func (v *PlanProjectResponse) GetPlanProject() *model.ProjectPlan { return v.PlanProject }
+
+// PlanProjectRollbackResponse is returned by PlanProjectRollback on success.
+type PlanProjectRollbackResponse struct {
+	// Returns what `rollbackProject` would do, or its error.
+	PlanProjectRollback *model.ProjectPlan `json:"planProjectRollback"`
+}
+
+// GetPlanProjectRollback returns PlanProjectRollbackResponse.PlanProjectRollback, and is useful for accessing the field via an interface.
+func (v *PlanProjectRollbackResponse) GetPlanProjectRollback() *model.ProjectPlan {
+	return v.PlanProjectRollback
+}
+
 // PreviewAppResponse is returned by PreviewApp on success.
 type PreviewAppResponse struct {
 	// Returns what `deployApp` would change and where the scheduler would place each replica. It changes nothing, except
@@ -3701,6 +3932,8 @@ type Project struct {
 	Apps []ProjectApp `json:"apps"`
 	// The present networks of its apps, sorted by name.
 	Networks []model.ProjectNetwork `json:"networks"`
+	// Its state as a whole; null unless `applyProject` has deployed it.
+	Applied *model.AppliedProject `json:"applied"`
 	// The ways in that closing the project leaves open at present, as text for people.
 	Exceptions []string `json:"exceptions"`
 }
@@ -3720,6 +3953,9 @@ func (v *Project) GetApps() []ProjectApp { return v.Apps }
 // GetNetworks returns Project.Networks, and is useful for accessing the field via an interface.
 func (v *Project) GetNetworks() []model.ProjectNetwork { return v.Networks }
 
+// GetApplied returns Project.Applied, and is useful for accessing the field via an interface.
+func (v *Project) GetApplied() *model.AppliedProject { return v.Applied }
+
 // GetExceptions returns Project.Exceptions, and is useful for accessing the field via an interface.
 func (v *Project) GetExceptions() []string { return v.Exceptions }
 
@@ -3730,6 +3966,12 @@ func (v *Project) GetExceptions() []string { return v.Exceptions }
 type ProjectApp struct {
 	// The name of the app, unique in its project.
 	Name string `json:"name"`
+	// The status and the present health of its replicas in one word, such as DOWN. It is the `state` of `why`.
+	State string `json:"state"`
+	// What the app waits for, or what has gone wrong; empty if there is nothing to say.
+	StatusReason string `json:"statusReason"`
+	// Its place in the project; null unless `applyProject` has deployed it.
+	Member *model.Member `json:"member"`
 	// The stable IP address that leads to its replicas, from instances and nodes; empty if none was free.
 	Address string `json:"address"`
 	// Its name for instances of any project, such as `db.shop.internal`.
@@ -3739,11 +3981,237 @@ type ProjectApp struct {
 // GetName returns ProjectApp.Name, and is useful for accessing the field via an interface.
 func (v *ProjectApp) GetName() string { return v.Name }
 
+// GetState returns ProjectApp.State, and is useful for accessing the field via an interface.
+func (v *ProjectApp) GetState() string { return v.State }
+
+// GetStatusReason returns ProjectApp.StatusReason, and is useful for accessing the field via an interface.
+func (v *ProjectApp) GetStatusReason() string { return v.StatusReason }
+
+// GetMember returns ProjectApp.Member, and is useful for accessing the field via an interface.
+func (v *ProjectApp) GetMember() *model.Member { return v.Member }
+
 // GetAddress returns ProjectApp.Address, and is useful for accessing the field via an interface.
 func (v *ProjectApp) GetAddress() string { return v.Address }
 
 // GetDomainName returns ProjectApp.DomainName, and is useful for accessing the field via an interface.
 func (v *ProjectApp) GetDomainName() string { return v.DomainName }
+
+// ProjectBackup includes the requested fields of the GraphQL type BackUpProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `backUpProject`.
+type ProjectBackup struct {
+	// The backups.
+	Jobs []model.VolumeJob `json:"-"`
+	// The data that they leave out.
+	Warnings []model.Warning `json:"warnings"`
+}
+
+// GetJobs returns ProjectBackup.Jobs, and is useful for accessing the field via an interface.
+func (v *ProjectBackup) GetJobs() []model.VolumeJob { return v.Jobs }
+
+// GetWarnings returns ProjectBackup.Warnings, and is useful for accessing the field via an interface.
+func (v *ProjectBackup) GetWarnings() []model.Warning { return v.Warnings }
+
+func (v *ProjectBackup) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ProjectBackup
+		Jobs []json.RawMessage `json:"jobs"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ProjectBackup = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Jobs
+		src := firstPass.Jobs
+		*dst = make(
+			[]model.VolumeJob,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			if len(src) != 0 && string(src) != "null" {
+				err = UnmarshalVolumeJob(
+					src, dst)
+				if err != nil {
+					return fmt.Errorf(
+						"unable to unmarshal ProjectBackup.Jobs: %w", err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalProjectBackup struct {
+	Jobs []json.RawMessage `json:"jobs"`
+
+	Warnings []model.Warning `json:"warnings"`
+}
+
+func (v *ProjectBackup) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ProjectBackup) __premarshalJSON() (*__premarshalProjectBackup, error) {
+	var retval __premarshalProjectBackup
+
+	{
+
+		dst := &retval.Jobs
+		src := v.Jobs
+		*dst = make(
+			[]json.RawMessage,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			var err error
+			*dst, err = MarshalVolumeJob(
+				&src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal ProjectBackup.Jobs: %w", err)
+			}
+		}
+	}
+	retval.Warnings = v.Warnings
+	return &retval, nil
+}
+
+// ProjectRecovery includes the requested fields of the GraphQL type RecoverProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `recoverProject`.
+type ProjectRecovery struct {
+	// The apps that are recovered.
+	Apps []App `json:"apps"`
+	// The restores for which their replicas wait.
+	Jobs []model.VolumeJob `json:"-"`
+	// The effects that the caller may not expect.
+	Warnings []model.Warning `json:"warnings"`
+}
+
+// GetApps returns ProjectRecovery.Apps, and is useful for accessing the field via an interface.
+func (v *ProjectRecovery) GetApps() []App { return v.Apps }
+
+// GetJobs returns ProjectRecovery.Jobs, and is useful for accessing the field via an interface.
+func (v *ProjectRecovery) GetJobs() []model.VolumeJob { return v.Jobs }
+
+// GetWarnings returns ProjectRecovery.Warnings, and is useful for accessing the field via an interface.
+func (v *ProjectRecovery) GetWarnings() []model.Warning { return v.Warnings }
+
+func (v *ProjectRecovery) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ProjectRecovery
+		Jobs []json.RawMessage `json:"jobs"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ProjectRecovery = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Jobs
+		src := firstPass.Jobs
+		*dst = make(
+			[]model.VolumeJob,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			if len(src) != 0 && string(src) != "null" {
+				err = UnmarshalVolumeJob(
+					src, dst)
+				if err != nil {
+					return fmt.Errorf(
+						"unable to unmarshal ProjectRecovery.Jobs: %w", err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalProjectRecovery struct {
+	Apps []App `json:"apps"`
+
+	Jobs []json.RawMessage `json:"jobs"`
+
+	Warnings []model.Warning `json:"warnings"`
+}
+
+func (v *ProjectRecovery) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ProjectRecovery) __premarshalJSON() (*__premarshalProjectRecovery, error) {
+	var retval __premarshalProjectRecovery
+
+	retval.Apps = v.Apps
+	{
+
+		dst := &retval.Jobs
+		src := v.Jobs
+		*dst = make(
+			[]json.RawMessage,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			var err error
+			*dst, err = MarshalVolumeJob(
+				&src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal ProjectRecovery.Jobs: %w", err)
+			}
+		}
+	}
+	retval.Warnings = v.Warnings
+	return &retval, nil
+}
+
+// ProjectVersionsProject includes the requested fields of the GraphQL type Project.
+// The GraphQL type's documentation follows.
+//
+// Apps that find each other by their short names. Services and instances outside of apps belong to `main`.
+type ProjectVersionsProject struct {
+	// Its retained versions in their present state, newest first: the last 10, and `formerVersion`.
+	Versions []model.ProjectVersion `json:"versions"`
+}
+
+// GetVersions returns ProjectVersionsProject.Versions, and is useful for accessing the field via an interface.
+func (v *ProjectVersionsProject) GetVersions() []model.ProjectVersion { return v.Versions }
+
+// ProjectVersionsResponse is returned by ProjectVersions on success.
+type ProjectVersionsResponse struct {
+	// Returns a project, or null if it has neither apps nor settings. A key that is limited to some nodes sees none.
+	Project *ProjectVersionsProject `json:"project"`
+}
+
+// GetProject returns ProjectVersionsResponse.Project, and is useful for accessing the field via an interface.
+func (v *ProjectVersionsResponse) GetProject() *ProjectVersionsProject { return v.Project }
 
 // PruneImagesPruneImagesPruneImagesPayload includes the requested fields of the GraphQL type PruneImagesPayload.
 // The GraphQL type's documentation follows.
@@ -3801,6 +4269,16 @@ type ReachResponse struct {
 // GetReach returns ReachResponse.Reach, and is useful for accessing the field via an interface.
 func (v *ReachResponse) GetReach() *model.Reach { return v.Reach }
 
+// ReachURLResponse is returned by ReachURL on success.
+type ReachURLResponse struct {
+	// Follows a URL through DNS, certificate, ingress, route, replica and check, to the first broken link. The server
+	// resolves and contacts only the names of hosts.
+	ReachUrl *model.Reach `json:"reachUrl"`
+}
+
+// GetReachUrl returns ReachURLResponse.ReachUrl, and is useful for accessing the field via an interface.
+func (v *ReachURLResponse) GetReachUrl() *model.Reach { return v.ReachUrl }
+
 // ReadAppBackupsResponse is returned by ReadAppBackups on success.
 type ReadAppBackupsResponse struct {
 	// Returns an app, or null. A key that is limited to some nodes sees no apps.
@@ -3809,6 +4287,15 @@ type ReadAppBackupsResponse struct {
 
 // GetApp returns ReadAppBackupsResponse.App, and is useful for accessing the field via an interface.
 func (v *ReadAppBackupsResponse) GetApp() *AppBackups { return v.App }
+
+// ReadAssignedSecretResponse is returned by ReadAssignedSecret on success.
+type ReadAssignedSecretResponse struct {
+	// For agents: returns the value of a secret that an instance on the node mounts.
+	AssignedSecret *[]byte `json:"assignedSecret"`
+}
+
+// GetAssignedSecret returns ReadAssignedSecretResponse.AssignedSecret, and is useful for accessing the field via an interface.
+func (v *ReadAssignedSecretResponse) GetAssignedSecret() *[]byte { return v.AssignedSecret }
 
 // ReadAssignmentsResponse is returned by ReadAssignments on success.
 type ReadAssignmentsResponse struct {
@@ -3893,6 +4380,25 @@ type ReadClusterHealthResponse struct {
 // GetClusterHealth returns ReadClusterHealthResponse.ClusterHealth, and is useful for accessing the field via an interface.
 func (v *ReadClusterHealthResponse) GetClusterHealth() *ClusterHealth { return v.ClusterHealth }
 
+// ReadFillConflictsResponse is returned by ReadFillConflicts on success.
+type ReadFillConflictsResponse struct {
+	// Returns the paths of the files that a fill would not write, because they have changed both in the volume and since the
+	// last fill. Fails with UNAVAILABLE if the node of the volume does not answer.
+	FillConflicts []string `json:"fillConflicts"`
+}
+
+// GetFillConflicts returns ReadFillConflictsResponse.FillConflicts, and is useful for accessing the field via an interface.
+func (v *ReadFillConflictsResponse) GetFillConflicts() []string { return v.FillConflicts }
+
+// ReadFillManifestResponse is returned by ReadFillManifest on success.
+type ReadFillManifestResponse struct {
+	// Returns the manifest with which an app fills a volume; empty if there is none, or if the server has lost a part.
+	FillManifest *[]byte `json:"fillManifest"`
+}
+
+// GetFillManifest returns ReadFillManifestResponse.FillManifest, and is useful for accessing the field via an interface.
+func (v *ReadFillManifestResponse) GetFillManifest() *[]byte { return v.FillManifest }
+
 // ReadImageTagResponse is returned by ReadImageTag on success.
 type ReadImageTagResponse struct {
 	// Asks the registry of an image for the present digest of its tag, which takes up to 3 s. Returns null if the image does
@@ -3944,6 +4450,15 @@ type ReadPeersResponse struct {
 // GetPeers returns ReadPeersResponse.Peers, and is useful for accessing the field via an interface.
 func (v *ReadPeersResponse) GetPeers() *model.Peers { return v.Peers }
 
+// ReadProjectMoveResponse is returned by ReadProjectMove on success.
+type ReadProjectMoveResponse struct {
+	// Returns the newest move of a project, or null. One that has ended is retained as long as terminated instances.
+	ProjectMove *model.ProjectMove `json:"projectMove"`
+}
+
+// GetProjectMove returns ReadProjectMoveResponse.ProjectMove, and is useful for accessing the field via an interface.
+func (v *ReadProjectMoveResponse) GetProjectMove() *model.ProjectMove { return v.ProjectMove }
+
 // ReadServerInfoResponse is returned by ReadServerInfo on success.
 type ReadServerInfoResponse struct {
 	// Returns the version and settings of the server, and the range of its change log.
@@ -3962,6 +4477,15 @@ type RecoverAppResponse struct {
 
 // GetRecoverApp returns RecoverAppResponse.RecoverApp, and is useful for accessing the field via an interface.
 func (v *RecoverAppResponse) GetRecoverApp() *Recovery { return v.RecoverApp }
+
+// RecoverProjectResponse is returned by RecoverProject on success.
+type RecoverProjectResponse struct {
+	// Does `recoverApp` for all apps of a project in one commit. Apps that share volumes get the same node.
+	RecoverProject *ProjectRecovery `json:"recoverProject"`
+}
+
+// GetRecoverProject returns RecoverProjectResponse.RecoverProject, and is useful for accessing the field via an interface.
+func (v *RecoverProjectResponse) GetRecoverProject() *ProjectRecovery { return v.RecoverProject }
 
 // Recovery includes the requested fields of the GraphQL type RecoverAppPayload.
 // The GraphQL type's documentation follows.
@@ -4724,6 +5248,31 @@ type RemoveAppResponse struct {
 // GetRemoveApp returns RemoveAppResponse.RemoveApp, and is useful for accessing the field via an interface.
 func (v *RemoveAppResponse) GetRemoveApp() *RemoveAppRemoveAppRemoveAppPayload { return v.RemoveApp }
 
+// RemoveHostCertificateRemoveHostCertificateRemoveHostCertificatePayload includes the requested fields of the GraphQL type RemoveHostCertificatePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `removeHostCertificate`.
+type RemoveHostCertificateRemoveHostCertificateRemoveHostCertificatePayload struct {
+	// The certificate.
+	Certificate *model.HostCertificate `json:"certificate"`
+}
+
+// GetCertificate returns RemoveHostCertificateRemoveHostCertificateRemoveHostCertificatePayload.Certificate, and is useful for accessing the field via an interface.
+func (v *RemoveHostCertificateRemoveHostCertificateRemoveHostCertificatePayload) GetCertificate() *model.HostCertificate {
+	return v.Certificate
+}
+
+// RemoveHostCertificateResponse is returned by RemoveHostCertificate on success.
+type RemoveHostCertificateResponse struct {
+	// Deletes a certificate and its key. Hosts that used it get another one.
+	RemoveHostCertificate *RemoveHostCertificateRemoveHostCertificateRemoveHostCertificatePayload `json:"removeHostCertificate"`
+}
+
+// GetRemoveHostCertificate returns RemoveHostCertificateResponse.RemoveHostCertificate, and is useful for accessing the field via an interface.
+func (v *RemoveHostCertificateResponse) GetRemoveHostCertificate() *RemoveHostCertificateRemoveHostCertificateRemoveHostCertificatePayload {
+	return v.RemoveHostCertificate
+}
+
 // RemoveImageResponse is returned by RemoveImage on success.
 type RemoveImageResponse struct {
 	// Removes the name of an image. Instances of the image continue to run; its archive is deleted when no instance needs
@@ -4755,6 +5304,29 @@ type RemoveNodeResponse struct {
 // GetRemoveNode returns RemoveNodeResponse.RemoveNode, and is useful for accessing the field via an interface.
 func (v *RemoveNodeResponse) GetRemoveNode() *RemoveNodeRemoveNodeRemoveNodePayload {
 	return v.RemoveNode
+}
+
+// RemoveProjectRemoveProjectRemoveProjectPayload includes the requested fields of the GraphQL type RemoveProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `removeProject`.
+type RemoveProjectRemoveProjectRemoveProjectPayload struct {
+	// What the request has begun. For a repeated request it has only the versions.
+	Plan *model.ProjectPlan `json:"plan"`
+}
+
+// GetPlan returns RemoveProjectRemoveProjectRemoveProjectPayload.Plan, and is useful for accessing the field via an interface.
+func (v *RemoveProjectRemoveProjectRemoveProjectPayload) GetPlan() *model.ProjectPlan { return v.Plan }
+
+// RemoveProjectResponse is returned by RemoveProject on success.
+type RemoveProjectResponse struct {
+	// Removes the apps that were applied with a project, dependents first, and its versions. Its other apps stay.
+	RemoveProject *RemoveProjectRemoveProjectRemoveProjectPayload `json:"removeProject"`
+}
+
+// GetRemoveProject returns RemoveProjectResponse.RemoveProject, and is useful for accessing the field via an interface.
+func (v *RemoveProjectResponse) GetRemoveProject() *RemoveProjectRemoveProjectRemoveProjectPayload {
+	return v.RemoveProject
 }
 
 // RemoveServerRemoveServerRemoveServerPayload includes the requested fields of the GraphQL type RemoveServerPayload.
@@ -4878,6 +5450,31 @@ func (v *RenewCertificateResponse) GetRenewCertificate() *RenewCertificateRenewC
 	return v.RenewCertificate
 }
 
+// RenewHostCertificateRenewHostCertificateRenewHostCertificatePayload includes the requested fields of the GraphQL type RenewHostCertificatePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `renewHostCertificate`.
+type RenewHostCertificateRenewHostCertificateRenewHostCertificatePayload struct {
+	// The certificate.
+	Certificate *model.HostCertificate `json:"certificate"`
+}
+
+// GetCertificate returns RenewHostCertificateRenewHostCertificateRenewHostCertificatePayload.Certificate, and is useful for accessing the field via an interface.
+func (v *RenewHostCertificateRenewHostCertificateRenewHostCertificatePayload) GetCertificate() *model.HostCertificate {
+	return v.Certificate
+}
+
+// RenewHostCertificateResponse is returned by RenewHostCertificate on success.
+type RenewHostCertificateResponse struct {
+	// Orders a certificate now, with a new key. LIMIT: too many orders have failed, or the authority has asked to wait.
+	RenewHostCertificate *RenewHostCertificateRenewHostCertificateRenewHostCertificatePayload `json:"renewHostCertificate"`
+}
+
+// GetRenewHostCertificate returns RenewHostCertificateResponse.RenewHostCertificate, and is useful for accessing the field via an interface.
+func (v *RenewHostCertificateResponse) GetRenewHostCertificate() *RenewHostCertificateRenewHostCertificateRenewHostCertificatePayload {
+	return v.RenewHostCertificate
+}
+
 // ReportAnswer includes the requested fields of the GraphQL type ReportInstancesPayload.
 // The GraphQL type's documentation follows.
 //
@@ -4916,6 +5513,29 @@ type ReportCheckResponse struct {
 // GetReportCheck returns ReportCheckResponse.ReportCheck, and is useful for accessing the field via an interface.
 func (v *ReportCheckResponse) GetReportCheck() *ReportCheckReportCheckReportCheckPayload {
 	return v.ReportCheck
+}
+
+// ReportIngressReportIngressReportIngressPayload includes the requested fields of the GraphQL type ReportIngressPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `reportIngress`.
+type ReportIngressReportIngressReportIngressPayload struct {
+	// The revision of the newest routes. A report commits nothing.
+	Revision int64 `json:"revision"`
+}
+
+// GetRevision returns ReportIngressReportIngressReportIngressPayload.Revision, and is useful for accessing the field via an interface.
+func (v *ReportIngressReportIngressReportIngressPayload) GetRevision() int64 { return v.Revision }
+
+// ReportIngressResponse is returned by ReportIngress on success.
+type ReportIngressResponse struct {
+	// For agents: reports the state of a node's ingress, and counts of its requests.
+	ReportIngress *ReportIngressReportIngressReportIngressPayload `json:"reportIngress"`
+}
+
+// GetReportIngress returns ReportIngressResponse.ReportIngress, and is useful for accessing the field via an interface.
+func (v *ReportIngressResponse) GetReportIngress() *ReportIngressReportIngressReportIngressPayload {
+	return v.ReportIngress
 }
 
 // ReportInstancesResponse is returned by ReportInstances on success.
@@ -5270,6 +5890,31 @@ func (v *RollbackAppRollbackAppRollbackAppPayload) GetVolumes() []model.PlannedV
 // GetWarnings returns RollbackAppRollbackAppRollbackAppPayload.Warnings, and is useful for accessing the field via an interface.
 func (v *RollbackAppRollbackAppRollbackAppPayload) GetWarnings() []model.Warning { return v.Warnings }
 
+// RollbackProjectResponse is returned by RollbackProject on success.
+type RollbackProjectResponse struct {
+	// Restores an earlier version as a new one. Apps that were added since are removed, and removed ones return.
+	RollbackProject *RollbackProjectRollbackProjectRollbackProjectPayload `json:"rollbackProject"`
+}
+
+// GetRollbackProject returns RollbackProjectResponse.RollbackProject, and is useful for accessing the field via an interface.
+func (v *RollbackProjectResponse) GetRollbackProject() *RollbackProjectRollbackProjectRollbackProjectPayload {
+	return v.RollbackProject
+}
+
+// RollbackProjectRollbackProjectRollbackProjectPayload includes the requested fields of the GraphQL type RollbackProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `rollbackProject`.
+type RollbackProjectRollbackProjectRollbackProjectPayload struct {
+	// What the request has begun. For a repeated request it has only the versions.
+	Plan *model.ProjectPlan `json:"plan"`
+}
+
+// GetPlan returns RollbackProjectRollbackProjectRollbackProjectPayload.Plan, and is useful for accessing the field via an interface.
+func (v *RollbackProjectRollbackProjectRollbackProjectPayload) GetPlan() *model.ProjectPlan {
+	return v.Plan
+}
+
 // Rollout includes the requested fields of the GraphQL type Rollout.
 // The GraphQL type's documentation follows.
 //
@@ -5411,6 +6056,15 @@ func (v *RotatedKey) GetAccessKey() *AccessKey { return v.AccessKey }
 
 // GetText returns RotatedKey.Text, and is useful for accessing the field via an interface.
 func (v *RotatedKey) GetText() string { return v.Text }
+
+// RoutesResponse is returned by Routes on success.
+type RoutesResponse struct {
+	// For agents: streams the routes and certificates of a node's ingress. First all of them, then what changes.
+	Routes *model.DirectoryPart `json:"routes"`
+}
+
+// GetRoutes returns RoutesResponse.Routes, and is useful for accessing the field via an interface.
+func (v *RoutesResponse) GetRoutes() *model.DirectoryPart { return v.Routes }
 
 // ScaleAppResponse is returned by ScaleApp on success.
 type ScaleAppResponse struct {
@@ -6496,6 +7150,29 @@ func (v *ServiceNode) GetUID() model.NodeUID { return v.UID }
 // GetAddr returns ServiceNode.Addr, and is useful for accessing the field via an interface.
 func (v *ServiceNode) GetAddr() string { return v.Addr }
 
+// SetConsoleHostResponse is returned by SetConsoleHost on success.
+type SetConsoleHostResponse struct {
+	// Serves console and API under a host name, or ends that. CONFLICT: the server runs without access keys.
+	SetConsoleHost *SetConsoleHostSetConsoleHostSetConsoleHostPayload `json:"setConsoleHost"`
+}
+
+// GetSetConsoleHost returns SetConsoleHostResponse.SetConsoleHost, and is useful for accessing the field via an interface.
+func (v *SetConsoleHostResponse) GetSetConsoleHost() *SetConsoleHostSetConsoleHostSetConsoleHostPayload {
+	return v.SetConsoleHost
+}
+
+// SetConsoleHostSetConsoleHostSetConsoleHostPayload includes the requested fields of the GraphQL type SetConsoleHostPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `setConsoleHost`.
+type SetConsoleHostSetConsoleHostSetConsoleHostPayload struct {
+	// The host; null if there is none now.
+	Host *model.Host `json:"host"`
+}
+
+// GetHost returns SetConsoleHostSetConsoleHostSetConsoleHostPayload.Host, and is useful for accessing the field via an interface.
+func (v *SetConsoleHostSetConsoleHostSetConsoleHostPayload) GetHost() *model.Host { return v.Host }
+
 // SetVolumeBackupKeyResponse is returned by SetVolumeBackupKey on success.
 type SetVolumeBackupKeyResponse struct {
 	// Creates or stores the key that encrypts the backups of volumes.
@@ -6912,7 +7589,7 @@ func (v *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload) __premar
 type Volume struct {
 	// The name of the volume.
 	Name string `json:"name"`
-	// The node that stores the volume.
+	// The node that stores the volume; null between `createVolume` and the first use.
 	Node *NodeName `json:"node"`
 	// Whether the volume was removed but its node has not confirmed this yet.
 	Removing bool `json:"removing"`
@@ -7482,6 +8159,101 @@ type WatchNodesResponse struct {
 // GetNodeChanges returns WatchNodesResponse.NodeChanges, and is useful for accessing the field via an interface.
 func (v *WatchNodesResponse) GetNodeChanges() *WatchNodesNodeChangesNodeChange { return v.NodeChanges }
 
+// WatchProjectsProjectChangesProjectChange includes the requested fields of the GraphQL type ProjectChange.
+// The GraphQL type's documentation follows.
+//
+// An event of `projectChanges`.
+type WatchProjectsProjectChangesProjectChange struct {
+	// The type of the event.
+	Type model.EventType `json:"type"`
+	// The cursor with which to resume after this event; null on PRESENT.
+	Cursor *string `json:"cursor"`
+	// The position in the change log.
+	Revision int64 `json:"revision"`
+	// The time at which the change was committed. It never decreases from one change to the next.
+	At time.Time `json:"at"`
+	// The kind of object that changed; null on SYNCED and PROGRESS.
+	Kind *model.ChangeKind `json:"kind"`
+	// The reason for the change.
+	Reason string `json:"reason"`
+	// The name of the caller or component that made the change.
+	Actor string `json:"actor"`
+	// Whether the settings were deleted, which leaves the project open.
+	Left bool `json:"left"`
+	// The project at this revision; null on SYNCED and PROGRESS.
+	Project *WatchProjectsProjectChangesProjectChangeProject `json:"project"`
+}
+
+// GetType returns WatchProjectsProjectChangesProjectChange.Type, and is useful for accessing the field via an interface.
+func (v *WatchProjectsProjectChangesProjectChange) GetType() model.EventType { return v.Type }
+
+// GetCursor returns WatchProjectsProjectChangesProjectChange.Cursor, and is useful for accessing the field via an interface.
+func (v *WatchProjectsProjectChangesProjectChange) GetCursor() *string { return v.Cursor }
+
+// GetRevision returns WatchProjectsProjectChangesProjectChange.Revision, and is useful for accessing the field via an interface.
+func (v *WatchProjectsProjectChangesProjectChange) GetRevision() int64 { return v.Revision }
+
+// GetAt returns WatchProjectsProjectChangesProjectChange.At, and is useful for accessing the field via an interface.
+func (v *WatchProjectsProjectChangesProjectChange) GetAt() time.Time { return v.At }
+
+// GetKind returns WatchProjectsProjectChangesProjectChange.Kind, and is useful for accessing the field via an interface.
+func (v *WatchProjectsProjectChangesProjectChange) GetKind() *model.ChangeKind { return v.Kind }
+
+// GetReason returns WatchProjectsProjectChangesProjectChange.Reason, and is useful for accessing the field via an interface.
+func (v *WatchProjectsProjectChangesProjectChange) GetReason() string { return v.Reason }
+
+// GetActor returns WatchProjectsProjectChangesProjectChange.Actor, and is useful for accessing the field via an interface.
+func (v *WatchProjectsProjectChangesProjectChange) GetActor() string { return v.Actor }
+
+// GetLeft returns WatchProjectsProjectChangesProjectChange.Left, and is useful for accessing the field via an interface.
+func (v *WatchProjectsProjectChangesProjectChange) GetLeft() bool { return v.Left }
+
+// GetProject returns WatchProjectsProjectChangesProjectChange.Project, and is useful for accessing the field via an interface.
+func (v *WatchProjectsProjectChangesProjectChange) GetProject() *WatchProjectsProjectChangesProjectChangeProject {
+	return v.Project
+}
+
+// WatchProjectsProjectChangesProjectChangeProject includes the requested fields of the GraphQL type Project.
+// The GraphQL type's documentation follows.
+//
+// Apps that find each other by their short names. Services and instances outside of apps belong to `main`.
+type WatchProjectsProjectChangesProjectChangeProject struct {
+	// The name, in lower case.
+	Name string `json:"name"`
+	// Whether its instances accept connections only from instances in one of their networks, and from `allowed`. Nodes,
+	// other hosts and connections to published ports always get through.
+	Closed bool `json:"closed"`
+	// The other projects and apps that may connect while it is closed, as `PROJECT` or `PROJECT/APP`; at most 128.
+	Allowed []string `json:"allowed"`
+	// Its state as a whole; null unless `applyProject` has deployed it.
+	Applied *model.AppliedProject `json:"applied"`
+}
+
+// GetName returns WatchProjectsProjectChangesProjectChangeProject.Name, and is useful for accessing the field via an interface.
+func (v *WatchProjectsProjectChangesProjectChangeProject) GetName() string { return v.Name }
+
+// GetClosed returns WatchProjectsProjectChangesProjectChangeProject.Closed, and is useful for accessing the field via an interface.
+func (v *WatchProjectsProjectChangesProjectChangeProject) GetClosed() bool { return v.Closed }
+
+// GetAllowed returns WatchProjectsProjectChangesProjectChangeProject.Allowed, and is useful for accessing the field via an interface.
+func (v *WatchProjectsProjectChangesProjectChangeProject) GetAllowed() []string { return v.Allowed }
+
+// GetApplied returns WatchProjectsProjectChangesProjectChangeProject.Applied, and is useful for accessing the field via an interface.
+func (v *WatchProjectsProjectChangesProjectChangeProject) GetApplied() *model.AppliedProject {
+	return v.Applied
+}
+
+// WatchProjectsResponse is returned by WatchProjects on success.
+type WatchProjectsResponse struct {
+	// Streams the settings and the status of projects. An open project that is not applied and allows nobody has none.
+	ProjectChanges *WatchProjectsProjectChangesProjectChange `json:"projectChanges"`
+}
+
+// GetProjectChanges returns WatchProjectsResponse.ProjectChanges, and is useful for accessing the field via an interface.
+func (v *WatchProjectsResponse) GetProjectChanges() *WatchProjectsProjectChangesProjectChange {
+	return v.ProjectChanges
+}
+
 // WatchRegistrationsRegistrationChangesRegistrationChange includes the requested fields of the GraphQL type RegistrationChange.
 // The GraphQL type's documentation follows.
 //
@@ -7802,6 +8574,18 @@ type __AcceptVolumeInput struct {
 // GetInput returns __AcceptVolumeInput.Input, and is useful for accessing the field via an interface.
 func (v *__AcceptVolumeInput) GetInput() model.AcceptVolumeInput { return v.Input }
 
+// __AddHostCertificateInput is used internally by genqlient
+type __AddHostCertificateInput struct {
+	Chain string `json:"chain"`
+	Key   string `json:"key"`
+}
+
+// GetChain returns __AddHostCertificateInput.Chain, and is useful for accessing the field via an interface.
+func (v *__AddHostCertificateInput) GetChain() string { return v.Chain }
+
+// GetKey returns __AddHostCertificateInput.Key, and is useful for accessing the field via an interface.
+func (v *__AddHostCertificateInput) GetKey() string { return v.Key }
+
 // __AdoptInstanceInput is used internally by genqlient
 type __AdoptInstanceInput struct {
 	Id string `json:"id"`
@@ -7846,6 +8630,14 @@ type __AppByIDInput struct {
 // GetId returns __AppByIDInput.Id, and is useful for accessing the field via an interface.
 func (v *__AppByIDInput) GetId() string { return v.Id }
 
+// __AppHostsInput is used internally by genqlient
+type __AppHostsInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __AppHostsInput.Id, and is useful for accessing the field via an interface.
+func (v *__AppHostsInput) GetId() string { return v.Id }
+
 // __AppLogsInput is used internally by genqlient
 type __AppLogsInput struct {
 	Id     string           `json:"id"`
@@ -7886,6 +8678,84 @@ type __AppServicesInput struct {
 // GetId returns __AppServicesInput.Id, and is useful for accessing the field via an interface.
 func (v *__AppServicesInput) GetId() string { return v.Id }
 
+// __ApplyProjectInput is used internally by genqlient
+type __ApplyProjectInput struct {
+	Input model.ApplyProjectInput `json:"-"`
+}
+
+// GetInput returns __ApplyProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__ApplyProjectInput) GetInput() model.ApplyProjectInput { return v.Input }
+
+func (v *__ApplyProjectInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__ApplyProjectInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__ApplyProjectInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __ApplyProjectInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__ApplyProjectInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__ApplyProjectInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__ApplyProjectInput) __premarshalJSON() (*__premarshal__ApplyProjectInput, error) {
+	var retval __premarshal__ApplyProjectInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalApplyProjectInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __ApplyProjectInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
+// __BackUpProjectInput is used internally by genqlient
+type __BackUpProjectInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __BackUpProjectInput.Name, and is useful for accessing the field via an interface.
+func (v *__BackUpProjectInput) GetName() string { return v.Name }
+
 // __BackUpVolumeInput is used internally by genqlient
 type __BackUpVolumeInput struct {
 	Name string `json:"name"`
@@ -7893,6 +8763,14 @@ type __BackUpVolumeInput struct {
 
 // GetName returns __BackUpVolumeInput.Name, and is useful for accessing the field via an interface.
 func (v *__BackUpVolumeInput) GetName() string { return v.Name }
+
+// __CancelProjectMoveInput is used internally by genqlient
+type __CancelProjectMoveInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __CancelProjectMoveInput.Name, and is useful for accessing the field via an interface.
+func (v *__CancelProjectMoveInput) GetName() string { return v.Name }
 
 // __CancelVolumeJobInput is used internally by genqlient
 type __CancelVolumeJobInput struct {
@@ -8069,6 +8947,14 @@ func (v *__CreateSignInInput) __premarshalJSON() (*__premarshal__CreateSignInInp
 	}
 	return &retval, nil
 }
+
+// __CreateVolumeInput is used internally by genqlient
+type __CreateVolumeInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __CreateVolumeInput.Name, and is useful for accessing the field via an interface.
+func (v *__CreateVolumeInput) GetName() string { return v.Name }
 
 // __DeployAppInput is used internally by genqlient
 type __DeployAppInput struct {
@@ -8558,6 +9444,22 @@ func (v *__ListChangesInput) GetObjectId() *string { return v.ObjectId }
 // GetFirst returns __ListChangesInput.First, and is useful for accessing the field via an interface.
 func (v *__ListChangesInput) GetFirst() *int { return v.First }
 
+// __ListHostCertificatesInput is used internally by genqlient
+type __ListHostCertificatesInput struct {
+	After *string `json:"after"`
+}
+
+// GetAfter returns __ListHostCertificatesInput.After, and is useful for accessing the field via an interface.
+func (v *__ListHostCertificatesInput) GetAfter() *string { return v.After }
+
+// __ListHostsInput is used internally by genqlient
+type __ListHostsInput struct {
+	After *string `json:"after"`
+}
+
+// GetAfter returns __ListHostsInput.After, and is useful for accessing the field via an interface.
+func (v *__ListHostsInput) GetAfter() *string { return v.After }
+
 // __ListImagesInput is used internally by genqlient
 type __ListImagesInput struct {
 	First *int    `json:"first"`
@@ -8762,6 +9664,14 @@ func (v *__LookUpRegistrationsInput) GetAddress() *string { return v.Address }
 // GetPreferred returns __LookUpRegistrationsInput.Preferred, and is useful for accessing the field via an interface.
 func (v *__LookUpRegistrationsInput) GetPreferred() *bool { return v.Preferred }
 
+// __MoveProjectInput is used internally by genqlient
+type __MoveProjectInput struct {
+	Input model.MoveProjectInput `json:"input"`
+}
+
+// GetInput returns __MoveProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__MoveProjectInput) GetInput() model.MoveProjectInput { return v.Input }
+
 // __NodeByIDInput is used internally by genqlient
 type __NodeByIDInput struct {
 	Id string `json:"id"`
@@ -8864,6 +9774,107 @@ type __PlanDrainInput struct {
 // GetId returns __PlanDrainInput.Id, and is useful for accessing the field via an interface.
 func (v *__PlanDrainInput) GetId() string { return v.Id }
 
+// __PlanProjectInput is used internally by genqlient
+type __PlanProjectInput struct {
+	Input model.ApplyProjectInput `json:"-"`
+	Image model.PlanImage         `json:"image"`
+}
+
+// GetInput returns __PlanProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__PlanProjectInput) GetInput() model.ApplyProjectInput { return v.Input }
+
+// GetImage returns __PlanProjectInput.Image, and is useful for accessing the field via an interface.
+func (v *__PlanProjectInput) GetImage() model.PlanImage { return v.Image }
+
+func (v *__PlanProjectInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__PlanProjectInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__PlanProjectInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __PlanProjectInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__PlanProjectInput struct {
+	Input json.RawMessage `json:"input"`
+
+	Image model.PlanImage `json:"image"`
+}
+
+func (v *__PlanProjectInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__PlanProjectInput) __premarshalJSON() (*__premarshal__PlanProjectInput, error) {
+	var retval __premarshal__PlanProjectInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalApplyProjectInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __PlanProjectInput.Input: %w", err)
+		}
+	}
+	retval.Image = v.Image
+	return &retval, nil
+}
+
+// __PlanProjectMoveInput is used internally by genqlient
+type __PlanProjectMoveInput struct {
+	Input model.MoveProjectInput `json:"input"`
+}
+
+// GetInput returns __PlanProjectMoveInput.Input, and is useful for accessing the field via an interface.
+func (v *__PlanProjectMoveInput) GetInput() model.MoveProjectInput { return v.Input }
+
+// __PlanProjectRemovalInput is used internally by genqlient
+type __PlanProjectRemovalInput struct {
+	Input model.RemoveProjectInput `json:"input"`
+}
+
+// GetInput returns __PlanProjectRemovalInput.Input, and is useful for accessing the field via an interface.
+func (v *__PlanProjectRemovalInput) GetInput() model.RemoveProjectInput { return v.Input }
+
+// __PlanProjectRollbackInput is used internally by genqlient
+type __PlanProjectRollbackInput struct {
+	Input model.RollbackProjectInput `json:"input"`
+}
+
+// GetInput returns __PlanProjectRollbackInput.Input, and is useful for accessing the field via an interface.
+func (v *__PlanProjectRollbackInput) GetInput() model.RollbackProjectInput { return v.Input }
+
 // __PreviewAppInput is used internally by genqlient
 type __PreviewAppInput struct {
 	Input model.DeployAppInput `json:"-"`
@@ -8940,6 +9951,14 @@ func (v *__PreviewAppInput) __premarshalJSON() (*__premarshal__PreviewAppInput, 
 	retval.Image = v.Image
 	return &retval, nil
 }
+
+// __ProjectVersionsInput is used internally by genqlient
+type __ProjectVersionsInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __ProjectVersionsInput.Name, and is useful for accessing the field via an interface.
+func (v *__ProjectVersionsInput) GetName() string { return v.Name }
 
 // __PruneImagesInput is used internally by genqlient
 type __PruneImagesInput struct {
@@ -9131,6 +10150,14 @@ func (v *__ReachInput) GetFrom() string { return v.From }
 // GetTo returns __ReachInput.To, and is useful for accessing the field via an interface.
 func (v *__ReachInput) GetTo() string { return v.To }
 
+// __ReachURLInput is used internally by genqlient
+type __ReachURLInput struct {
+	Url string `json:"url"`
+}
+
+// GetUrl returns __ReachURLInput.Url, and is useful for accessing the field via an interface.
+func (v *__ReachURLInput) GetUrl() string { return v.Url }
+
 // __ReadAppBackupsInput is used internally by genqlient
 type __ReadAppBackupsInput struct {
 	Id string `json:"id"`
@@ -9138,6 +10165,22 @@ type __ReadAppBackupsInput struct {
 
 // GetId returns __ReadAppBackupsInput.Id, and is useful for accessing the field via an interface.
 func (v *__ReadAppBackupsInput) GetId() string { return v.Id }
+
+// __ReadAssignedSecretInput is used internally by genqlient
+type __ReadAssignedSecretInput struct {
+	Uid         string `json:"uid"`
+	Incarnation int64  `json:"incarnation"`
+	Secret      string `json:"secret"`
+}
+
+// GetUid returns __ReadAssignedSecretInput.Uid, and is useful for accessing the field via an interface.
+func (v *__ReadAssignedSecretInput) GetUid() string { return v.Uid }
+
+// GetIncarnation returns __ReadAssignedSecretInput.Incarnation, and is useful for accessing the field via an interface.
+func (v *__ReadAssignedSecretInput) GetIncarnation() int64 { return v.Incarnation }
+
+// GetSecret returns __ReadAssignedSecretInput.Secret, and is useful for accessing the field via an interface.
+func (v *__ReadAssignedSecretInput) GetSecret() string { return v.Secret }
 
 // __ReadAssignmentsInput is used internally by genqlient
 type __ReadAssignmentsInput struct {
@@ -9150,6 +10193,22 @@ func (v *__ReadAssignmentsInput) GetUid() string { return v.Uid }
 
 // GetIncarnation returns __ReadAssignmentsInput.Incarnation, and is useful for accessing the field via an interface.
 func (v *__ReadAssignmentsInput) GetIncarnation() int64 { return v.Incarnation }
+
+// __ReadFillConflictsInput is used internally by genqlient
+type __ReadFillConflictsInput struct {
+	Input model.FillCheck `json:"input"`
+}
+
+// GetInput returns __ReadFillConflictsInput.Input, and is useful for accessing the field via an interface.
+func (v *__ReadFillConflictsInput) GetInput() model.FillCheck { return v.Input }
+
+// __ReadFillManifestInput is used internally by genqlient
+type __ReadFillManifestInput struct {
+	Volume string `json:"volume"`
+}
+
+// GetVolume returns __ReadFillManifestInput.Volume, and is useful for accessing the field via an interface.
+func (v *__ReadFillManifestInput) GetVolume() string { return v.Volume }
 
 // __ReadImageTagInput is used internally by genqlient
 type __ReadImageTagInput struct {
@@ -9187,6 +10246,14 @@ func (v *__ReadPeersInput) GetUid() string { return v.Uid }
 // GetIncarnation returns __ReadPeersInput.Incarnation, and is useful for accessing the field via an interface.
 func (v *__ReadPeersInput) GetIncarnation() int64 { return v.Incarnation }
 
+// __ReadProjectMoveInput is used internally by genqlient
+type __ReadProjectMoveInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __ReadProjectMoveInput.Name, and is useful for accessing the field via an interface.
+func (v *__ReadProjectMoveInput) GetName() string { return v.Name }
+
 // __RecoverAppInput is used internally by genqlient
 type __RecoverAppInput struct {
 	Input model.RecoverAppInput `json:"input"`
@@ -9194,6 +10261,14 @@ type __RecoverAppInput struct {
 
 // GetInput returns __RecoverAppInput.Input, and is useful for accessing the field via an interface.
 func (v *__RecoverAppInput) GetInput() model.RecoverAppInput { return v.Input }
+
+// __RecoverProjectInput is used internally by genqlient
+type __RecoverProjectInput struct {
+	Input model.RecoverProjectInput `json:"input"`
+}
+
+// GetInput returns __RecoverProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__RecoverProjectInput) GetInput() model.RecoverProjectInput { return v.Input }
 
 // __RegisterInput is used internally by genqlient
 type __RegisterInput struct {
@@ -9359,6 +10434,14 @@ type __RemoveAppInput struct {
 // GetId returns __RemoveAppInput.Id, and is useful for accessing the field via an interface.
 func (v *__RemoveAppInput) GetId() string { return v.Id }
 
+// __RemoveHostCertificateInput is used internally by genqlient
+type __RemoveHostCertificateInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __RemoveHostCertificateInput.Name, and is useful for accessing the field via an interface.
+func (v *__RemoveHostCertificateInput) GetName() string { return v.Name }
+
 // __RemoveImageInput is used internally by genqlient
 type __RemoveImageInput struct {
 	Name string `json:"name"`
@@ -9374,6 +10457,14 @@ type __RemoveNodeInput struct {
 
 // GetId returns __RemoveNodeInput.Id, and is useful for accessing the field via an interface.
 func (v *__RemoveNodeInput) GetId() string { return v.Id }
+
+// __RemoveProjectInput is used internally by genqlient
+type __RemoveProjectInput struct {
+	Input model.RemoveProjectInput `json:"input"`
+}
+
+// GetInput returns __RemoveProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__RemoveProjectInput) GetInput() model.RemoveProjectInput { return v.Input }
 
 // __RemoveServerInput is used internally by genqlient
 type __RemoveServerInput struct {
@@ -9411,6 +10502,14 @@ type __RenewCertificateInput struct {
 // GetCsr returns __RenewCertificateInput.Csr, and is useful for accessing the field via an interface.
 func (v *__RenewCertificateInput) GetCsr() string { return v.Csr }
 
+// __RenewHostCertificateInput is used internally by genqlient
+type __RenewHostCertificateInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __RenewHostCertificateInput.Name, and is useful for accessing the field via an interface.
+func (v *__RenewHostCertificateInput) GetName() string { return v.Name }
+
 // __ReportCheckInput is used internally by genqlient
 type __ReportCheckInput struct {
 	Input model.ReportCheckInput `json:"input"`
@@ -9418,6 +10517,14 @@ type __ReportCheckInput struct {
 
 // GetInput returns __ReportCheckInput.Input, and is useful for accessing the field via an interface.
 func (v *__ReportCheckInput) GetInput() model.ReportCheckInput { return v.Input }
+
+// __ReportIngressInput is used internally by genqlient
+type __ReportIngressInput struct {
+	Input model.ReportIngressInput `json:"input"`
+}
+
+// GetInput returns __ReportIngressInput.Input, and is useful for accessing the field via an interface.
+func (v *__ReportIngressInput) GetInput() model.ReportIngressInput { return v.Input }
 
 // __ReportInstancesInput is used internally by genqlient
 type __ReportInstancesInput struct {
@@ -9507,6 +10614,14 @@ type __RollbackAppInput struct {
 // GetInput returns __RollbackAppInput.Input, and is useful for accessing the field via an interface.
 func (v *__RollbackAppInput) GetInput() model.RollbackAppInput { return v.Input }
 
+// __RollbackProjectInput is used internally by genqlient
+type __RollbackProjectInput struct {
+	Input model.RollbackProjectInput `json:"input"`
+}
+
+// GetInput returns __RollbackProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__RollbackProjectInput) GetInput() model.RollbackProjectInput { return v.Input }
+
 // __RotateAccessKeyInput is used internally by genqlient
 type __RotateAccessKeyInput struct {
 	Id      string         `json:"id"`
@@ -9594,6 +10709,18 @@ type __RotateCertificateAuthorityInput struct {
 
 // GetPin returns __RotateCertificateAuthorityInput.Pin, and is useful for accessing the field via an interface.
 func (v *__RotateCertificateAuthorityInput) GetPin() *string { return v.Pin }
+
+// __RoutesInput is used internally by genqlient
+type __RoutesInput struct {
+	Uid         string `json:"uid"`
+	Incarnation int64  `json:"incarnation"`
+}
+
+// GetUid returns __RoutesInput.Uid, and is useful for accessing the field via an interface.
+func (v *__RoutesInput) GetUid() string { return v.Uid }
+
+// GetIncarnation returns __RoutesInput.Incarnation, and is useful for accessing the field via an interface.
+func (v *__RoutesInput) GetIncarnation() int64 { return v.Incarnation }
 
 // __ScaleAppInput is used internally by genqlient
 type __ScaleAppInput struct {
@@ -9723,6 +10850,18 @@ func (v *__ServiceLogsInput) GetTail() *int { return v.Tail }
 
 // GetFollow returns __ServiceLogsInput.Follow, and is useful for accessing the field via an interface.
 func (v *__ServiceLogsInput) GetFollow() *bool { return v.Follow }
+
+// __SetConsoleHostInput is used internally by genqlient
+type __SetConsoleHostInput struct {
+	Name      string   `json:"name"`
+	AllowFrom []string `json:"allowFrom"`
+}
+
+// GetName returns __SetConsoleHostInput.Name, and is useful for accessing the field via an interface.
+func (v *__SetConsoleHostInput) GetName() string { return v.Name }
+
+// GetAllowFrom returns __SetConsoleHostInput.AllowFrom, and is useful for accessing the field via an interface.
+func (v *__SetConsoleHostInput) GetAllowFrom() []string { return v.AllowFrom }
 
 // __SetVolumeBackupKeyInput is used internally by genqlient
 type __SetVolumeBackupKeyInput struct {
@@ -9904,6 +11043,18 @@ func (v *__WatchNodesInput) GetInitial() *bool { return v.Initial }
 // GetFilter returns __WatchNodesInput.Filter, and is useful for accessing the field via an interface.
 func (v *__WatchNodesInput) GetFilter() *model.NodeFilter { return v.Filter }
 
+// __WatchProjectsInput is used internally by genqlient
+type __WatchProjectsInput struct {
+	Since   *string `json:"since"`
+	Initial *bool   `json:"initial"`
+}
+
+// GetSince returns __WatchProjectsInput.Since, and is useful for accessing the field via an interface.
+func (v *__WatchProjectsInput) GetSince() *string { return v.Since }
+
+// GetInitial returns __WatchProjectsInput.Initial, and is useful for accessing the field via an interface.
+func (v *__WatchProjectsInput) GetInitial() *bool { return v.Initial }
+
 // __WatchRegistrationsInput is used internally by genqlient
 type __WatchRegistrationsInput struct {
 	Since   *string                   `json:"since"`
@@ -9995,6 +11146,55 @@ func AcceptVolume(
 	return data_, err_
 }
 
+// The mutation executed by AddHostCertificate.
+const AddHostCertificate_Operation = `
+mutation AddHostCertificate ($chain: String!, $key: String!) {
+	addHostCertificate(input: {chain:$chain,key:$key}) {
+		certificate {
+			... CertificateFields
+		}
+	}
+}
+fragment CertificateFields on HostCertificate {
+	name
+	names
+	source
+	issuer
+	serial
+	notAfter
+	renewAt
+	problem
+	retryAt
+}
+`
+
+func AddHostCertificate(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	chain string,
+	key string,
+) (data_ *AddHostCertificateResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "AddHostCertificate",
+		Query:  AddHostCertificate_Operation,
+		Variables: &__AddHostCertificateInput{
+			Chain: chain,
+			Key:   key,
+		},
+	}
+
+	data_ = &AddHostCertificateResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by AdoptInstance.
 const AdoptInstance_Operation = `
 mutation AdoptInstance ($id: ID!) {
@@ -10032,6 +11232,9 @@ fragment Instance on Instance {
 		path
 		readOnly
 		subpath
+		noCopy
+		createHostPath
+		tmpfs
 	}
 	diskLimitMb
 	status
@@ -10142,6 +11345,13 @@ subscription AgentRequests ($uid: ID!, $incarnation: Int64!) {
 			machine
 			target
 		}
+		fill {
+			volume
+			files {
+				path
+				content
+			}
+		}
 	}
 }
 `
@@ -10208,6 +11418,18 @@ fragment Project on Project {
 	allowed
 	apps {
 		name
+		state
+		statusReason
+		member {
+			dependsOn {
+				app
+				condition
+				optional
+				restart
+			}
+			oneShot
+			waits
+		}
 		address
 		domainName
 	}
@@ -10215,7 +11437,24 @@ fragment Project on Project {
 		name
 		apps
 	}
+	applied {
+		... AppliedProjectFields
+	}
 	exceptions
+}
+fragment AppliedProjectFields on AppliedProject {
+	source
+	version
+	formerVersion
+	status
+	statusReason
+	binds {
+		source
+		kind
+		volume
+	}
+	notes
+	volumes
 }
 `
 
@@ -10340,6 +11579,81 @@ func AppByID(
 	return data_, err_
 }
 
+// The query executed by AppHosts.
+const AppHosts_Operation = `
+query AppHosts ($id: ID!) {
+	app(id: $id) {
+		id
+		hosts {
+			... HostFields
+		}
+		requests {
+			count
+			clientErrors
+			serverErrors
+			medianMs
+			p99Ms
+		}
+	}
+}
+fragment HostFields on Host {
+	name
+	path
+	appId
+	appName
+	port
+	protocol
+	stripPath
+	redirectTo
+	allowHttp
+	users
+	allowFrom
+	pinned
+	url
+	status
+	statusReason
+	certificate {
+		... CertificateFields
+	}
+}
+fragment CertificateFields on HostCertificate {
+	name
+	names
+	source
+	issuer
+	serial
+	notAfter
+	renewAt
+	problem
+	retryAt
+}
+`
+
+func AppHosts(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *AppHostsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "AppHosts",
+		Query:  AppHosts_Operation,
+		Variables: &__AppHostsInput{
+			Id: id,
+		},
+	}
+
+	data_ = &AppHostsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The subscription executed by AppLogs.
 const AppLogs_Operation = `
 subscription AppLogs ($id: ID!, $filter: LogFilterInput, $after: String, $tail: Int, $follow: Boolean) {
@@ -10440,6 +11754,9 @@ fragment Release on Release {
 			path
 			readOnly
 			subpath
+			noCopy
+			createHostPath
+			tmpfs
 		}
 		capabilities
 		labels
@@ -10524,6 +11841,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -10700,6 +12029,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -10763,6 +12104,157 @@ func AppServices(
 	return data_, err_
 }
 
+// The mutation executed by ApplyProject.
+const ApplyProject_Operation = `
+mutation ApplyProject ($input: ApplyProjectInput!) {
+	applyProject(input: $input) {
+		plan {
+			... ProjectPlanFields
+		}
+	}
+}
+fragment ProjectPlanFields on ProjectPlan {
+	baseVersion
+	version
+	rollbackOf
+	changed
+	takesOver
+	closes
+	apps {
+		name
+		action
+		reason
+		plan {
+			creates
+			release
+			changes {
+				field
+				from
+				to
+			}
+			placements {
+				replica
+				action
+				node
+				reason
+			}
+			volumes {
+				replica
+				path
+				volume
+				use
+				sharedWith
+			}
+			warnings {
+				code
+				message
+				avoid
+				acknowledge
+			}
+		}
+	}
+	volumes {
+		name
+		deleted
+		reason
+	}
+	warnings {
+		code
+		message
+		avoid
+		acknowledge
+	}
+}
+`
+
+func ApplyProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.ApplyProjectInput,
+) (data_ *ApplyProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ApplyProject",
+		Query:  ApplyProject_Operation,
+		Variables: &__ApplyProjectInput{
+			Input: input,
+		},
+	}
+
+	data_ = &ApplyProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by BackUpProject.
+const BackUpProject_Operation = `
+mutation BackUpProject ($name: String!) {
+	backUpProject(input: {name:$name}) {
+		jobs {
+			... VolumeJobFields
+		}
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+		volumeId
+	}
+}
+`
+
+func BackUpProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *BackUpProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "BackUpProject",
+		Query:  BackUpProject_Operation,
+		Variables: &__BackUpProjectInput{
+			Name: name,
+		},
+	}
+
+	data_ = &BackUpProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by BackUpVolume.
 const BackUpVolume_Operation = `
 mutation BackUpVolume ($name: String!) {
@@ -10809,6 +12301,73 @@ func BackUpVolume(
 	}
 
 	data_ = &BackUpVolumeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by CancelProjectMove.
+const CancelProjectMove_Operation = `
+mutation CancelProjectMove ($name: String!) {
+	cancelProjectMove(input: {name:$name}) {
+		move {
+			... ProjectMoveFields
+		}
+	}
+}
+fragment ProjectMoveFields on ProjectMove {
+	project
+	to
+	from
+	status
+	statusReason
+	transferred
+	createdAt
+	stoppingAt
+	stoppedAt
+	switchedAt
+	endedAt
+	replicas {
+		appId
+		number
+		name
+		from
+	}
+	volumes {
+		name
+		from
+		size
+		keptAs
+	}
+	warnings {
+		code
+		message
+		avoid
+		acknowledge
+	}
+}
+`
+
+func CancelProjectMove(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *CancelProjectMoveResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "CancelProjectMove",
+		Query:  CancelProjectMove_Operation,
+		Variables: &__CancelProjectMoveInput{
+			Name: name,
+		},
+	}
+
+	data_ = &CancelProjectMoveResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -10892,6 +12451,18 @@ fragment Project on Project {
 	allowed
 	apps {
 		name
+		state
+		statusReason
+		member {
+			dependsOn {
+				app
+				condition
+				optional
+				restart
+			}
+			oneShot
+			waits
+		}
 		address
 		domainName
 	}
@@ -10899,7 +12470,24 @@ fragment Project on Project {
 		name
 		apps
 	}
+	applied {
+		... AppliedProjectFields
+	}
 	exceptions
+}
+fragment AppliedProjectFields on AppliedProject {
+	source
+	version
+	formerVersion
+	status
+	statusReason
+	binds {
+		source
+		kind
+		volume
+	}
+	notes
+	volumes
 }
 `
 
@@ -11179,6 +12767,65 @@ func CreateSignIn(
 	return data_, err_
 }
 
+// The mutation executed by CreateVolume.
+const CreateVolume_Operation = `
+mutation CreateVolume ($name: String!) {
+	createVolume(input: {name:$name}) {
+		volume {
+			... Volume
+		}
+	}
+}
+fragment Volume on Volume {
+	name
+	node {
+		id
+	}
+	removing
+	instances {
+		id
+		name
+		status
+	}
+	id
+	status
+	owner
+	apps
+	size
+	lastBackup {
+		id
+		at
+		size
+		volumeId
+	}
+}
+`
+
+func CreateVolume(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *CreateVolumeResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "CreateVolume",
+		Query:  CreateVolume_Operation,
+		Variables: &__CreateVolumeInput{
+			Name: name,
+		},
+	}
+
+	data_ = &CreateVolumeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by DeployApp.
 const DeployApp_Operation = `
 mutation DeployApp ($input: DeployAppInput!) {
@@ -11255,6 +12902,9 @@ fragment Release on Release {
 			path
 			readOnly
 			subpath
+			noCopy
+			createHostPath
+			tmpfs
 		}
 		capabilities
 		labels
@@ -11339,6 +12989,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -11522,6 +13184,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -12047,6 +13721,45 @@ func ForgetNode(
 	return data_, err_
 }
 
+// The query executed by GetIngress.
+const GetIngress_Operation = `
+query GetIngress {
+	ingress {
+		nodes {
+			node
+			addr
+			httpPort
+			httpsPort
+			serving
+			reason
+		}
+		internalRoot
+		acmeDirectory
+	}
+}
+`
+
+func GetIngress(
+	ctx_ context.Context,
+	client_ graphql.Client,
+) (data_ *GetIngressResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "GetIngress",
+		Query:  GetIngress_Operation,
+	}
+
+	data_ = &GetIngressResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by GetProject.
 const GetProject_Operation = `
 query GetProject ($name: String!) {
@@ -12060,6 +13773,18 @@ fragment Project on Project {
 	allowed
 	apps {
 		name
+		state
+		statusReason
+		member {
+			dependsOn {
+				app
+				condition
+				optional
+				restart
+			}
+			oneShot
+			waits
+		}
 		address
 		domainName
 	}
@@ -12067,7 +13792,24 @@ fragment Project on Project {
 		name
 		apps
 	}
+	applied {
+		... AppliedProjectFields
+	}
 	exceptions
+}
+fragment AppliedProjectFields on AppliedProject {
+	source
+	version
+	formerVersion
+	status
+	statusReason
+	binds {
+		source
+		kind
+		volume
+	}
+	notes
+	volumes
 }
 `
 
@@ -12248,6 +13990,9 @@ fragment Instance on Instance {
 		path
 		readOnly
 		subpath
+		noCopy
+		createHostPath
+		tmpfs
 	}
 	diskLimitMb
 	status
@@ -12486,6 +14231,9 @@ fragment Instance on Instance {
 		path
 		readOnly
 		subpath
+		noCopy
+		createHostPath
+		tmpfs
 	}
 	diskLimitMb
 	status
@@ -12684,6 +14432,9 @@ fragment Instance on Instance {
 		path
 		readOnly
 		subpath
+		noCopy
+		createHostPath
+		tmpfs
 	}
 	diskLimitMb
 	status
@@ -12863,6 +14614,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -13250,6 +15013,132 @@ func ListChanges(
 	return data_, err_
 }
 
+// The query executed by ListHostCertificates.
+const ListHostCertificates_Operation = `
+query ListHostCertificates ($after: String) {
+	hostCertificates(first: 100, after: $after) {
+		edges {
+			node {
+				... CertificateFields
+			}
+		}
+		pageInfo {
+			hasNextPage
+			endCursor
+		}
+	}
+}
+fragment CertificateFields on HostCertificate {
+	name
+	names
+	source
+	issuer
+	serial
+	notAfter
+	renewAt
+	problem
+	retryAt
+}
+`
+
+func ListHostCertificates(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	after *string,
+) (data_ *ListHostCertificatesResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListHostCertificates",
+		Query:  ListHostCertificates_Operation,
+		Variables: &__ListHostCertificatesInput{
+			After: after,
+		},
+	}
+
+	data_ = &ListHostCertificatesResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by ListHosts.
+const ListHosts_Operation = `
+query ListHosts ($after: String) {
+	hosts(first: 100, after: $after) {
+		edges {
+			node {
+				... HostFields
+			}
+		}
+		pageInfo {
+			hasNextPage
+			endCursor
+		}
+	}
+}
+fragment HostFields on Host {
+	name
+	path
+	appId
+	appName
+	port
+	protocol
+	stripPath
+	redirectTo
+	allowHttp
+	users
+	allowFrom
+	pinned
+	url
+	status
+	statusReason
+	certificate {
+		... CertificateFields
+	}
+}
+fragment CertificateFields on HostCertificate {
+	name
+	names
+	source
+	issuer
+	serial
+	notAfter
+	renewAt
+	problem
+	retryAt
+}
+`
+
+func ListHosts(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	after *string,
+) (data_ *ListHostsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListHosts",
+		Query:  ListHosts_Operation,
+		Variables: &__ListHostsInput{
+			After: after,
+		},
+	}
+
+	data_ = &ListHostsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ListImages.
 const ListImages_Operation = `
 query ListImages ($first: Int, $after: String) {
@@ -13504,6 +15393,9 @@ fragment Instance on Instance {
 		path
 		readOnly
 		subpath
+		noCopy
+		createHostPath
+		tmpfs
 	}
 	diskLimitMb
 	status
@@ -13897,6 +15789,18 @@ fragment Project on Project {
 	allowed
 	apps {
 		name
+		state
+		statusReason
+		member {
+			dependsOn {
+				app
+				condition
+				optional
+				restart
+			}
+			oneShot
+			waits
+		}
 		address
 		domainName
 	}
@@ -13904,7 +15808,24 @@ fragment Project on Project {
 		name
 		apps
 	}
+	applied {
+		... AppliedProjectFields
+	}
 	exceptions
+}
+fragment AppliedProjectFields on AppliedProject {
+	source
+	version
+	formerVersion
+	status
+	statusReason
+	binds {
+		source
+		kind
+		volume
+	}
+	notes
+	volumes
 }
 `
 
@@ -14185,6 +16106,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -14629,6 +16562,73 @@ func LookUpRegistrations(
 	return data_, err_
 }
 
+// The mutation executed by MoveProject.
+const MoveProject_Operation = `
+mutation MoveProject ($input: MoveProjectInput!) {
+	moveProject(input: $input) {
+		move {
+			... ProjectMoveFields
+		}
+	}
+}
+fragment ProjectMoveFields on ProjectMove {
+	project
+	to
+	from
+	status
+	statusReason
+	transferred
+	createdAt
+	stoppingAt
+	stoppedAt
+	switchedAt
+	endedAt
+	replicas {
+		appId
+		number
+		name
+		from
+	}
+	volumes {
+		name
+		from
+		size
+		keptAs
+	}
+	warnings {
+		code
+		message
+		avoid
+		acknowledge
+	}
+}
+`
+
+func MoveProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.MoveProjectInput,
+) (data_ *MoveProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "MoveProject",
+		Query:  MoveProject_Operation,
+		Variables: &__MoveProjectInput{
+			Input: input,
+		},
+	}
+
+	data_ = &MoveProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by NodeByID.
 const NodeByID_Operation = `
 query NodeByID ($id: ID!) {
@@ -14746,6 +16746,18 @@ fragment Project on Project {
 	allowed
 	apps {
 		name
+		state
+		statusReason
+		member {
+			dependsOn {
+				app
+				condition
+				optional
+				restart
+			}
+			oneShot
+			waits
+		}
 		address
 		domainName
 	}
@@ -14753,7 +16765,24 @@ fragment Project on Project {
 		name
 		apps
 	}
+	applied {
+		... AppliedProjectFields
+	}
 	exceptions
+}
+fragment AppliedProjectFields on AppliedProject {
+	source
+	version
+	formerVersion
+	status
+	statusReason
+	binds {
+		source
+		kind
+		volume
+	}
+	notes
+	volumes
 }
 `
 
@@ -14944,6 +16973,331 @@ func PlanDrain(
 	return data_, err_
 }
 
+// The query executed by PlanProject.
+const PlanProject_Operation = `
+query PlanProject ($input: ApplyProjectInput!, $image: PlanImage!) {
+	planProject(input: $input, image: $image) {
+		... ProjectPlanFields
+	}
+}
+fragment ProjectPlanFields on ProjectPlan {
+	baseVersion
+	version
+	rollbackOf
+	changed
+	takesOver
+	closes
+	apps {
+		name
+		action
+		reason
+		plan {
+			creates
+			release
+			changes {
+				field
+				from
+				to
+			}
+			placements {
+				replica
+				action
+				node
+				reason
+			}
+			volumes {
+				replica
+				path
+				volume
+				use
+				sharedWith
+			}
+			warnings {
+				code
+				message
+				avoid
+				acknowledge
+			}
+		}
+	}
+	volumes {
+		name
+		deleted
+		reason
+	}
+	warnings {
+		code
+		message
+		avoid
+		acknowledge
+	}
+}
+`
+
+func PlanProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.ApplyProjectInput,
+	image model.PlanImage,
+) (data_ *PlanProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "PlanProject",
+		Query:  PlanProject_Operation,
+		Variables: &__PlanProjectInput{
+			Input: input,
+			Image: image,
+		},
+	}
+
+	data_ = &PlanProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by PlanProjectMove.
+const PlanProjectMove_Operation = `
+query PlanProjectMove ($input: MoveProjectInput!) {
+	planProjectMove(input: $input) {
+		... ProjectMoveFields
+	}
+}
+fragment ProjectMoveFields on ProjectMove {
+	project
+	to
+	from
+	status
+	statusReason
+	transferred
+	createdAt
+	stoppingAt
+	stoppedAt
+	switchedAt
+	endedAt
+	replicas {
+		appId
+		number
+		name
+		from
+	}
+	volumes {
+		name
+		from
+		size
+		keptAs
+	}
+	warnings {
+		code
+		message
+		avoid
+		acknowledge
+	}
+}
+`
+
+func PlanProjectMove(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.MoveProjectInput,
+) (data_ *PlanProjectMoveResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "PlanProjectMove",
+		Query:  PlanProjectMove_Operation,
+		Variables: &__PlanProjectMoveInput{
+			Input: input,
+		},
+	}
+
+	data_ = &PlanProjectMoveResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by PlanProjectRemoval.
+const PlanProjectRemoval_Operation = `
+query PlanProjectRemoval ($input: RemoveProjectInput!) {
+	planProjectRemoval(input: $input) {
+		... ProjectPlanFields
+	}
+}
+fragment ProjectPlanFields on ProjectPlan {
+	baseVersion
+	version
+	rollbackOf
+	changed
+	takesOver
+	closes
+	apps {
+		name
+		action
+		reason
+		plan {
+			creates
+			release
+			changes {
+				field
+				from
+				to
+			}
+			placements {
+				replica
+				action
+				node
+				reason
+			}
+			volumes {
+				replica
+				path
+				volume
+				use
+				sharedWith
+			}
+			warnings {
+				code
+				message
+				avoid
+				acknowledge
+			}
+		}
+	}
+	volumes {
+		name
+		deleted
+		reason
+	}
+	warnings {
+		code
+		message
+		avoid
+		acknowledge
+	}
+}
+`
+
+func PlanProjectRemoval(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.RemoveProjectInput,
+) (data_ *PlanProjectRemovalResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "PlanProjectRemoval",
+		Query:  PlanProjectRemoval_Operation,
+		Variables: &__PlanProjectRemovalInput{
+			Input: input,
+		},
+	}
+
+	data_ = &PlanProjectRemovalResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by PlanProjectRollback.
+const PlanProjectRollback_Operation = `
+query PlanProjectRollback ($input: RollbackProjectInput!) {
+	planProjectRollback(input: $input) {
+		... ProjectPlanFields
+	}
+}
+fragment ProjectPlanFields on ProjectPlan {
+	baseVersion
+	version
+	rollbackOf
+	changed
+	takesOver
+	closes
+	apps {
+		name
+		action
+		reason
+		plan {
+			creates
+			release
+			changes {
+				field
+				from
+				to
+			}
+			placements {
+				replica
+				action
+				node
+				reason
+			}
+			volumes {
+				replica
+				path
+				volume
+				use
+				sharedWith
+			}
+			warnings {
+				code
+				message
+				avoid
+				acknowledge
+			}
+		}
+	}
+	volumes {
+		name
+		deleted
+		reason
+	}
+	warnings {
+		code
+		message
+		avoid
+		acknowledge
+	}
+}
+`
+
+func PlanProjectRollback(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.RollbackProjectInput,
+) (data_ *PlanProjectRollbackResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "PlanProjectRollback",
+		Query:  PlanProjectRollback_Operation,
+		Variables: &__PlanProjectRollbackInput{
+			Input: input,
+		},
+	}
+
+	data_ = &PlanProjectRollbackResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by PreviewApp.
 const PreviewApp_Operation = `
 query PreviewApp ($input: DeployAppInput!, $image: PlanImage!) {
@@ -14994,6 +17348,51 @@ func PreviewApp(
 	}
 
 	data_ = &PreviewAppResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by ProjectVersions.
+const ProjectVersions_Operation = `
+query ProjectVersions ($name: String!) {
+	project(name: $name) {
+		versions {
+			number
+			rollbackOf
+			completed
+			actor
+			createdAt
+			apps {
+				name
+				release
+				replicas
+			}
+		}
+	}
+}
+`
+
+func ProjectVersions(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *ProjectVersionsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ProjectVersions",
+		Query:  ProjectVersions_Operation,
+		Variables: &__ProjectVersionsInput{
+			Name: name,
+		},
+	}
+
+	data_ = &ProjectVersionsResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -15227,6 +17626,47 @@ func Reach(
 	return data_, err_
 }
 
+// The query executed by ReachURL.
+const ReachURL_Operation = `
+query ReachURL ($url: String!) {
+	reachUrl(url: $url) {
+		reachable
+		summary
+		links {
+			kind
+			status
+			text
+			advice
+		}
+	}
+}
+`
+
+func ReachURL(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	url string,
+) (data_ *ReachURLResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReachURL",
+		Query:  ReachURL_Operation,
+		Variables: &__ReachURLInput{
+			Url: url,
+		},
+	}
+
+	data_ = &ReachURLResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ReadAppBackups.
 const ReadAppBackups_Operation = `
 query ReadAppBackups ($id: ID!) {
@@ -15302,6 +17742,42 @@ func ReadAppBackups(
 	return data_, err_
 }
 
+// The query executed by ReadAssignedSecret.
+const ReadAssignedSecret_Operation = `
+query ReadAssignedSecret ($uid: ID!, $incarnation: Int64!, $secret: String!) {
+	assignedSecret(uid: $uid, incarnation: $incarnation, secret: $secret)
+}
+`
+
+func ReadAssignedSecret(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	uid string,
+	incarnation int64,
+	secret string,
+) (data_ *ReadAssignedSecretResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReadAssignedSecret",
+		Query:  ReadAssignedSecret_Operation,
+		Variables: &__ReadAssignedSecretInput{
+			Uid:         uid,
+			Incarnation: incarnation,
+			Secret:      secret,
+		},
+	}
+
+	data_ = &ReadAssignedSecretResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ReadAssignments.
 const ReadAssignments_Operation = `
 query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
@@ -15313,6 +17789,13 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 			now
 			service
 			retain
+			images
+			hooks {
+				service
+				volume
+				before
+				after
+			}
 			volumes {
 				name
 				backup
@@ -15359,6 +17842,9 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 				path
 				readOnly
 				subpath
+				noCopy
+				createHostPath
+				tmpfs
 			}
 			diskLimitMb
 			drain
@@ -15444,6 +17930,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -15566,6 +18064,70 @@ func ReadClusterHealth(
 	}
 
 	data_ = &ReadClusterHealthResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by ReadFillConflicts.
+const ReadFillConflicts_Operation = `
+query ReadFillConflicts ($input: FillCheckInput!) {
+	fillConflicts(input: $input)
+}
+`
+
+func ReadFillConflicts(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.FillCheck,
+) (data_ *ReadFillConflictsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReadFillConflicts",
+		Query:  ReadFillConflicts_Operation,
+		Variables: &__ReadFillConflictsInput{
+			Input: input,
+		},
+	}
+
+	data_ = &ReadFillConflictsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by ReadFillManifest.
+const ReadFillManifest_Operation = `
+query ReadFillManifest ($volume: String!) {
+	fillManifest(volume: $volume)
+}
+`
+
+func ReadFillManifest(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	volume string,
+) (data_ *ReadFillManifestResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReadFillManifest",
+		Query:  ReadFillManifest_Operation,
+		Variables: &__ReadFillManifestInput{
+			Volume: volume,
+		},
+	}
+
+	data_ = &ReadFillManifestResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -15737,6 +18299,71 @@ func ReadPeers(
 	return data_, err_
 }
 
+// The query executed by ReadProjectMove.
+const ReadProjectMove_Operation = `
+query ReadProjectMove ($name: String!) {
+	projectMove(name: $name) {
+		... ProjectMoveFields
+	}
+}
+fragment ProjectMoveFields on ProjectMove {
+	project
+	to
+	from
+	status
+	statusReason
+	transferred
+	createdAt
+	stoppingAt
+	stoppedAt
+	switchedAt
+	endedAt
+	replicas {
+		appId
+		number
+		name
+		from
+	}
+	volumes {
+		name
+		from
+		size
+		keptAs
+	}
+	warnings {
+		code
+		message
+		avoid
+		acknowledge
+	}
+}
+`
+
+func ReadProjectMove(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *ReadProjectMoveResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReadProjectMove",
+		Query:  ReadProjectMove_Operation,
+		Variables: &__ReadProjectMoveInput{
+			Name: name,
+		},
+	}
+
+	data_ = &ReadProjectMoveResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ReadServerInfo.
 const ReadServerInfo_Operation = `
 query ReadServerInfo {
@@ -15863,6 +18490,100 @@ func RecoverApp(
 	}
 
 	data_ = &RecoverAppResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by RecoverProject.
+const RecoverProject_Operation = `
+mutation RecoverProject ($input: RecoverProjectInput!) {
+	recoverProject(input: $input) {
+		apps {
+			... App
+		}
+		jobs {
+			... VolumeJobFields
+		}
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	address
+	domainName
+	replicas
+	readyReplicas
+	updatedReplicas
+	waitingReplicas
+	status
+	state
+	severity
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+		volumeId
+	}
+}
+`
+
+func RecoverProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.RecoverProjectInput,
+) (data_ *RecoverProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RecoverProject",
+		Query:  RecoverProject_Operation,
+		Variables: &__RecoverProjectInput{
+			Input: input,
+		},
+	}
+
+	data_ = &RecoverProjectResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -16157,6 +18878,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -16315,6 +19048,53 @@ func RemoveApp(
 	}
 
 	data_ = &RemoveAppResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by RemoveHostCertificate.
+const RemoveHostCertificate_Operation = `
+mutation RemoveHostCertificate ($name: String!) {
+	removeHostCertificate(input: {name:$name}) {
+		certificate {
+			... CertificateFields
+		}
+	}
+}
+fragment CertificateFields on HostCertificate {
+	name
+	names
+	source
+	issuer
+	serial
+	notAfter
+	renewAt
+	problem
+	retryAt
+}
+`
+
+func RemoveHostCertificate(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *RemoveHostCertificateResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RemoveHostCertificate",
+		Query:  RemoveHostCertificate_Operation,
+		Variables: &__RemoveHostCertificateInput{
+			Name: name,
+		},
+	}
+
+	data_ = &RemoveHostCertificateResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -16512,6 +19292,94 @@ func RemoveNode(
 	return data_, err_
 }
 
+// The mutation executed by RemoveProject.
+const RemoveProject_Operation = `
+mutation RemoveProject ($input: RemoveProjectInput!) {
+	removeProject(input: $input) {
+		plan {
+			... ProjectPlanFields
+		}
+	}
+}
+fragment ProjectPlanFields on ProjectPlan {
+	baseVersion
+	version
+	rollbackOf
+	changed
+	takesOver
+	closes
+	apps {
+		name
+		action
+		reason
+		plan {
+			creates
+			release
+			changes {
+				field
+				from
+				to
+			}
+			placements {
+				replica
+				action
+				node
+				reason
+			}
+			volumes {
+				replica
+				path
+				volume
+				use
+				sharedWith
+			}
+			warnings {
+				code
+				message
+				avoid
+				acknowledge
+			}
+		}
+	}
+	volumes {
+		name
+		deleted
+		reason
+	}
+	warnings {
+		code
+		message
+		avoid
+		acknowledge
+	}
+}
+`
+
+func RemoveProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.RemoveProjectInput,
+) (data_ *RemoveProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RemoveProject",
+		Query:  RemoveProject_Operation,
+		Variables: &__RemoveProjectInput{
+			Input: input,
+		},
+	}
+
+	data_ = &RemoveProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by RemoveServer.
 const RemoveServer_Operation = `
 mutation RemoveServer ($name: String!) {
@@ -16668,6 +19536,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -16827,6 +19707,53 @@ func RenewCertificate(
 	return data_, err_
 }
 
+// The mutation executed by RenewHostCertificate.
+const RenewHostCertificate_Operation = `
+mutation RenewHostCertificate ($name: String!) {
+	renewHostCertificate(input: {name:$name}) {
+		certificate {
+			... CertificateFields
+		}
+	}
+}
+fragment CertificateFields on HostCertificate {
+	name
+	names
+	source
+	issuer
+	serial
+	notAfter
+	renewAt
+	problem
+	retryAt
+}
+`
+
+func RenewHostCertificate(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *RenewHostCertificateResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RenewHostCertificate",
+		Query:  RenewHostCertificate_Operation,
+		Variables: &__RenewHostCertificateInput{
+			Name: name,
+		},
+	}
+
+	data_ = &RenewHostCertificateResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by ReportCheck.
 const ReportCheck_Operation = `
 mutation ReportCheck ($input: ReportCheckInput!) {
@@ -16948,6 +19875,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -17000,6 +19939,40 @@ func ReportCheck(
 	}
 
 	data_ = &ReportCheckResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by ReportIngress.
+const ReportIngress_Operation = `
+mutation ReportIngress ($input: ReportIngressInput!) {
+	reportIngress(input: $input) {
+		revision
+	}
+}
+`
+
+func ReportIngress(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.ReportIngressInput,
+) (data_ *ReportIngressResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReportIngress",
+		Query:  ReportIngress_Operation,
+		Variables: &__ReportIngressInput{
+			Input: input,
+		},
+	}
+
+	data_ = &ReportIngressResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -17109,6 +20082,9 @@ fragment Release on Release {
 			path
 			readOnly
 			subpath
+			noCopy
+			createHostPath
+			tmpfs
 		}
 		capabilities
 		labels
@@ -17193,6 +20169,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -17285,6 +20273,9 @@ fragment Instance on Instance {
 		path
 		readOnly
 		subpath
+		noCopy
+		createHostPath
+		tmpfs
 	}
 	diskLimitMb
 	status
@@ -17464,6 +20455,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -17969,6 +20972,9 @@ fragment Release on Release {
 			path
 			readOnly
 			subpath
+			noCopy
+			createHostPath
+			tmpfs
 		}
 		capabilities
 		labels
@@ -18053,6 +21059,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -18097,6 +21115,94 @@ func RollbackApp(
 	}
 
 	data_ = &RollbackAppResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by RollbackProject.
+const RollbackProject_Operation = `
+mutation RollbackProject ($input: RollbackProjectInput!) {
+	rollbackProject(input: $input) {
+		plan {
+			... ProjectPlanFields
+		}
+	}
+}
+fragment ProjectPlanFields on ProjectPlan {
+	baseVersion
+	version
+	rollbackOf
+	changed
+	takesOver
+	closes
+	apps {
+		name
+		action
+		reason
+		plan {
+			creates
+			release
+			changes {
+				field
+				from
+				to
+			}
+			placements {
+				replica
+				action
+				node
+				reason
+			}
+			volumes {
+				replica
+				path
+				volume
+				use
+				sharedWith
+			}
+			warnings {
+				code
+				message
+				avoid
+				acknowledge
+			}
+		}
+	}
+	volumes {
+		name
+		deleted
+		reason
+	}
+	warnings {
+		code
+		message
+		avoid
+		acknowledge
+	}
+}
+`
+
+func RollbackProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.RollbackProjectInput,
+) (data_ *RollbackProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RollbackProject",
+		Query:  RollbackProject_Operation,
+		Variables: &__RollbackProjectInput{
+			Input: input,
+		},
+	}
+
+	data_ = &RollbackProjectResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -18207,6 +21313,63 @@ func RotateCertificateAuthority(
 	)
 
 	return data_, err_
+}
+
+// The subscription executed by Routes.
+const Routes_Operation = `
+subscription Routes ($uid: ID!, $incarnation: Int64!) {
+	routes(uid: $uid, incarnation: $incarnation) {
+		data
+		more
+	}
+}
+`
+
+// To unsubscribe, use [graphql.WebSocketClient.Unsubscribe]
+func Routes(
+	ctx_ context.Context,
+	client_ graphql.WebSocketClient,
+	uid string,
+	incarnation int64,
+) (dataChan_ chan RoutesWsResponse, subscriptionID_ string, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "Routes",
+		Query:  Routes_Operation,
+		Variables: &__RoutesInput{
+			Uid:         uid,
+			Incarnation: incarnation,
+		},
+	}
+
+	dataChan_ = make(chan RoutesWsResponse)
+	subscriptionID_, err_ = client_.Subscribe(req_, dataChan_, RoutesForwardData)
+
+	return dataChan_, subscriptionID_, err_
+}
+
+type RoutesWsResponse graphql.BaseResponse[*RoutesResponse]
+
+func RoutesForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessage) error {
+	var gqlResp graphql.Response
+	var wsResp RoutesWsResponse
+	err := json.Unmarshal(jsonRawMsg, &gqlResp)
+	if err != nil {
+		return err
+	}
+	if len(gqlResp.Errors) == 0 {
+		err = json.Unmarshal(jsonRawMsg, &wsResp)
+		if err != nil {
+			return err
+		}
+	} else {
+		wsResp.Errors = gqlResp.Errors
+	}
+	dataChan_, ok := interfaceChan.(chan RoutesWsResponse)
+	if !ok {
+		return errors.New("failed to cast interface into 'chan RoutesWsResponse'")
+	}
+	dataChan_ <- wsResp
+	return nil
 }
 
 // The mutation executed by ScaleApp.
@@ -18594,6 +21757,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -18721,6 +21896,75 @@ func ServiceLogsForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessag
 	}
 	dataChan_ <- wsResp
 	return nil
+}
+
+// The mutation executed by SetConsoleHost.
+const SetConsoleHost_Operation = `
+mutation SetConsoleHost ($name: String!, $allowFrom: [String!]) {
+	setConsoleHost(input: {name:$name,allowFrom:$allowFrom}) {
+		host {
+			... HostFields
+		}
+	}
+}
+fragment HostFields on Host {
+	name
+	path
+	appId
+	appName
+	port
+	protocol
+	stripPath
+	redirectTo
+	allowHttp
+	users
+	allowFrom
+	pinned
+	url
+	status
+	statusReason
+	certificate {
+		... CertificateFields
+	}
+}
+fragment CertificateFields on HostCertificate {
+	name
+	names
+	source
+	issuer
+	serial
+	notAfter
+	renewAt
+	problem
+	retryAt
+}
+`
+
+func SetConsoleHost(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+	allowFrom []string,
+) (data_ *SetConsoleHostResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "SetConsoleHost",
+		Query:  SetConsoleHost_Operation,
+		Variables: &__SetConsoleHostInput{
+			Name:      name,
+			AllowFrom: allowFrom,
+		},
+	}
+
+	data_ = &SetConsoleHostResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
 }
 
 // The mutation executed by SetVolumeBackupKey.
@@ -18860,6 +22104,9 @@ fragment Instance on Instance {
 		path
 		readOnly
 		subpath
+		noCopy
+		createHostPath
+		tmpfs
 	}
 	diskLimitMb
 	status
@@ -19039,6 +22286,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -19203,6 +22462,9 @@ fragment Instance on Instance {
 		path
 		readOnly
 		subpath
+		noCopy
+		createHostPath
+		tmpfs
 	}
 	diskLimitMb
 	status
@@ -19382,6 +22644,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -19514,6 +22788,9 @@ fragment Instance on Instance {
 		path
 		readOnly
 		subpath
+		noCopy
+		createHostPath
+		tmpfs
 	}
 	diskLimitMb
 	status
@@ -20106,6 +23383,9 @@ fragment Instance on Instance {
 		path
 		readOnly
 		subpath
+		noCopy
+		createHostPath
+		tmpfs
 	}
 	diskLimitMb
 	status
@@ -20283,6 +23563,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs
@@ -20409,6 +23701,9 @@ fragment Instance on Instance {
 		path
 		readOnly
 		subpath
+		noCopy
+		createHostPath
+		tmpfs
 	}
 	diskLimitMb
 	status
@@ -20623,6 +23918,91 @@ func WatchNodesForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessage
 	dataChan_, ok := interfaceChan.(chan WatchNodesWsResponse)
 	if !ok {
 		return errors.New("failed to cast interface into 'chan WatchNodesWsResponse'")
+	}
+	dataChan_ <- wsResp
+	return nil
+}
+
+// The subscription executed by WatchProjects.
+const WatchProjects_Operation = `
+subscription WatchProjects ($since: Cursor, $initial: Boolean) {
+	projectChanges(since: $since, initial: $initial) {
+		type
+		cursor
+		revision
+		at
+		kind
+		reason
+		actor
+		left
+		project {
+			name
+			closed
+			allowed
+			applied {
+				... AppliedProjectFields
+			}
+		}
+	}
+}
+fragment AppliedProjectFields on AppliedProject {
+	source
+	version
+	formerVersion
+	status
+	statusReason
+	binds {
+		source
+		kind
+		volume
+	}
+	notes
+	volumes
+}
+`
+
+// To unsubscribe, use [graphql.WebSocketClient.Unsubscribe]
+func WatchProjects(
+	ctx_ context.Context,
+	client_ graphql.WebSocketClient,
+	since *string,
+	initial *bool,
+) (dataChan_ chan WatchProjectsWsResponse, subscriptionID_ string, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "WatchProjects",
+		Query:  WatchProjects_Operation,
+		Variables: &__WatchProjectsInput{
+			Since:   since,
+			Initial: initial,
+		},
+	}
+
+	dataChan_ = make(chan WatchProjectsWsResponse)
+	subscriptionID_, err_ = client_.Subscribe(req_, dataChan_, WatchProjectsForwardData)
+
+	return dataChan_, subscriptionID_, err_
+}
+
+type WatchProjectsWsResponse graphql.BaseResponse[*WatchProjectsResponse]
+
+func WatchProjectsForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessage) error {
+	var gqlResp graphql.Response
+	var wsResp WatchProjectsWsResponse
+	err := json.Unmarshal(jsonRawMsg, &gqlResp)
+	if err != nil {
+		return err
+	}
+	if len(gqlResp.Errors) == 0 {
+		err = json.Unmarshal(jsonRawMsg, &wsResp)
+		if err != nil {
+			return err
+		}
+	} else {
+		wsResp.Errors = gqlResp.Errors
+	}
+	dataChan_, ok := interfaceChan.(chan WatchProjectsWsResponse)
+	if !ok {
+		return errors.New("failed to cast interface into 'chan WatchProjectsWsResponse'")
 	}
 	dataChan_ <- wsResp
 	return nil
@@ -20847,6 +24227,18 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	volumeFills {
+		volume
+		ids
+	}
+	internal
 	init
 	readOnly
 	tmpfs

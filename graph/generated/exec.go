@@ -33,6 +33,7 @@ type ResolverRoot interface {
 	AccessKey() AccessKeyResolver
 	App() AppResolver
 	ClusterHealth() ClusterHealthResolver
+	HostChange() HostChangeResolver
 	Image() ImageResolver
 	Instance() InstanceResolver
 	JoinToken() JoinTokenResolver
@@ -40,6 +41,7 @@ type ResolverRoot interface {
 	Node() NodeResolver
 	Project() ProjectResolver
 	ProjectChange() ProjectChangeResolver
+	ProjectMoveChange() ProjectMoveChangeResolver
 	Query() QueryResolver
 	Registration() RegistrationResolver
 	Service() ServiceResolver
@@ -87,6 +89,11 @@ type ComplexityRoot struct {
 		Node   func(childComplexity int) int
 	}
 
+	AddHostCertificatePayload struct {
+		Certificate func(childComplexity int) int
+		Revision    func(childComplexity int) int
+	}
+
 	AdoptInstancePayload struct {
 		Instance func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -96,6 +103,7 @@ type ComplexityRoot struct {
 		AppLog func(childComplexity int) int
 		Check  func(childComplexity int) int
 		Exec   func(childComplexity int) int
+		Fill   func(childComplexity int) int
 		ID     func(childComplexity int) int
 		Log    func(childComplexity int) int
 		Probe  func(childComplexity int) int
@@ -117,8 +125,10 @@ type ComplexityRoot struct {
 		CurrentRelease  func(childComplexity int) int
 		Desired         func(childComplexity int) int
 		DomainName      func(childComplexity int) int
+		Hosts           func(childComplexity int) int
 		ID              func(childComplexity int) int
 		LatestRelease   func(childComplexity int) int
+		Member          func(childComplexity int) int
 		Name            func(childComplexity int) int
 		Paused          func(childComplexity int) int
 		PreviousRelease func(childComplexity int) int
@@ -126,6 +136,7 @@ type ComplexityRoot struct {
 		ReadyReplicas   func(childComplexity int) int
 		Releases        func(childComplexity int) int
 		Replicas        func(childComplexity int) int
+		Requests        func(childComplexity int) int
 		Revision        func(childComplexity int) int
 		Rollout         func(childComplexity int) int
 		Services        func(childComplexity int) int
@@ -192,6 +203,22 @@ type ComplexityRoot struct {
 		Warnings   func(childComplexity int) int
 	}
 
+	AppliedProject struct {
+		Binds         func(childComplexity int) int
+		FormerVersion func(childComplexity int) int
+		Notes         func(childComplexity int) int
+		Source        func(childComplexity int) int
+		Status        func(childComplexity int) int
+		StatusReason  func(childComplexity int) int
+		Version       func(childComplexity int) int
+		Volumes       func(childComplexity int) int
+	}
+
+	ApplyProjectPayload struct {
+		Plan     func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	Assignment struct {
 		Addr          func(childComplexity int) int
 		App           func(childComplexity int) int
@@ -252,6 +279,12 @@ type ComplexityRoot struct {
 		Target  func(childComplexity int) int
 	}
 
+	BackUpProjectPayload struct {
+		Jobs     func(childComplexity int) int
+		Revision func(childComplexity int) int
+		Warnings func(childComplexity int) int
+	}
+
 	BackUpVolumePayload struct {
 		Job      func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -264,6 +297,13 @@ type ComplexityRoot struct {
 		Target   func(childComplexity int) int
 	}
 
+	BackupHook struct {
+		After   func(childComplexity int) int
+		Before  func(childComplexity int) int
+		Service func(childComplexity int) int
+		Volume  func(childComplexity int) int
+	}
+
 	BackupPolicy struct {
 		After       func(childComplexity int) int
 		Before      func(childComplexity int) int
@@ -274,11 +314,22 @@ type ComplexityRoot struct {
 		VerifyEvery func(childComplexity int) int
 	}
 
+	Bind struct {
+		Kind   func(childComplexity int) int
+		Source func(childComplexity int) int
+		Volume func(childComplexity int) int
+	}
+
 	Brake struct {
 		Reason func(childComplexity int) int
 		Since  func(childComplexity int) int
 		Status func(childComplexity int) int
 		Until  func(childComplexity int) int
+	}
+
+	CancelProjectMovePayload struct {
+		Move     func(childComplexity int) int
+		Revision func(childComplexity int) int
 	}
 
 	CancelVolumeJobPayload struct {
@@ -419,11 +470,23 @@ type ComplexityRoot struct {
 		Path        func(childComplexity int) int
 	}
 
+	CreateVolumePayload struct {
+		Revision func(childComplexity int) int
+		Volume   func(childComplexity int) int
+	}
+
 	DegradedReason struct {
 		Code    func(childComplexity int) int
 		Count   func(childComplexity int) int
 		Message func(childComplexity int) int
 		Objects func(childComplexity int) int
+	}
+
+	Dependency struct {
+		App       func(childComplexity int) int
+		Condition func(childComplexity int) int
+		Optional  func(childComplexity int) int
+		Restart   func(childComplexity int) int
 	}
 
 	DeployAppPayload struct {
@@ -526,6 +589,16 @@ type ComplexityRoot struct {
 		Writable func(childComplexity int) int
 	}
 
+	FillCheck struct {
+		Files  func(childComplexity int) int
+		Volume func(childComplexity int) int
+	}
+
+	FillFile struct {
+		Content func(childComplexity int) int
+		Path    func(childComplexity int) int
+	}
+
 	ForgetNodePayload struct {
 		Node     func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -558,6 +631,73 @@ type ComplexityRoot struct {
 		NextBeatIn      func(childComplexity int) int
 		Peers           func(childComplexity int) int
 		ReportSequence  func(childComplexity int) int
+	}
+
+	Host struct {
+		AllowFrom    func(childComplexity int) int
+		AllowHTTP    func(childComplexity int) int
+		AppID        func(childComplexity int) int
+		AppName      func(childComplexity int) int
+		Certificate  func(childComplexity int) int
+		Name         func(childComplexity int) int
+		Path         func(childComplexity int) int
+		Pinned       func(childComplexity int) int
+		Port         func(childComplexity int) int
+		Protocol     func(childComplexity int) int
+		RedirectTo   func(childComplexity int) int
+		Status       func(childComplexity int) int
+		StatusReason func(childComplexity int) int
+		StripPath    func(childComplexity int) int
+		URL          func(childComplexity int) int
+		Users        func(childComplexity int) int
+	}
+
+	HostCertificate struct {
+		Issuer   func(childComplexity int) int
+		Name     func(childComplexity int) int
+		Names    func(childComplexity int) int
+		NotAfter func(childComplexity int) int
+		Problem  func(childComplexity int) int
+		RenewAt  func(childComplexity int) int
+		RetryAt  func(childComplexity int) int
+		Serial   func(childComplexity int) int
+		Source   func(childComplexity int) int
+	}
+
+	HostCertificateConnection struct {
+		Edges      func(childComplexity int) int
+		PageInfo   func(childComplexity int) int
+		TotalCount func(childComplexity int) int
+	}
+
+	HostCertificateEdge struct {
+		Cursor func(childComplexity int) int
+		Node   func(childComplexity int) int
+	}
+
+	HostChange struct {
+		Actor          func(childComplexity int) int
+		At             func(childComplexity int) int
+		Certificate    func(childComplexity int) int
+		Cursor         func(childComplexity int) int
+		Host           func(childComplexity int) int
+		Left           func(childComplexity int) int
+		ObjectKind     func(childComplexity int) int
+		PreviousStatus func(childComplexity int) int
+		Reason         func(childComplexity int) int
+		Revision       func(childComplexity int) int
+		Type           func(childComplexity int) int
+	}
+
+	HostConnection struct {
+		Edges      func(childComplexity int) int
+		PageInfo   func(childComplexity int) int
+		TotalCount func(childComplexity int) int
+	}
+
+	HostEdge struct {
+		Cursor func(childComplexity int) int
+		Node   func(childComplexity int) int
 	}
 
 	Image struct {
@@ -620,6 +760,21 @@ type ComplexityRoot struct {
 	ImageTag struct {
 		Digest  func(childComplexity int) int
 		Problem func(childComplexity int) int
+	}
+
+	Ingress struct {
+		ACMEDirectory func(childComplexity int) int
+		InternalRoot  func(childComplexity int) int
+		Nodes         func(childComplexity int) int
+	}
+
+	IngressNode struct {
+		Addr      func(childComplexity int) int
+		HTTPPort  func(childComplexity int) int
+		HTTPSPort func(childComplexity int) int
+		Node      func(childComplexity int) int
+		Reason    func(childComplexity int) int
+		Serving   func(childComplexity int) int
 	}
 
 	Instance struct {
@@ -758,6 +913,12 @@ type ComplexityRoot struct {
 		Service  func(childComplexity int) int
 	}
 
+	LeftVolume struct {
+		Deleted func(childComplexity int) int
+		Name    func(childComplexity int) int
+		Reason  func(childComplexity int) int
+	}
+
 	Link struct {
 		Advice func(childComplexity int) int
 		Kind   func(childComplexity int) int
@@ -813,6 +974,12 @@ type ComplexityRoot struct {
 		Revision func(childComplexity int) int
 	}
 
+	Member struct {
+		DependsOn func(childComplexity int) int
+		OneShot   func(childComplexity int) int
+		Waits     func(childComplexity int) int
+	}
+
 	Move struct {
 		Action   func(childComplexity int) int
 		App      func(childComplexity int) int
@@ -822,18 +989,42 @@ type ComplexityRoot struct {
 		Reason   func(childComplexity int) int
 	}
 
+	MoveProjectPayload struct {
+		Move     func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
+	MovedReplica struct {
+		AppID  func(childComplexity int) int
+		From   func(childComplexity int) int
+		Name   func(childComplexity int) int
+		Number func(childComplexity int) int
+	}
+
+	MovedVolume struct {
+		From   func(childComplexity int) int
+		KeptAs func(childComplexity int) int
+		Name   func(childComplexity int) int
+		Size   func(childComplexity int) int
+	}
+
 	Mutation struct {
 		AcceptVolume               func(childComplexity int, input model.AcceptVolumeInput) int
+		AddHostCertificate         func(childComplexity int, input AddHostCertificateInput) int
 		AdoptInstance              func(childComplexity int, input AdoptInstanceInput) int
 		AllowProject               func(childComplexity int, input model.AllowProjectInput) int
 		AnswerAgentRequest         func(childComplexity int, input model.AgentAnswerInput) int
+		ApplyProject               func(childComplexity int, input model.ApplyProjectInput) int
+		BackUpProject              func(childComplexity int, input BackUpProjectInput) int
 		BackUpVolume               func(childComplexity int, input BackUpVolumeInput) int
+		CancelProjectMove          func(childComplexity int, input CancelProjectMoveInput) int
 		CancelVolumeJob            func(childComplexity int, input CancelVolumeJobInput) int
 		CloseProject               func(childComplexity int, input CloseProjectInput) int
 		CordonNode                 func(childComplexity int, input CordonNodeInput) int
 		CreateAccessKey            func(childComplexity int, input model.CreateAccessKeyInput) int
 		CreateJoinToken            func(childComplexity int, input model.CreateJoinTokenInput) int
 		CreateSignIn               func(childComplexity int, input CreateSignInInput) int
+		CreateVolume               func(childComplexity int, input model.CreateVolumeInput) int
 		DeployApp                  func(childComplexity int, input model.DeployAppInput) int
 		DeployService              func(childComplexity int, input model.DeployServiceInput) int
 		Deregister                 func(childComplexity int, input model.DeregisterInput) int
@@ -847,23 +1038,29 @@ type ComplexityRoot struct {
 		LaunchOneOff               func(childComplexity int, input LaunchOneOffInput) int
 		LoginRegistry              func(childComplexity int, input model.RegistryLogin) int
 		LogoutRegistry             func(childComplexity int, input LogoutRegistryInput) int
+		MoveProject                func(childComplexity int, input model.MoveProjectInput) int
 		OpenProject                func(childComplexity int, input OpenProjectInput) int
 		PauseRollout               func(childComplexity int, input PauseRolloutInput) int
 		PruneImages                func(childComplexity int, input model.PruneImagesInput) int
 		PullImage                  func(childComplexity int, input model.PullImageInput) int
 		RecoverApp                 func(childComplexity int, input model.RecoverAppInput) int
+		RecoverProject             func(childComplexity int, input model.RecoverProjectInput) int
 		Register                   func(childComplexity int, input model.RegisterInput) int
 		RegisterNode               func(childComplexity int, input model.RegisterNodeInput) int
 		RegisterService            func(childComplexity int, input model.RegisterServiceInput) int
 		ReleaseBrake               func(childComplexity int, input ReleaseBrakeInput) int
 		RemoveApp                  func(childComplexity int, input RemoveAppInput) int
+		RemoveHostCertificate      func(childComplexity int, input RemoveHostCertificateInput) int
 		RemoveImage                func(childComplexity int, input RemoveImageInput) int
 		RemoveNode                 func(childComplexity int, input RemoveNodeInput) int
+		RemoveProject              func(childComplexity int, input model.RemoveProjectInput) int
 		RemoveServer               func(childComplexity int, input RemoveServerInput) int
 		RemoveService              func(childComplexity int, input RemoveServiceInput) int
 		RemoveVolume               func(childComplexity int, input model.RemoveVolumeInput) int
 		RenewCertificate           func(childComplexity int, input RenewCertificateInput) int
+		RenewHostCertificate       func(childComplexity int, input RenewHostCertificateInput) int
 		ReportCheck                func(childComplexity int, input model.ReportCheckInput) int
+		ReportIngress              func(childComplexity int, input model.ReportIngressInput) int
 		ReportInstances            func(childComplexity int, input model.ReportInstancesInput) int
 		RestartApp                 func(childComplexity int, input model.RestartAppInput) int
 		RestartInstance            func(childComplexity int, input RestartInstanceInput) int
@@ -874,11 +1071,13 @@ type ComplexityRoot struct {
 		RevokeAccessKey            func(childComplexity int, input RevokeAccessKeyInput) int
 		RevokeJoinToken            func(childComplexity int, input RevokeJoinTokenInput) int
 		RollbackApp                func(childComplexity int, input model.RollbackAppInput) int
+		RollbackProject            func(childComplexity int, input model.RollbackProjectInput) int
 		RotateAccessKey            func(childComplexity int, input RotateAccessKeyInput) int
 		RotateCertificateAuthority func(childComplexity int, input RotateCertificateAuthorityInput) int
 		ScaleApp                   func(childComplexity int, input model.ScaleAppInput) int
 		ScanVolumeBackups          func(childComplexity int, input ScanVolumeBackupsInput) int
 		ScheduleVolumeBackups      func(childComplexity int, input ScheduleVolumeBackupsInput) int
+		SetConsoleHost             func(childComplexity int, input SetConsoleHostInput) int
 		SetVolumeBackupKey         func(childComplexity int, input SetVolumeBackupKeyInput) int
 		StartApp                   func(childComplexity int, input StartAppInput) int
 		StartInstance              func(childComplexity int, input StartInstanceInput) int
@@ -1033,6 +1232,13 @@ type ComplexityRoot struct {
 		Replica func(childComplexity int) int
 	}
 
+	PlannedApp struct {
+		Action func(childComplexity int) int
+		Name   func(childComplexity int) int
+		Plan   func(childComplexity int) int
+		Reason func(childComplexity int) int
+	}
+
 	PlannedVolume struct {
 		Path       func(childComplexity int) int
 		Replica    func(childComplexity int) int
@@ -1058,11 +1264,13 @@ type ComplexityRoot struct {
 
 	Project struct {
 		Allowed    func(childComplexity int) int
+		Applied    func(childComplexity int) int
 		Apps       func(childComplexity int) int
 		Closed     func(childComplexity int) int
 		Exceptions func(childComplexity int) int
 		Name       func(childComplexity int) int
 		Networks   func(childComplexity int) int
+		Versions   func(childComplexity int) int
 	}
 
 	ProjectChange struct {
@@ -1092,9 +1300,63 @@ type ComplexityRoot struct {
 		Node   func(childComplexity int) int
 	}
 
+	ProjectMove struct {
+		CreatedAt    func(childComplexity int) int
+		EndedAt      func(childComplexity int) int
+		From         func(childComplexity int) int
+		Project      func(childComplexity int) int
+		Replicas     func(childComplexity int) int
+		Status       func(childComplexity int) int
+		StatusReason func(childComplexity int) int
+		StoppedAt    func(childComplexity int) int
+		StoppingAt   func(childComplexity int) int
+		SwitchedAt   func(childComplexity int) int
+		To           func(childComplexity int) int
+		Transferred  func(childComplexity int) int
+		Volumes      func(childComplexity int) int
+		Warnings     func(childComplexity int) int
+	}
+
+	ProjectMoveChange struct {
+		Actor          func(childComplexity int) int
+		ActorAddr      func(childComplexity int) int
+		ActorKey       func(childComplexity int) int
+		At             func(childComplexity int) int
+		Cursor         func(childComplexity int) int
+		Left           func(childComplexity int) int
+		Move           func(childComplexity int) int
+		ObjectKind     func(childComplexity int) int
+		PreviousStatus func(childComplexity int) int
+		Reason         func(childComplexity int) int
+		Revision       func(childComplexity int) int
+		Status         func(childComplexity int) int
+		Type           func(childComplexity int) int
+	}
+
 	ProjectNetwork struct {
 		Apps func(childComplexity int) int
 		Name func(childComplexity int) int
+	}
+
+	ProjectPlan struct {
+		Apps        func(childComplexity int) int
+		BaseVersion func(childComplexity int) int
+		Changed     func(childComplexity int) int
+		Closes      func(childComplexity int) int
+		RollbackOf  func(childComplexity int) int
+		TakesOver   func(childComplexity int) int
+		Version     func(childComplexity int) int
+		Volumes     func(childComplexity int) int
+		Warnings    func(childComplexity int) int
+	}
+
+	ProjectVersion struct {
+		Actor      func(childComplexity int) int
+		Apps       func(childComplexity int) int
+		Completed  func(childComplexity int) int
+		CreatedAt  func(childComplexity int) int
+		Number     func(childComplexity int) int
+		RollbackOf func(childComplexity int) int
 	}
 
 	PruneImagesPayload struct {
@@ -1117,15 +1379,21 @@ type ComplexityRoot struct {
 		AccessKeys             func(childComplexity int, first *int, after *string) int
 		App                    func(childComplexity int, id string) int
 		Apps                   func(childComplexity int, filter *model.AppFilter, first *int, after *string) int
+		AssignedSecret         func(childComplexity int, uid string, incarnation int64, secret string) int
 		Assignments            func(childComplexity int, uid string, incarnation int64) int
 		AuditLog               func(childComplexity int, filter *model.AuditFilter, first *int, after *string) int
 		CertificateAuthorities func(childComplexity int) int
 		Changes                func(childComplexity int, since *model.Cursor, objectID *string, first *int) int
 		ClusterHealth          func(childComplexity int) int
 		Difference             func(childComplexity int, from model.Moment, to *model.Moment, first *int, after *string) int
+		FillConflicts          func(childComplexity int, input model.FillCheck) int
+		FillManifest           func(childComplexity int, volume string) int
+		HostCertificates       func(childComplexity int, first *int, after *string) int
+		Hosts                  func(childComplexity int, first *int, after *string) int
 		Image                  func(childComplexity int, name string) int
 		ImageTag               func(childComplexity int, name string) int
 		Images                 func(childComplexity int, first *int, after *string) int
+		Ingress                func(childComplexity int) int
 		Instance               func(childComplexity int, id string) int
 		InstanceTypes          func(childComplexity int) int
 		Instances              func(childComplexity int, filter *model.InstanceFilter, first *int, after *string) int
@@ -1136,9 +1404,15 @@ type ComplexityRoot struct {
 		Peers                  func(childComplexity int, uid string, incarnation int64) int
 		PlanApp                func(childComplexity int, input model.DeployAppInput, image model.PlanImage) int
 		PlanDrain              func(childComplexity int, id string) int
+		PlanProject            func(childComplexity int, input model.ApplyProjectInput, image model.PlanImage) int
+		PlanProjectMove        func(childComplexity int, input model.MoveProjectInput) int
+		PlanProjectRemoval     func(childComplexity int, input model.RemoveProjectInput) int
+		PlanProjectRollback    func(childComplexity int, input model.RollbackProjectInput) int
 		Project                func(childComplexity int, name string) int
+		ProjectMove            func(childComplexity int, name string) int
 		Projects               func(childComplexity int, first *int, after *string) int
 		Reach                  func(childComplexity int, from string, to string) int
+		ReachURL               func(childComplexity int, url string) int
 		Registrations          func(childComplexity int, cluster *string, protocol *string, service *string, address *string, preferred *bool) int
 		RegistryLogins         func(childComplexity int) int
 		ServerInfo             func(childComplexity int) int
@@ -1166,6 +1440,13 @@ type ComplexityRoot struct {
 
 	RecoverAppPayload struct {
 		App      func(childComplexity int) int
+		Jobs     func(childComplexity int) int
+		Revision func(childComplexity int) int
+		Warnings func(childComplexity int) int
+	}
+
+	RecoverProjectPayload struct {
+		Apps     func(childComplexity int) int
 		Jobs     func(childComplexity int) int
 		Revision func(childComplexity int) int
 		Warnings func(childComplexity int) int
@@ -1325,6 +1606,11 @@ type ComplexityRoot struct {
 		Revision func(childComplexity int) int
 	}
 
+	RemoveHostCertificatePayload struct {
+		Certificate func(childComplexity int) int
+		Revision    func(childComplexity int) int
+	}
+
 	RemoveImagePayload struct {
 		Image    func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -1333,6 +1619,11 @@ type ComplexityRoot struct {
 
 	RemoveNodePayload struct {
 		Node     func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
+	RemoveProjectPayload struct {
+		Plan     func(childComplexity int) int
 		Revision func(childComplexity int) int
 	}
 
@@ -1355,6 +1646,11 @@ type ComplexityRoot struct {
 		Certificate func(childComplexity int) int
 	}
 
+	RenewHostCertificatePayload struct {
+		Certificate func(childComplexity int) int
+		Revision    func(childComplexity int) int
+	}
+
 	Replica struct {
 		AppID   func(childComplexity int) int
 		Number  func(childComplexity int) int
@@ -1366,9 +1662,21 @@ type ComplexityRoot struct {
 		Service func(childComplexity int) int
 	}
 
+	ReportIngressPayload struct {
+		Revision func(childComplexity int) int
+	}
+
 	ReportInstancesPayload struct {
 		Remove   func(childComplexity int) int
 		Revision func(childComplexity int) int
+	}
+
+	RequestStats struct {
+		ClientErrors func(childComplexity int) int
+		Count        func(childComplexity int) int
+		MedianMs     func(childComplexity int) int
+		P99Ms        func(childComplexity int) int
+		ServerErrors func(childComplexity int) int
 	}
 
 	Reservation struct {
@@ -1436,6 +1744,11 @@ type ComplexityRoot struct {
 		Warnings func(childComplexity int) int
 	}
 
+	RollbackProjectPayload struct {
+		Plan     func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	Rollout struct {
 		Deadline    func(childComplexity int) int
 		Surge       func(childComplexity int) int
@@ -1464,18 +1777,21 @@ type ComplexityRoot struct {
 		GroupAdd        func(childComplexity int) int
 		Hostname        func(childComplexity int) int
 		Init            func(childComplexity int) int
+		Internal        func(childComplexity int) int
 		MountFiles      func(childComplexity int) int
 		Networks        func(childComplexity int) int
 		NoNewPrivileges func(childComplexity int) int
 		PidsLimit       func(childComplexity int) int
 		Ports           func(childComplexity int) int
 		ReadOnly        func(childComplexity int) int
+		Secrets         func(childComplexity int) int
 		ShmSizeMB       func(childComplexity int) int
 		StopGrace       func(childComplexity int) int
 		Sysctls         func(childComplexity int) int
 		TTY             func(childComplexity int) int
 		Tmpfs           func(childComplexity int) int
 		Ulimits         func(childComplexity int) int
+		VolumeFills     func(childComplexity int) int
 	}
 
 	ScaleAppPayload struct {
@@ -1493,6 +1809,14 @@ type ComplexityRoot struct {
 	ScheduleVolumeBackupsPayload struct {
 		Record   func(childComplexity int) int
 		Revision func(childComplexity int) int
+	}
+
+	SecretMount struct {
+		GID  func(childComplexity int) int
+		ID   func(childComplexity int) int
+		Mode func(childComplexity int) int
+		Path func(childComplexity int) int
+		UID  func(childComplexity int) int
 	}
 
 	Server struct {
@@ -1626,6 +1950,11 @@ type ComplexityRoot struct {
 		Node   func(childComplexity int) int
 	}
 
+	SetConsoleHostPayload struct {
+		Host     func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	SetVolumeBackupKeyPayload struct {
 		Key      func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -1690,12 +2019,15 @@ type ComplexityRoot struct {
 		AppLogs             func(childComplexity int, id string, filter *model.LogFilter, after *string, tail *int, follow *bool) int
 		Directory           func(childComplexity int, uid string, incarnation int64, known string) int
 		HealthChanges       func(childComplexity int, since *model.Cursor, initial *bool, filter *model.HealthFilter) int
+		HostChanges         func(childComplexity int, since *model.Cursor, initial *bool) int
 		InstanceChanges     func(childComplexity int, since *model.Cursor, initial *bool, filter *model.InstanceFilter) int
 		InstanceLogs        func(childComplexity int, id string, after *string, tail *int, follow *bool) int
 		NodeChanges         func(childComplexity int, since *model.Cursor, initial *bool, filter *model.NodeFilter) int
 		Overview            func(childComplexity int, after *model.Cursor, at *time.Time) int
 		ProjectChanges      func(childComplexity int, since *model.Cursor, initial *bool) int
+		ProjectMoveChanges  func(childComplexity int, since *model.Cursor, initial *bool) int
 		RegistrationChanges func(childComplexity int, since *model.Cursor, initial *bool, filter *model.RegistrationFilter) int
+		Routes              func(childComplexity int, uid string, incarnation int64) int
 		ServiceChanges      func(childComplexity int, since *model.Cursor, initial *bool, filter *model.ServiceFilter) int
 		ServiceLogs         func(childComplexity int, id string, after *string, tail *int, follow *bool) int
 		UsageHistory        func(childComplexity int, id string, span *time.Duration) int
@@ -1795,6 +2127,12 @@ type ComplexityRoot struct {
 		Revision func(childComplexity int) int
 	}
 
+	VersionApp struct {
+		Name     func(childComplexity int) int
+		Release  func(childComplexity int) int
+		Replicas func(childComplexity int) int
+	}
+
 	Volume struct {
 		Apps       func(childComplexity int) int
 		ID         func(childComplexity int) int
@@ -1834,6 +2172,11 @@ type ComplexityRoot struct {
 		Node   func(childComplexity int) int
 	}
 
+	VolumeFill struct {
+		IDs    func(childComplexity int) int
+		Volume func(childComplexity int) int
+	}
+
 	VolumeJob struct {
 		AppID        func(childComplexity int) int
 		CreatedAt    func(childComplexity int) int
@@ -1861,11 +2204,14 @@ type ComplexityRoot struct {
 	}
 
 	VolumeMount struct {
-		HostPath func(childComplexity int) int
-		Name     func(childComplexity int) int
-		Path     func(childComplexity int) int
-		ReadOnly func(childComplexity int) int
-		Subpath  func(childComplexity int) int
+		CreateHostPath func(childComplexity int) int
+		HostPath       func(childComplexity int) int
+		Name           func(childComplexity int) int
+		NoCopy         func(childComplexity int) int
+		Path           func(childComplexity int) int
+		ReadOnly       func(childComplexity int) int
+		Subpath        func(childComplexity int) int
+		Tmpfs          func(childComplexity int) int
 	}
 
 	VolumeRecord struct {
@@ -1895,6 +2241,8 @@ type ComplexityRoot struct {
 	}
 
 	VolumeTask struct {
+		Hooks   func(childComplexity int) int
+		Images  func(childComplexity int) int
 		Job     func(childComplexity int) int
 		Key     func(childComplexity int) int
 		Kind    func(childComplexity int) int
@@ -1949,10 +2297,16 @@ type AppResolver interface {
 	Releases(ctx context.Context, obj *model.App) ([]*model.Release, error)
 	Services(ctx context.Context, obj *model.App) ([]*model.Service, error)
 
+	Hosts(ctx context.Context, obj *model.App) ([]*model.Host, error)
+	Requests(ctx context.Context, obj *model.App) (*model.RequestStats, error)
 	Why(ctx context.Context, obj *model.App) (*model.Why, error)
 }
 type ClusterHealthResolver interface {
 	Why(ctx context.Context, obj *model.ClusterHealth) (*model.Why, error)
+}
+type HostChangeResolver interface {
+	Host(ctx context.Context, obj *model.Event) (*model.Host, error)
+	Certificate(ctx context.Context, obj *model.Event) (*model.HostCertificate, error)
 }
 type ImageResolver interface {
 	SharedSize(ctx context.Context, obj *model.Image) (int64, error)
@@ -1997,6 +2351,14 @@ type MutationResolver interface {
 	ReportCheck(ctx context.Context, input model.ReportCheckInput) (*ReportCheckPayload, error)
 	DeployApp(ctx context.Context, input model.DeployAppInput) (*DeployAppPayload, error)
 	CloseProject(ctx context.Context, input CloseProjectInput) (*CloseProjectPayload, error)
+	AddHostCertificate(ctx context.Context, input AddHostCertificateInput) (*AddHostCertificatePayload, error)
+	RemoveHostCertificate(ctx context.Context, input RemoveHostCertificateInput) (*RemoveHostCertificatePayload, error)
+	RenewHostCertificate(ctx context.Context, input RenewHostCertificateInput) (*RenewHostCertificatePayload, error)
+	SetConsoleHost(ctx context.Context, input SetConsoleHostInput) (*SetConsoleHostPayload, error)
+	ReportIngress(ctx context.Context, input model.ReportIngressInput) (*ReportIngressPayload, error)
+	ApplyProject(ctx context.Context, input model.ApplyProjectInput) (*ApplyProjectPayload, error)
+	RollbackProject(ctx context.Context, input model.RollbackProjectInput) (*RollbackProjectPayload, error)
+	RemoveProject(ctx context.Context, input model.RemoveProjectInput) (*RemoveProjectPayload, error)
 	OpenProject(ctx context.Context, input OpenProjectInput) (*OpenProjectPayload, error)
 	AllowProject(ctx context.Context, input model.AllowProjectInput) (*AllowProjectPayload, error)
 	ScaleApp(ctx context.Context, input model.ScaleAppInput) (*ScaleAppPayload, error)
@@ -2016,6 +2378,10 @@ type MutationResolver interface {
 	PullImage(ctx context.Context, input model.PullImageInput) (*PullImagePayload, error)
 	LoginRegistry(ctx context.Context, input model.RegistryLogin) (*LoginRegistryPayload, error)
 	LogoutRegistry(ctx context.Context, input LogoutRegistryInput) (*LogoutRegistryPayload, error)
+	BackUpProject(ctx context.Context, input BackUpProjectInput) (*BackUpProjectPayload, error)
+	RecoverProject(ctx context.Context, input model.RecoverProjectInput) (*RecoverProjectPayload, error)
+	MoveProject(ctx context.Context, input model.MoveProjectInput) (*MoveProjectPayload, error)
+	CancelProjectMove(ctx context.Context, input CancelProjectMoveInput) (*CancelProjectMovePayload, error)
 	BackUpVolume(ctx context.Context, input BackUpVolumeInput) (*BackUpVolumePayload, error)
 	RestoreVolume(ctx context.Context, input model.RestoreVolumeInput) (*RestoreVolumePayload, error)
 	VerifyVolumeBackup(ctx context.Context, input VerifyVolumeBackupInput) (*VerifyVolumeBackupPayload, error)
@@ -2026,6 +2392,7 @@ type MutationResolver interface {
 	SetVolumeBackupKey(ctx context.Context, input SetVolumeBackupKeyInput) (*SetVolumeBackupKeyPayload, error)
 	RevealVolumeBackupKey(ctx context.Context, input RevealVolumeBackupKeyInput) (*RevealVolumeBackupKeyPayload, error)
 	AcceptVolume(ctx context.Context, input model.AcceptVolumeInput) (*AcceptVolumePayload, error)
+	CreateVolume(ctx context.Context, input model.CreateVolumeInput) (*CreateVolumePayload, error)
 	RemoveVolume(ctx context.Context, input model.RemoveVolumeInput) (*RemoveVolumePayload, error)
 	ReleaseBrake(ctx context.Context, input ReleaseBrakeInput) (*ReleaseBrakePayload, error)
 	RemoveServer(ctx context.Context, input RemoveServerInput) (*RemoveServerPayload, error)
@@ -2061,9 +2428,14 @@ type ProjectResolver interface {
 	Apps(ctx context.Context, obj *model.Project) ([]*model.App, error)
 	Networks(ctx context.Context, obj *model.Project) ([]*model.ProjectNetwork, error)
 	Exceptions(ctx context.Context, obj *model.Project) ([]string, error)
+
+	Versions(ctx context.Context, obj *model.Project) ([]*model.ProjectVersion, error)
 }
 type ProjectChangeResolver interface {
 	Project(ctx context.Context, obj *model.Event) (*model.Project, error)
+}
+type ProjectMoveChangeResolver interface {
+	Move(ctx context.Context, obj *model.Event) (*model.ProjectMove, error)
 }
 type QueryResolver interface {
 	Node(ctx context.Context, id string) (*model.Node, error)
@@ -2078,6 +2450,15 @@ type QueryResolver interface {
 	App(ctx context.Context, id string) (*model.App, error)
 	Apps(ctx context.Context, filter *model.AppFilter, first *int, after *string) (*model.AppConnection, error)
 	Project(ctx context.Context, name string) (*model.Project, error)
+	ProjectMove(ctx context.Context, name string) (*model.ProjectMove, error)
+	PlanProjectMove(ctx context.Context, input model.MoveProjectInput) (*model.ProjectMove, error)
+	Hosts(ctx context.Context, first *int, after *string) (*model.HostConnection, error)
+	HostCertificates(ctx context.Context, first *int, after *string) (*model.HostCertificateConnection, error)
+	Ingress(ctx context.Context) (*model.Ingress, error)
+	ReachURL(ctx context.Context, url string) (*model.Reach, error)
+	PlanProject(ctx context.Context, input model.ApplyProjectInput, image model.PlanImage) (*model.ProjectPlan, error)
+	PlanProjectRollback(ctx context.Context, input model.RollbackProjectInput) (*model.ProjectPlan, error)
+	PlanProjectRemoval(ctx context.Context, input model.RemoveProjectInput) (*model.ProjectPlan, error)
 	Projects(ctx context.Context, first *int, after *string) (*model.ProjectConnection, error)
 	Reach(ctx context.Context, from string, to string) (*model.Reach, error)
 	PlanApp(ctx context.Context, input model.DeployAppInput, image model.PlanImage) (*model.AppPlan, error)
@@ -2105,6 +2486,9 @@ type QueryResolver interface {
 	JoinTokens(ctx context.Context) ([]*model.JoinToken, error)
 	CertificateAuthorities(ctx context.Context) ([]*model.CertificateAuthority, error)
 	AuditLog(ctx context.Context, filter *model.AuditFilter, first *int, after *string) (*model.AuditConnection, error)
+	FillManifest(ctx context.Context, volume string) ([]byte, error)
+	FillConflicts(ctx context.Context, input model.FillCheck) ([]string, error)
+	AssignedSecret(ctx context.Context, uid string, incarnation int64, secret string) ([]byte, error)
 	Assignments(ctx context.Context, uid string, incarnation int64) (*model.Assignments, error)
 	Peers(ctx context.Context, uid string, incarnation int64) (*model.Peers, error)
 	PeerChanges(ctx context.Context, uid string, incarnation int64, since string) (*model.PeerChanges, error)
@@ -2157,10 +2541,13 @@ type SubscriptionResolver interface {
 	AppLogs(ctx context.Context, id string, filter *model.LogFilter, after *string, tail *int, follow *bool) (<-chan *model.AppLogPiece, error)
 	AppChanges(ctx context.Context, since *model.Cursor, initial *bool, filter *model.AppFilter) (<-chan *model.Event, error)
 	ProjectChanges(ctx context.Context, since *model.Cursor, initial *bool) (<-chan *model.Event, error)
+	ProjectMoveChanges(ctx context.Context, since *model.Cursor, initial *bool) (<-chan *model.Event, error)
 	RegistrationChanges(ctx context.Context, since *model.Cursor, initial *bool, filter *model.RegistrationFilter) (<-chan *model.Event, error)
 	Overview(ctx context.Context, after *model.Cursor, at *time.Time) (<-chan *model.Overview, error)
 	UsageHistory(ctx context.Context, id string, span *time.Duration) (<-chan *model.UsageHistory, error)
 	AgentRequests(ctx context.Context, uid string, incarnation int64) (<-chan *model.AgentRequest, error)
+	HostChanges(ctx context.Context, since *model.Cursor, initial *bool) (<-chan *model.Event, error)
+	Routes(ctx context.Context, uid string, incarnation int64) (<-chan *model.DirectoryPart, error)
 	Directory(ctx context.Context, uid string, incarnation int64, known string) (<-chan *model.DirectoryPart, error)
 }
 type VolumeResolver interface {
@@ -2329,6 +2716,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.AccessKeyEdge.Node(childComplexity), true
 
+	case "AddHostCertificatePayload.certificate":
+		if e.ComplexityRoot.AddHostCertificatePayload.Certificate == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AddHostCertificatePayload.Certificate(childComplexity), true
+	case "AddHostCertificatePayload.revision":
+		if e.ComplexityRoot.AddHostCertificatePayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AddHostCertificatePayload.Revision(childComplexity), true
+
 	case "AdoptInstancePayload.instance":
 		if e.ComplexityRoot.AdoptInstancePayload.Instance == nil {
 			break
@@ -2360,6 +2760,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.AgentRequest.Exec(childComplexity), true
+	case "AgentRequest.fill":
+		if e.ComplexityRoot.AgentRequest.Fill == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AgentRequest.Fill(childComplexity), true
 	case "AgentRequest.id":
 		if e.ComplexityRoot.AgentRequest.ID == nil {
 			break
@@ -2435,6 +2841,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.App.DomainName(childComplexity), true
+	case "App.hosts":
+		if e.ComplexityRoot.App.Hosts == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Hosts(childComplexity), true
 	case "App.id":
 		if e.ComplexityRoot.App.ID == nil {
 			break
@@ -2447,6 +2859,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.App.LatestRelease(childComplexity), true
+	case "App.member":
+		if e.ComplexityRoot.App.Member == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Member(childComplexity), true
 	case "App.name":
 		if e.ComplexityRoot.App.Name == nil {
 			break
@@ -2489,6 +2907,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.App.Replicas(childComplexity), true
+	case "App.requests":
+		if e.ComplexityRoot.App.Requests == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Requests(childComplexity), true
 	case "App.revision":
 		if e.ComplexityRoot.App.Revision == nil {
 			break
@@ -2772,6 +3196,68 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.AppPlan.Warnings(childComplexity), true
 
+	case "AppliedProject.binds":
+		if e.ComplexityRoot.AppliedProject.Binds == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppliedProject.Binds(childComplexity), true
+	case "AppliedProject.formerVersion":
+		if e.ComplexityRoot.AppliedProject.FormerVersion == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppliedProject.FormerVersion(childComplexity), true
+	case "AppliedProject.notes":
+		if e.ComplexityRoot.AppliedProject.Notes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppliedProject.Notes(childComplexity), true
+	case "AppliedProject.source":
+		if e.ComplexityRoot.AppliedProject.Source == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppliedProject.Source(childComplexity), true
+	case "AppliedProject.status":
+		if e.ComplexityRoot.AppliedProject.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppliedProject.Status(childComplexity), true
+	case "AppliedProject.statusReason":
+		if e.ComplexityRoot.AppliedProject.StatusReason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppliedProject.StatusReason(childComplexity), true
+	case "AppliedProject.version":
+		if e.ComplexityRoot.AppliedProject.Version == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppliedProject.Version(childComplexity), true
+	case "AppliedProject.volumes":
+		if e.ComplexityRoot.AppliedProject.Volumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppliedProject.Volumes(childComplexity), true
+
+	case "ApplyProjectPayload.plan":
+		if e.ComplexityRoot.ApplyProjectPayload.Plan == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ApplyProjectPayload.Plan(childComplexity), true
+	case "ApplyProjectPayload.revision":
+		if e.ComplexityRoot.ApplyProjectPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ApplyProjectPayload.Revision(childComplexity), true
+
 	case "Assignment.addr":
 		if e.ComplexityRoot.Assignment.Addr == nil {
 			break
@@ -3047,6 +3533,25 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.AuditEntry.Target(childComplexity), true
 
+	case "BackUpProjectPayload.jobs":
+		if e.ComplexityRoot.BackUpProjectPayload.Jobs == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackUpProjectPayload.Jobs(childComplexity), true
+	case "BackUpProjectPayload.revision":
+		if e.ComplexityRoot.BackUpProjectPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackUpProjectPayload.Revision(childComplexity), true
+	case "BackUpProjectPayload.warnings":
+		if e.ComplexityRoot.BackUpProjectPayload.Warnings == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackUpProjectPayload.Warnings(childComplexity), true
+
 	case "BackUpVolumePayload.job":
 		if e.ComplexityRoot.BackUpVolumePayload.Job == nil {
 			break
@@ -3084,6 +3589,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Backup.Target(childComplexity), true
+
+	case "BackupHook.after":
+		if e.ComplexityRoot.BackupHook.After == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackupHook.After(childComplexity), true
+	case "BackupHook.before":
+		if e.ComplexityRoot.BackupHook.Before == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackupHook.Before(childComplexity), true
+	case "BackupHook.service":
+		if e.ComplexityRoot.BackupHook.Service == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackupHook.Service(childComplexity), true
+	case "BackupHook.volume":
+		if e.ComplexityRoot.BackupHook.Volume == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackupHook.Volume(childComplexity), true
 
 	case "BackupPolicy.after":
 		if e.ComplexityRoot.BackupPolicy.After == nil {
@@ -3128,6 +3658,25 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.BackupPolicy.VerifyEvery(childComplexity), true
 
+	case "Bind.kind":
+		if e.ComplexityRoot.Bind.Kind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Bind.Kind(childComplexity), true
+	case "Bind.source":
+		if e.ComplexityRoot.Bind.Source == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Bind.Source(childComplexity), true
+	case "Bind.volume":
+		if e.ComplexityRoot.Bind.Volume == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Bind.Volume(childComplexity), true
+
 	case "Brake.reason":
 		if e.ComplexityRoot.Brake.Reason == nil {
 			break
@@ -3152,6 +3701,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Brake.Until(childComplexity), true
+
+	case "CancelProjectMovePayload.move":
+		if e.ComplexityRoot.CancelProjectMovePayload.Move == nil {
+			break
+		}
+
+		return e.ComplexityRoot.CancelProjectMovePayload.Move(childComplexity), true
+	case "CancelProjectMovePayload.revision":
+		if e.ComplexityRoot.CancelProjectMovePayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.CancelProjectMovePayload.Revision(childComplexity), true
 
 	case "CancelVolumeJobPayload.job":
 		if e.ComplexityRoot.CancelVolumeJobPayload.Job == nil {
@@ -3709,6 +4271,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.CreateSignInPayload.Path(childComplexity), true
 
+	case "CreateVolumePayload.revision":
+		if e.ComplexityRoot.CreateVolumePayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.CreateVolumePayload.Revision(childComplexity), true
+	case "CreateVolumePayload.volume":
+		if e.ComplexityRoot.CreateVolumePayload.Volume == nil {
+			break
+		}
+
+		return e.ComplexityRoot.CreateVolumePayload.Volume(childComplexity), true
+
 	case "DegradedReason.code":
 		if e.ComplexityRoot.DegradedReason.Code == nil {
 			break
@@ -3733,6 +4308,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.DegradedReason.Objects(childComplexity), true
+
+	case "Dependency.app":
+		if e.ComplexityRoot.Dependency.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Dependency.App(childComplexity), true
+	case "Dependency.condition":
+		if e.ComplexityRoot.Dependency.Condition == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Dependency.Condition(childComplexity), true
+	case "Dependency.optional":
+		if e.ComplexityRoot.Dependency.Optional == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Dependency.Optional(childComplexity), true
+	case "Dependency.restart":
+		if e.ComplexityRoot.Dependency.Restart == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Dependency.Restart(childComplexity), true
 
 	case "DeployAppPayload.app":
 		if e.ComplexityRoot.DeployAppPayload.App == nil {
@@ -4096,6 +4696,32 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.FileMount.Writable(childComplexity), true
 
+	case "FillCheck.files":
+		if e.ComplexityRoot.FillCheck.Files == nil {
+			break
+		}
+
+		return e.ComplexityRoot.FillCheck.Files(childComplexity), true
+	case "FillCheck.volume":
+		if e.ComplexityRoot.FillCheck.Volume == nil {
+			break
+		}
+
+		return e.ComplexityRoot.FillCheck.Volume(childComplexity), true
+
+	case "FillFile.content":
+		if e.ComplexityRoot.FillFile.Content == nil {
+			break
+		}
+
+		return e.ComplexityRoot.FillFile.Content(childComplexity), true
+	case "FillFile.path":
+		if e.ComplexityRoot.FillFile.Path == nil {
+			break
+		}
+
+		return e.ComplexityRoot.FillFile.Path(childComplexity), true
+
 	case "ForgetNodePayload.node":
 		if e.ComplexityRoot.ForgetNodePayload.Node == nil {
 			break
@@ -4248,6 +4874,289 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.HeartbeatPayload.ReportSequence(childComplexity), true
+
+	case "Host.allowFrom":
+		if e.ComplexityRoot.Host.AllowFrom == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.AllowFrom(childComplexity), true
+	case "Host.allowHttp":
+		if e.ComplexityRoot.Host.AllowHTTP == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.AllowHTTP(childComplexity), true
+	case "Host.appId":
+		if e.ComplexityRoot.Host.AppID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.AppID(childComplexity), true
+	case "Host.appName":
+		if e.ComplexityRoot.Host.AppName == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.AppName(childComplexity), true
+	case "Host.certificate":
+		if e.ComplexityRoot.Host.Certificate == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.Certificate(childComplexity), true
+	case "Host.name":
+		if e.ComplexityRoot.Host.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.Name(childComplexity), true
+	case "Host.path":
+		if e.ComplexityRoot.Host.Path == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.Path(childComplexity), true
+	case "Host.pinned":
+		if e.ComplexityRoot.Host.Pinned == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.Pinned(childComplexity), true
+	case "Host.port":
+		if e.ComplexityRoot.Host.Port == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.Port(childComplexity), true
+	case "Host.protocol":
+		if e.ComplexityRoot.Host.Protocol == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.Protocol(childComplexity), true
+	case "Host.redirectTo":
+		if e.ComplexityRoot.Host.RedirectTo == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.RedirectTo(childComplexity), true
+	case "Host.status":
+		if e.ComplexityRoot.Host.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.Status(childComplexity), true
+	case "Host.statusReason":
+		if e.ComplexityRoot.Host.StatusReason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.StatusReason(childComplexity), true
+	case "Host.stripPath":
+		if e.ComplexityRoot.Host.StripPath == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.StripPath(childComplexity), true
+	case "Host.url":
+		if e.ComplexityRoot.Host.URL == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.URL(childComplexity), true
+	case "Host.users":
+		if e.ComplexityRoot.Host.Users == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Host.Users(childComplexity), true
+
+	case "HostCertificate.issuer":
+		if e.ComplexityRoot.HostCertificate.Issuer == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificate.Issuer(childComplexity), true
+	case "HostCertificate.name":
+		if e.ComplexityRoot.HostCertificate.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificate.Name(childComplexity), true
+	case "HostCertificate.names":
+		if e.ComplexityRoot.HostCertificate.Names == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificate.Names(childComplexity), true
+	case "HostCertificate.notAfter":
+		if e.ComplexityRoot.HostCertificate.NotAfter == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificate.NotAfter(childComplexity), true
+	case "HostCertificate.problem":
+		if e.ComplexityRoot.HostCertificate.Problem == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificate.Problem(childComplexity), true
+	case "HostCertificate.renewAt":
+		if e.ComplexityRoot.HostCertificate.RenewAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificate.RenewAt(childComplexity), true
+	case "HostCertificate.retryAt":
+		if e.ComplexityRoot.HostCertificate.RetryAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificate.RetryAt(childComplexity), true
+	case "HostCertificate.serial":
+		if e.ComplexityRoot.HostCertificate.Serial == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificate.Serial(childComplexity), true
+	case "HostCertificate.source":
+		if e.ComplexityRoot.HostCertificate.Source == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificate.Source(childComplexity), true
+
+	case "HostCertificateConnection.edges":
+		if e.ComplexityRoot.HostCertificateConnection.Edges == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificateConnection.Edges(childComplexity), true
+	case "HostCertificateConnection.pageInfo":
+		if e.ComplexityRoot.HostCertificateConnection.PageInfo == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificateConnection.PageInfo(childComplexity), true
+	case "HostCertificateConnection.totalCount":
+		if e.ComplexityRoot.HostCertificateConnection.TotalCount == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificateConnection.TotalCount(childComplexity), true
+
+	case "HostCertificateEdge.cursor":
+		if e.ComplexityRoot.HostCertificateEdge.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificateEdge.Cursor(childComplexity), true
+	case "HostCertificateEdge.node":
+		if e.ComplexityRoot.HostCertificateEdge.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostCertificateEdge.Node(childComplexity), true
+
+	case "HostChange.actor":
+		if e.ComplexityRoot.HostChange.Actor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostChange.Actor(childComplexity), true
+	case "HostChange.at":
+		if e.ComplexityRoot.HostChange.At == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostChange.At(childComplexity), true
+	case "HostChange.certificate":
+		if e.ComplexityRoot.HostChange.Certificate == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostChange.Certificate(childComplexity), true
+	case "HostChange.cursor":
+		if e.ComplexityRoot.HostChange.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostChange.Cursor(childComplexity), true
+	case "HostChange.host":
+		if e.ComplexityRoot.HostChange.Host == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostChange.Host(childComplexity), true
+	case "HostChange.left":
+		if e.ComplexityRoot.HostChange.Left == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostChange.Left(childComplexity), true
+	case "HostChange.kind":
+		if e.ComplexityRoot.HostChange.ObjectKind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostChange.ObjectKind(childComplexity), true
+	case "HostChange.previousStatus":
+		if e.ComplexityRoot.HostChange.PreviousStatus == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostChange.PreviousStatus(childComplexity), true
+	case "HostChange.reason":
+		if e.ComplexityRoot.HostChange.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostChange.Reason(childComplexity), true
+	case "HostChange.revision":
+		if e.ComplexityRoot.HostChange.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostChange.Revision(childComplexity), true
+	case "HostChange.type":
+		if e.ComplexityRoot.HostChange.Type == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostChange.Type(childComplexity), true
+
+	case "HostConnection.edges":
+		if e.ComplexityRoot.HostConnection.Edges == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostConnection.Edges(childComplexity), true
+	case "HostConnection.pageInfo":
+		if e.ComplexityRoot.HostConnection.PageInfo == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostConnection.PageInfo(childComplexity), true
+	case "HostConnection.totalCount":
+		if e.ComplexityRoot.HostConnection.TotalCount == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostConnection.TotalCount(childComplexity), true
+
+	case "HostEdge.cursor":
+		if e.ComplexityRoot.HostEdge.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostEdge.Cursor(childComplexity), true
+	case "HostEdge.node":
+		if e.ComplexityRoot.HostEdge.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HostEdge.Node(childComplexity), true
 
 	case "Image.boot":
 		if e.ComplexityRoot.Image.Boot == nil {
@@ -4484,6 +5393,62 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ImageTag.Problem(childComplexity), true
+
+	case "Ingress.acmeDirectory":
+		if e.ComplexityRoot.Ingress.ACMEDirectory == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Ingress.ACMEDirectory(childComplexity), true
+	case "Ingress.internalRoot":
+		if e.ComplexityRoot.Ingress.InternalRoot == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Ingress.InternalRoot(childComplexity), true
+	case "Ingress.nodes":
+		if e.ComplexityRoot.Ingress.Nodes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Ingress.Nodes(childComplexity), true
+
+	case "IngressNode.addr":
+		if e.ComplexityRoot.IngressNode.Addr == nil {
+			break
+		}
+
+		return e.ComplexityRoot.IngressNode.Addr(childComplexity), true
+	case "IngressNode.httpPort":
+		if e.ComplexityRoot.IngressNode.HTTPPort == nil {
+			break
+		}
+
+		return e.ComplexityRoot.IngressNode.HTTPPort(childComplexity), true
+	case "IngressNode.httpsPort":
+		if e.ComplexityRoot.IngressNode.HTTPSPort == nil {
+			break
+		}
+
+		return e.ComplexityRoot.IngressNode.HTTPSPort(childComplexity), true
+	case "IngressNode.node":
+		if e.ComplexityRoot.IngressNode.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.IngressNode.Node(childComplexity), true
+	case "IngressNode.reason":
+		if e.ComplexityRoot.IngressNode.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.IngressNode.Reason(childComplexity), true
+	case "IngressNode.serving":
+		if e.ComplexityRoot.IngressNode.Serving == nil {
+			break
+		}
+
+		return e.ComplexityRoot.IngressNode.Serving(childComplexity), true
 
 	case "Instance.addr":
 		if e.ComplexityRoot.Instance.Addr == nil {
@@ -5073,6 +6038,25 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.LaunchOneOffPayload.Service(childComplexity), true
 
+	case "LeftVolume.deleted":
+		if e.ComplexityRoot.LeftVolume.Deleted == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LeftVolume.Deleted(childComplexity), true
+	case "LeftVolume.name":
+		if e.ComplexityRoot.LeftVolume.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LeftVolume.Name(childComplexity), true
+	case "LeftVolume.reason":
+		if e.ComplexityRoot.LeftVolume.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LeftVolume.Reason(childComplexity), true
+
 	case "Link.advice":
 		if e.ComplexityRoot.Link.Advice == nil {
 			break
@@ -5284,6 +6268,25 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.LogoutRegistryPayload.Revision(childComplexity), true
 
+	case "Member.dependsOn":
+		if e.ComplexityRoot.Member.DependsOn == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Member.DependsOn(childComplexity), true
+	case "Member.oneShot":
+		if e.ComplexityRoot.Member.OneShot == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Member.OneShot(childComplexity), true
+	case "Member.waits":
+		if e.ComplexityRoot.Member.Waits == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Member.Waits(childComplexity), true
+
 	case "Move.action":
 		if e.ComplexityRoot.Move.Action == nil {
 			break
@@ -5321,6 +6324,69 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.Move.Reason(childComplexity), true
 
+	case "MoveProjectPayload.move":
+		if e.ComplexityRoot.MoveProjectPayload.Move == nil {
+			break
+		}
+
+		return e.ComplexityRoot.MoveProjectPayload.Move(childComplexity), true
+	case "MoveProjectPayload.revision":
+		if e.ComplexityRoot.MoveProjectPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.MoveProjectPayload.Revision(childComplexity), true
+
+	case "MovedReplica.appId":
+		if e.ComplexityRoot.MovedReplica.AppID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.MovedReplica.AppID(childComplexity), true
+	case "MovedReplica.from":
+		if e.ComplexityRoot.MovedReplica.From == nil {
+			break
+		}
+
+		return e.ComplexityRoot.MovedReplica.From(childComplexity), true
+	case "MovedReplica.name":
+		if e.ComplexityRoot.MovedReplica.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.MovedReplica.Name(childComplexity), true
+	case "MovedReplica.number":
+		if e.ComplexityRoot.MovedReplica.Number == nil {
+			break
+		}
+
+		return e.ComplexityRoot.MovedReplica.Number(childComplexity), true
+
+	case "MovedVolume.from":
+		if e.ComplexityRoot.MovedVolume.From == nil {
+			break
+		}
+
+		return e.ComplexityRoot.MovedVolume.From(childComplexity), true
+	case "MovedVolume.keptAs":
+		if e.ComplexityRoot.MovedVolume.KeptAs == nil {
+			break
+		}
+
+		return e.ComplexityRoot.MovedVolume.KeptAs(childComplexity), true
+	case "MovedVolume.name":
+		if e.ComplexityRoot.MovedVolume.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.MovedVolume.Name(childComplexity), true
+	case "MovedVolume.size":
+		if e.ComplexityRoot.MovedVolume.Size == nil {
+			break
+		}
+
+		return e.ComplexityRoot.MovedVolume.Size(childComplexity), true
+
 	case "Mutation.acceptVolume":
 		if e.ComplexityRoot.Mutation.AcceptVolume == nil {
 			break
@@ -5332,6 +6398,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.AcceptVolume(childComplexity, args["input"].(model.AcceptVolumeInput)), true
+	case "Mutation.addHostCertificate":
+		if e.ComplexityRoot.Mutation.AddHostCertificate == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_addHostCertificate_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.AddHostCertificate(childComplexity, args["input"].(AddHostCertificateInput)), true
 	case "Mutation.adoptInstance":
 		if e.ComplexityRoot.Mutation.AdoptInstance == nil {
 			break
@@ -5365,6 +6442,28 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.AnswerAgentRequest(childComplexity, args["input"].(model.AgentAnswerInput)), true
+	case "Mutation.applyProject":
+		if e.ComplexityRoot.Mutation.ApplyProject == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_applyProject_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.ApplyProject(childComplexity, args["input"].(model.ApplyProjectInput)), true
+	case "Mutation.backUpProject":
+		if e.ComplexityRoot.Mutation.BackUpProject == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_backUpProject_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.BackUpProject(childComplexity, args["input"].(BackUpProjectInput)), true
 	case "Mutation.backUpVolume":
 		if e.ComplexityRoot.Mutation.BackUpVolume == nil {
 			break
@@ -5376,6 +6475,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.BackUpVolume(childComplexity, args["input"].(BackUpVolumeInput)), true
+	case "Mutation.cancelProjectMove":
+		if e.ComplexityRoot.Mutation.CancelProjectMove == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_cancelProjectMove_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.CancelProjectMove(childComplexity, args["input"].(CancelProjectMoveInput)), true
 	case "Mutation.cancelVolumeJob":
 		if e.ComplexityRoot.Mutation.CancelVolumeJob == nil {
 			break
@@ -5442,6 +6552,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.CreateSignIn(childComplexity, args["input"].(CreateSignInInput)), true
+	case "Mutation.createVolume":
+		if e.ComplexityRoot.Mutation.CreateVolume == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_createVolume_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.CreateVolume(childComplexity, args["input"].(model.CreateVolumeInput)), true
 	case "Mutation.deployApp":
 		if e.ComplexityRoot.Mutation.DeployApp == nil {
 			break
@@ -5585,6 +6706,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.LogoutRegistry(childComplexity, args["input"].(LogoutRegistryInput)), true
+	case "Mutation.moveProject":
+		if e.ComplexityRoot.Mutation.MoveProject == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_moveProject_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.MoveProject(childComplexity, args["input"].(model.MoveProjectInput)), true
 	case "Mutation.openProject":
 		if e.ComplexityRoot.Mutation.OpenProject == nil {
 			break
@@ -5640,6 +6772,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.RecoverApp(childComplexity, args["input"].(model.RecoverAppInput)), true
+	case "Mutation.recoverProject":
+		if e.ComplexityRoot.Mutation.RecoverProject == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_recoverProject_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RecoverProject(childComplexity, args["input"].(model.RecoverProjectInput)), true
 	case "Mutation.register":
 		if e.ComplexityRoot.Mutation.Register == nil {
 			break
@@ -5695,6 +6838,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.RemoveApp(childComplexity, args["input"].(RemoveAppInput)), true
+	case "Mutation.removeHostCertificate":
+		if e.ComplexityRoot.Mutation.RemoveHostCertificate == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_removeHostCertificate_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RemoveHostCertificate(childComplexity, args["input"].(RemoveHostCertificateInput)), true
 	case "Mutation.removeImage":
 		if e.ComplexityRoot.Mutation.RemoveImage == nil {
 			break
@@ -5717,6 +6871,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.RemoveNode(childComplexity, args["input"].(RemoveNodeInput)), true
+	case "Mutation.removeProject":
+		if e.ComplexityRoot.Mutation.RemoveProject == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_removeProject_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RemoveProject(childComplexity, args["input"].(model.RemoveProjectInput)), true
 	case "Mutation.removeServer":
 		if e.ComplexityRoot.Mutation.RemoveServer == nil {
 			break
@@ -5761,6 +6926,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.RenewCertificate(childComplexity, args["input"].(RenewCertificateInput)), true
+	case "Mutation.renewHostCertificate":
+		if e.ComplexityRoot.Mutation.RenewHostCertificate == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_renewHostCertificate_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RenewHostCertificate(childComplexity, args["input"].(RenewHostCertificateInput)), true
 	case "Mutation.reportCheck":
 		if e.ComplexityRoot.Mutation.ReportCheck == nil {
 			break
@@ -5772,6 +6948,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.ReportCheck(childComplexity, args["input"].(model.ReportCheckInput)), true
+	case "Mutation.reportIngress":
+		if e.ComplexityRoot.Mutation.ReportIngress == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_reportIngress_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.ReportIngress(childComplexity, args["input"].(model.ReportIngressInput)), true
 	case "Mutation.reportInstances":
 		if e.ComplexityRoot.Mutation.ReportInstances == nil {
 			break
@@ -5882,6 +7069,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.RollbackApp(childComplexity, args["input"].(model.RollbackAppInput)), true
+	case "Mutation.rollbackProject":
+		if e.ComplexityRoot.Mutation.RollbackProject == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_rollbackProject_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RollbackProject(childComplexity, args["input"].(model.RollbackProjectInput)), true
 	case "Mutation.rotateAccessKey":
 		if e.ComplexityRoot.Mutation.RotateAccessKey == nil {
 			break
@@ -5937,6 +7135,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.ScheduleVolumeBackups(childComplexity, args["input"].(ScheduleVolumeBackupsInput)), true
+	case "Mutation.setConsoleHost":
+		if e.ComplexityRoot.Mutation.SetConsoleHost == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_setConsoleHost_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.SetConsoleHost(childComplexity, args["input"].(SetConsoleHostInput)), true
 	case "Mutation.setVolumeBackupKey":
 		if e.ComplexityRoot.Mutation.SetVolumeBackupKey == nil {
 			break
@@ -6677,6 +7886,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.Placement.Replica(childComplexity), true
 
+	case "PlannedApp.action":
+		if e.ComplexityRoot.PlannedApp.Action == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PlannedApp.Action(childComplexity), true
+	case "PlannedApp.name":
+		if e.ComplexityRoot.PlannedApp.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PlannedApp.Name(childComplexity), true
+	case "PlannedApp.plan":
+		if e.ComplexityRoot.PlannedApp.Plan == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PlannedApp.Plan(childComplexity), true
+	case "PlannedApp.reason":
+		if e.ComplexityRoot.PlannedApp.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PlannedApp.Reason(childComplexity), true
+
 	case "PlannedVolume.path":
 		if e.ComplexityRoot.PlannedVolume.Path == nil {
 			break
@@ -6770,6 +8004,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Project.Allowed(childComplexity), true
+	case "Project.applied":
+		if e.ComplexityRoot.Project.Applied == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Project.Applied(childComplexity), true
 	case "Project.apps":
 		if e.ComplexityRoot.Project.Apps == nil {
 			break
@@ -6800,6 +8040,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Project.Networks(childComplexity), true
+	case "Project.versions":
+		if e.ComplexityRoot.Project.Versions == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Project.Versions(childComplexity), true
 
 	case "ProjectChange.actor":
 		if e.ComplexityRoot.ProjectChange.Actor == nil {
@@ -6912,6 +8158,170 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.ProjectEdge.Node(childComplexity), true
 
+	case "ProjectMove.createdAt":
+		if e.ComplexityRoot.ProjectMove.CreatedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.CreatedAt(childComplexity), true
+	case "ProjectMove.endedAt":
+		if e.ComplexityRoot.ProjectMove.EndedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.EndedAt(childComplexity), true
+	case "ProjectMove.from":
+		if e.ComplexityRoot.ProjectMove.From == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.From(childComplexity), true
+	case "ProjectMove.project":
+		if e.ComplexityRoot.ProjectMove.Project == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.Project(childComplexity), true
+	case "ProjectMove.replicas":
+		if e.ComplexityRoot.ProjectMove.Replicas == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.Replicas(childComplexity), true
+	case "ProjectMove.status":
+		if e.ComplexityRoot.ProjectMove.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.Status(childComplexity), true
+	case "ProjectMove.statusReason":
+		if e.ComplexityRoot.ProjectMove.StatusReason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.StatusReason(childComplexity), true
+	case "ProjectMove.stoppedAt":
+		if e.ComplexityRoot.ProjectMove.StoppedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.StoppedAt(childComplexity), true
+	case "ProjectMove.stoppingAt":
+		if e.ComplexityRoot.ProjectMove.StoppingAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.StoppingAt(childComplexity), true
+	case "ProjectMove.switchedAt":
+		if e.ComplexityRoot.ProjectMove.SwitchedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.SwitchedAt(childComplexity), true
+	case "ProjectMove.to":
+		if e.ComplexityRoot.ProjectMove.To == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.To(childComplexity), true
+	case "ProjectMove.transferred":
+		if e.ComplexityRoot.ProjectMove.Transferred == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.Transferred(childComplexity), true
+	case "ProjectMove.volumes":
+		if e.ComplexityRoot.ProjectMove.Volumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.Volumes(childComplexity), true
+	case "ProjectMove.warnings":
+		if e.ComplexityRoot.ProjectMove.Warnings == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMove.Warnings(childComplexity), true
+
+	case "ProjectMoveChange.actor":
+		if e.ComplexityRoot.ProjectMoveChange.Actor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMoveChange.Actor(childComplexity), true
+	case "ProjectMoveChange.actorAddr":
+		if e.ComplexityRoot.ProjectMoveChange.ActorAddr == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMoveChange.ActorAddr(childComplexity), true
+	case "ProjectMoveChange.actorKey":
+		if e.ComplexityRoot.ProjectMoveChange.ActorKey == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMoveChange.ActorKey(childComplexity), true
+	case "ProjectMoveChange.at":
+		if e.ComplexityRoot.ProjectMoveChange.At == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMoveChange.At(childComplexity), true
+	case "ProjectMoveChange.cursor":
+		if e.ComplexityRoot.ProjectMoveChange.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMoveChange.Cursor(childComplexity), true
+	case "ProjectMoveChange.left":
+		if e.ComplexityRoot.ProjectMoveChange.Left == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMoveChange.Left(childComplexity), true
+	case "ProjectMoveChange.move":
+		if e.ComplexityRoot.ProjectMoveChange.Move == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMoveChange.Move(childComplexity), true
+	case "ProjectMoveChange.kind":
+		if e.ComplexityRoot.ProjectMoveChange.ObjectKind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMoveChange.ObjectKind(childComplexity), true
+	case "ProjectMoveChange.previousStatus":
+		if e.ComplexityRoot.ProjectMoveChange.PreviousStatus == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMoveChange.PreviousStatus(childComplexity), true
+	case "ProjectMoveChange.reason":
+		if e.ComplexityRoot.ProjectMoveChange.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMoveChange.Reason(childComplexity), true
+	case "ProjectMoveChange.revision":
+		if e.ComplexityRoot.ProjectMoveChange.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMoveChange.Revision(childComplexity), true
+	case "ProjectMoveChange.status":
+		if e.ComplexityRoot.ProjectMoveChange.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMoveChange.Status(childComplexity), true
+	case "ProjectMoveChange.type":
+		if e.ComplexityRoot.ProjectMoveChange.Type == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectMoveChange.Type(childComplexity), true
+
 	case "ProjectNetwork.apps":
 		if e.ComplexityRoot.ProjectNetwork.Apps == nil {
 			break
@@ -6924,6 +8334,98 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ProjectNetwork.Name(childComplexity), true
+
+	case "ProjectPlan.apps":
+		if e.ComplexityRoot.ProjectPlan.Apps == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectPlan.Apps(childComplexity), true
+	case "ProjectPlan.baseVersion":
+		if e.ComplexityRoot.ProjectPlan.BaseVersion == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectPlan.BaseVersion(childComplexity), true
+	case "ProjectPlan.changed":
+		if e.ComplexityRoot.ProjectPlan.Changed == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectPlan.Changed(childComplexity), true
+	case "ProjectPlan.closes":
+		if e.ComplexityRoot.ProjectPlan.Closes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectPlan.Closes(childComplexity), true
+	case "ProjectPlan.rollbackOf":
+		if e.ComplexityRoot.ProjectPlan.RollbackOf == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectPlan.RollbackOf(childComplexity), true
+	case "ProjectPlan.takesOver":
+		if e.ComplexityRoot.ProjectPlan.TakesOver == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectPlan.TakesOver(childComplexity), true
+	case "ProjectPlan.version":
+		if e.ComplexityRoot.ProjectPlan.Version == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectPlan.Version(childComplexity), true
+	case "ProjectPlan.volumes":
+		if e.ComplexityRoot.ProjectPlan.Volumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectPlan.Volumes(childComplexity), true
+	case "ProjectPlan.warnings":
+		if e.ComplexityRoot.ProjectPlan.Warnings == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectPlan.Warnings(childComplexity), true
+
+	case "ProjectVersion.actor":
+		if e.ComplexityRoot.ProjectVersion.Actor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectVersion.Actor(childComplexity), true
+	case "ProjectVersion.apps":
+		if e.ComplexityRoot.ProjectVersion.Apps == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectVersion.Apps(childComplexity), true
+	case "ProjectVersion.completed":
+		if e.ComplexityRoot.ProjectVersion.Completed == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectVersion.Completed(childComplexity), true
+	case "ProjectVersion.createdAt":
+		if e.ComplexityRoot.ProjectVersion.CreatedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectVersion.CreatedAt(childComplexity), true
+	case "ProjectVersion.number":
+		if e.ComplexityRoot.ProjectVersion.Number == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectVersion.Number(childComplexity), true
+	case "ProjectVersion.rollbackOf":
+		if e.ComplexityRoot.ProjectVersion.RollbackOf == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectVersion.RollbackOf(childComplexity), true
 
 	case "PruneImagesPayload.images":
 		if e.ComplexityRoot.PruneImagesPayload.Images == nil {
@@ -7003,6 +8505,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Apps(childComplexity, args["filter"].(*model.AppFilter), args["first"].(*int), args["after"].(*string)), true
+	case "Query.assignedSecret":
+		if e.ComplexityRoot.Query.AssignedSecret == nil {
+			break
+		}
+
+		args, err := ec.field_Query_assignedSecret_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.AssignedSecret(childComplexity, args["uid"].(string), args["incarnation"].(int64), args["secret"].(string)), true
 	case "Query.assignments":
 		if e.ComplexityRoot.Query.Assignments == nil {
 			break
@@ -7059,6 +8572,50 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Difference(childComplexity, args["from"].(model.Moment), args["to"].(*model.Moment), args["first"].(*int), args["after"].(*string)), true
+	case "Query.fillConflicts":
+		if e.ComplexityRoot.Query.FillConflicts == nil {
+			break
+		}
+
+		args, err := ec.field_Query_fillConflicts_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.FillConflicts(childComplexity, args["input"].(model.FillCheck)), true
+	case "Query.fillManifest":
+		if e.ComplexityRoot.Query.FillManifest == nil {
+			break
+		}
+
+		args, err := ec.field_Query_fillManifest_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.FillManifest(childComplexity, args["volume"].(string)), true
+	case "Query.hostCertificates":
+		if e.ComplexityRoot.Query.HostCertificates == nil {
+			break
+		}
+
+		args, err := ec.field_Query_hostCertificates_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.HostCertificates(childComplexity, args["first"].(*int), args["after"].(*string)), true
+	case "Query.hosts":
+		if e.ComplexityRoot.Query.Hosts == nil {
+			break
+		}
+
+		args, err := ec.field_Query_hosts_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.Hosts(childComplexity, args["first"].(*int), args["after"].(*string)), true
 	case "Query.image":
 		if e.ComplexityRoot.Query.Image == nil {
 			break
@@ -7092,6 +8649,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Images(childComplexity, args["first"].(*int), args["after"].(*string)), true
+	case "Query.ingress":
+		if e.ComplexityRoot.Query.Ingress == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Query.Ingress(childComplexity), true
 	case "Query.instance":
 		if e.ComplexityRoot.Query.Instance == nil {
 			break
@@ -7193,6 +8756,50 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.PlanDrain(childComplexity, args["id"].(string)), true
+	case "Query.planProject":
+		if e.ComplexityRoot.Query.PlanProject == nil {
+			break
+		}
+
+		args, err := ec.field_Query_planProject_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.PlanProject(childComplexity, args["input"].(model.ApplyProjectInput), args["image"].(model.PlanImage)), true
+	case "Query.planProjectMove":
+		if e.ComplexityRoot.Query.PlanProjectMove == nil {
+			break
+		}
+
+		args, err := ec.field_Query_planProjectMove_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.PlanProjectMove(childComplexity, args["input"].(model.MoveProjectInput)), true
+	case "Query.planProjectRemoval":
+		if e.ComplexityRoot.Query.PlanProjectRemoval == nil {
+			break
+		}
+
+		args, err := ec.field_Query_planProjectRemoval_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.PlanProjectRemoval(childComplexity, args["input"].(model.RemoveProjectInput)), true
+	case "Query.planProjectRollback":
+		if e.ComplexityRoot.Query.PlanProjectRollback == nil {
+			break
+		}
+
+		args, err := ec.field_Query_planProjectRollback_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.PlanProjectRollback(childComplexity, args["input"].(model.RollbackProjectInput)), true
 	case "Query.project":
 		if e.ComplexityRoot.Query.Project == nil {
 			break
@@ -7204,6 +8811,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Project(childComplexity, args["name"].(string)), true
+	case "Query.projectMove":
+		if e.ComplexityRoot.Query.ProjectMove == nil {
+			break
+		}
+
+		args, err := ec.field_Query_projectMove_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.ProjectMove(childComplexity, args["name"].(string)), true
 	case "Query.projects":
 		if e.ComplexityRoot.Query.Projects == nil {
 			break
@@ -7226,6 +8844,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Reach(childComplexity, args["from"].(string), args["to"].(string)), true
+	case "Query.reachUrl":
+		if e.ComplexityRoot.Query.ReachURL == nil {
+			break
+		}
+
+		args, err := ec.field_Query_reachUrl_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.ReachURL(childComplexity, args["url"].(string)), true
 	case "Query.registrations":
 		if e.ComplexityRoot.Query.Registrations == nil {
 			break
@@ -7437,6 +9066,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.RecoverAppPayload.Warnings(childComplexity), true
+
+	case "RecoverProjectPayload.apps":
+		if e.ComplexityRoot.RecoverProjectPayload.Apps == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RecoverProjectPayload.Apps(childComplexity), true
+	case "RecoverProjectPayload.jobs":
+		if e.ComplexityRoot.RecoverProjectPayload.Jobs == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RecoverProjectPayload.Jobs(childComplexity), true
+	case "RecoverProjectPayload.revision":
+		if e.ComplexityRoot.RecoverProjectPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RecoverProjectPayload.Revision(childComplexity), true
+	case "RecoverProjectPayload.warnings":
+		if e.ComplexityRoot.RecoverProjectPayload.Warnings == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RecoverProjectPayload.Warnings(childComplexity), true
 
 	case "Refusal.have":
 		if e.ComplexityRoot.Refusal.Have == nil {
@@ -8124,6 +9778,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RemoveAppPayload.Revision(childComplexity), true
 
+	case "RemoveHostCertificatePayload.certificate":
+		if e.ComplexityRoot.RemoveHostCertificatePayload.Certificate == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RemoveHostCertificatePayload.Certificate(childComplexity), true
+	case "RemoveHostCertificatePayload.revision":
+		if e.ComplexityRoot.RemoveHostCertificatePayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RemoveHostCertificatePayload.Revision(childComplexity), true
+
 	case "RemoveImagePayload.image":
 		if e.ComplexityRoot.RemoveImagePayload.Image == nil {
 			break
@@ -8155,6 +9822,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.RemoveNodePayload.Revision(childComplexity), true
+
+	case "RemoveProjectPayload.plan":
+		if e.ComplexityRoot.RemoveProjectPayload.Plan == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RemoveProjectPayload.Plan(childComplexity), true
+	case "RemoveProjectPayload.revision":
+		if e.ComplexityRoot.RemoveProjectPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RemoveProjectPayload.Revision(childComplexity), true
 
 	case "RemoveServerPayload.revision":
 		if e.ComplexityRoot.RemoveServerPayload.Revision == nil {
@@ -8202,6 +9882,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RenewCertificatePayload.Certificate(childComplexity), true
 
+	case "RenewHostCertificatePayload.certificate":
+		if e.ComplexityRoot.RenewHostCertificatePayload.Certificate == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RenewHostCertificatePayload.Certificate(childComplexity), true
+	case "RenewHostCertificatePayload.revision":
+		if e.ComplexityRoot.RenewHostCertificatePayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RenewHostCertificatePayload.Revision(childComplexity), true
+
 	case "Replica.appId":
 		if e.ComplexityRoot.Replica.AppID == nil {
 			break
@@ -8234,6 +9927,13 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.ReportCheckPayload.Service(childComplexity), true
 
+	case "ReportIngressPayload.revision":
+		if e.ComplexityRoot.ReportIngressPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReportIngressPayload.Revision(childComplexity), true
+
 	case "ReportInstancesPayload.remove":
 		if e.ComplexityRoot.ReportInstancesPayload.Remove == nil {
 			break
@@ -8246,6 +9946,37 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ReportInstancesPayload.Revision(childComplexity), true
+
+	case "RequestStats.clientErrors":
+		if e.ComplexityRoot.RequestStats.ClientErrors == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RequestStats.ClientErrors(childComplexity), true
+	case "RequestStats.count":
+		if e.ComplexityRoot.RequestStats.Count == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RequestStats.Count(childComplexity), true
+	case "RequestStats.medianMs":
+		if e.ComplexityRoot.RequestStats.MedianMs == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RequestStats.MedianMs(childComplexity), true
+	case "RequestStats.p99Ms":
+		if e.ComplexityRoot.RequestStats.P99Ms == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RequestStats.P99Ms(childComplexity), true
+	case "RequestStats.serverErrors":
+		if e.ComplexityRoot.RequestStats.ServerErrors == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RequestStats.ServerErrors(childComplexity), true
 
 	case "Reservation.cpuPercent":
 		if e.ComplexityRoot.Reservation.CPUPercent == nil {
@@ -8450,6 +10181,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RollbackAppPayload.Warnings(childComplexity), true
 
+	case "RollbackProjectPayload.plan":
+		if e.ComplexityRoot.RollbackProjectPayload.Plan == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RollbackProjectPayload.Plan(childComplexity), true
+	case "RollbackProjectPayload.revision":
+		if e.ComplexityRoot.RollbackProjectPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RollbackProjectPayload.Revision(childComplexity), true
+
 	case "Rollout.deadline":
 		if e.ComplexityRoot.Rollout.Deadline == nil {
 			break
@@ -8561,6 +10305,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Runtime.Init(childComplexity), true
+	case "Runtime.internal":
+		if e.ComplexityRoot.Runtime.Internal == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.Internal(childComplexity), true
 	case "Runtime.mountFiles":
 		if e.ComplexityRoot.Runtime.MountFiles == nil {
 			break
@@ -8597,6 +10347,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Runtime.ReadOnly(childComplexity), true
+	case "Runtime.secrets":
+		if e.ComplexityRoot.Runtime.Secrets == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.Secrets(childComplexity), true
 	case "Runtime.shmSizeMb":
 		if e.ComplexityRoot.Runtime.ShmSizeMB == nil {
 			break
@@ -8633,6 +10389,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Runtime.Ulimits(childComplexity), true
+	case "Runtime.volumeFills":
+		if e.ComplexityRoot.Runtime.VolumeFills == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.VolumeFills(childComplexity), true
 
 	case "ScaleAppPayload.app":
 		if e.ComplexityRoot.ScaleAppPayload.App == nil {
@@ -8684,6 +10446,37 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ScheduleVolumeBackupsPayload.Revision(childComplexity), true
+
+	case "SecretMount.gid":
+		if e.ComplexityRoot.SecretMount.GID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretMount.GID(childComplexity), true
+	case "SecretMount.id":
+		if e.ComplexityRoot.SecretMount.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretMount.ID(childComplexity), true
+	case "SecretMount.mode":
+		if e.ComplexityRoot.SecretMount.Mode == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretMount.Mode(childComplexity), true
+	case "SecretMount.path":
+		if e.ComplexityRoot.SecretMount.Path == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretMount.Path(childComplexity), true
+	case "SecretMount.uid":
+		if e.ComplexityRoot.SecretMount.UID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretMount.UID(childComplexity), true
 
 	case "Server.address":
 		if e.ComplexityRoot.Server.Address == nil {
@@ -9357,6 +11150,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.ServiceEdge.Node(childComplexity), true
 
+	case "SetConsoleHostPayload.host":
+		if e.ComplexityRoot.SetConsoleHostPayload.Host == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SetConsoleHostPayload.Host(childComplexity), true
+	case "SetConsoleHostPayload.revision":
+		if e.ComplexityRoot.SetConsoleHostPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SetConsoleHostPayload.Revision(childComplexity), true
+
 	case "SetVolumeBackupKeyPayload.key":
 		if e.ComplexityRoot.SetVolumeBackupKeyPayload.Key == nil {
 			break
@@ -9672,6 +11478,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Subscription.HealthChanges(childComplexity, args["since"].(*model.Cursor), args["initial"].(*bool), args["filter"].(*model.HealthFilter)), true
+	case "Subscription.hostChanges":
+		if e.ComplexityRoot.Subscription.HostChanges == nil {
+			break
+		}
+
+		args, err := ec.field_Subscription_hostChanges_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Subscription.HostChanges(childComplexity, args["since"].(*model.Cursor), args["initial"].(*bool)), true
 	case "Subscription.instanceChanges":
 		if e.ComplexityRoot.Subscription.InstanceChanges == nil {
 			break
@@ -9727,6 +11544,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Subscription.ProjectChanges(childComplexity, args["since"].(*model.Cursor), args["initial"].(*bool)), true
+	case "Subscription.projectMoveChanges":
+		if e.ComplexityRoot.Subscription.ProjectMoveChanges == nil {
+			break
+		}
+
+		args, err := ec.field_Subscription_projectMoveChanges_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Subscription.ProjectMoveChanges(childComplexity, args["since"].(*model.Cursor), args["initial"].(*bool)), true
 	case "Subscription.registrationChanges":
 		if e.ComplexityRoot.Subscription.RegistrationChanges == nil {
 			break
@@ -9738,6 +11566,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Subscription.RegistrationChanges(childComplexity, args["since"].(*model.Cursor), args["initial"].(*bool), args["filter"].(*model.RegistrationFilter)), true
+	case "Subscription.routes":
+		if e.ComplexityRoot.Subscription.Routes == nil {
+			break
+		}
+
+		args, err := ec.field_Subscription_routes_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Subscription.Routes(childComplexity, args["uid"].(string), args["incarnation"].(int64)), true
 	case "Subscription.serviceChanges":
 		if e.ComplexityRoot.Subscription.ServiceChanges == nil {
 			break
@@ -10115,6 +11954,25 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.VerifyVolumeBackupPayload.Revision(childComplexity), true
 
+	case "VersionApp.name":
+		if e.ComplexityRoot.VersionApp.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VersionApp.Name(childComplexity), true
+	case "VersionApp.release":
+		if e.ComplexityRoot.VersionApp.Release == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VersionApp.Release(childComplexity), true
+	case "VersionApp.replicas":
+		if e.ComplexityRoot.VersionApp.Replicas == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VersionApp.Replicas(childComplexity), true
+
 	case "Volume.apps":
 		if e.ComplexityRoot.Volume.Apps == nil {
 			break
@@ -10264,6 +12122,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.VolumeEdge.Node(childComplexity), true
 
+	case "VolumeFill.ids":
+		if e.ComplexityRoot.VolumeFill.IDs == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeFill.IDs(childComplexity), true
+	case "VolumeFill.volume":
+		if e.ComplexityRoot.VolumeFill.Volume == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeFill.Volume(childComplexity), true
+
 	case "VolumeJob.appId":
 		if e.ComplexityRoot.VolumeJob.AppID == nil {
 			break
@@ -10369,6 +12240,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.VolumeJobEdge.Node(childComplexity), true
 
+	case "VolumeMount.createHostPath":
+		if e.ComplexityRoot.VolumeMount.CreateHostPath == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeMount.CreateHostPath(childComplexity), true
 	case "VolumeMount.hostPath":
 		if e.ComplexityRoot.VolumeMount.HostPath == nil {
 			break
@@ -10381,6 +12258,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.VolumeMount.Name(childComplexity), true
+	case "VolumeMount.noCopy":
+		if e.ComplexityRoot.VolumeMount.NoCopy == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeMount.NoCopy(childComplexity), true
 	case "VolumeMount.path":
 		if e.ComplexityRoot.VolumeMount.Path == nil {
 			break
@@ -10399,6 +12282,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.VolumeMount.Subpath(childComplexity), true
+	case "VolumeMount.tmpfs":
+		if e.ComplexityRoot.VolumeMount.Tmpfs == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeMount.Tmpfs(childComplexity), true
 
 	case "VolumeRecord.app":
 		if e.ComplexityRoot.VolumeRecord.App == nil {
@@ -10505,6 +12394,18 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.VolumeRecordEdge.Node(childComplexity), true
 
+	case "VolumeTask.hooks":
+		if e.ComplexityRoot.VolumeTask.Hooks == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeTask.Hooks(childComplexity), true
+	case "VolumeTask.images":
+		if e.ComplexityRoot.VolumeTask.Images == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeTask.Images(childComplexity), true
 	case "VolumeTask.job":
 		if e.ComplexityRoot.VolumeTask.Job == nil {
 			break
@@ -10690,13 +12591,18 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 	inputUnmarshalers := func() *graphql.InputUnmarshalerIndex {
 		return graphql.NewInputUnmarshalerIndex(
 			graphql.NewInputUnmarshaler("AcceptVolumeInput", ec.unmarshalInputAcceptVolumeInput),
+			graphql.NewInputUnmarshaler("AddHostCertificateInput", ec.unmarshalInputAddHostCertificateInput),
 			graphql.NewInputUnmarshaler("AdoptInstanceInput", ec.unmarshalInputAdoptInstanceInput),
 			graphql.NewInputUnmarshaler("AllowProjectInput", ec.unmarshalInputAllowProjectInput),
 			graphql.NewInputUnmarshaler("AnswerAgentRequestInput", ec.unmarshalInputAnswerAgentRequestInput),
 			graphql.NewInputUnmarshaler("AppFilter", ec.unmarshalInputAppFilter),
 			graphql.NewInputUnmarshaler("AppLogAnswerInput", ec.unmarshalInputAppLogAnswerInput),
+			graphql.NewInputUnmarshaler("ApplyProjectInput", ec.unmarshalInputApplyProjectInput),
 			graphql.NewInputUnmarshaler("AuditFilter", ec.unmarshalInputAuditFilter),
+			graphql.NewInputUnmarshaler("BackUpProjectInput", ec.unmarshalInputBackUpProjectInput),
 			graphql.NewInputUnmarshaler("BackUpVolumeInput", ec.unmarshalInputBackUpVolumeInput),
+			graphql.NewInputUnmarshaler("BindInput", ec.unmarshalInputBindInput),
+			graphql.NewInputUnmarshaler("CancelProjectMoveInput", ec.unmarshalInputCancelProjectMoveInput),
 			graphql.NewInputUnmarshaler("CancelVolumeJobInput", ec.unmarshalInputCancelVolumeJobInput),
 			graphql.NewInputUnmarshaler("CheckInput", ec.unmarshalInputCheckInput),
 			graphql.NewInputUnmarshaler("CheckResultInput", ec.unmarshalInputCheckResultInput),
@@ -10705,14 +12611,19 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("CreateAccessKeyInput", ec.unmarshalInputCreateAccessKeyInput),
 			graphql.NewInputUnmarshaler("CreateJoinTokenInput", ec.unmarshalInputCreateJoinTokenInput),
 			graphql.NewInputUnmarshaler("CreateSignInInput", ec.unmarshalInputCreateSignInInput),
+			graphql.NewInputUnmarshaler("CreateVolumeInput", ec.unmarshalInputCreateVolumeInput),
+			graphql.NewInputUnmarshaler("DependencyInput", ec.unmarshalInputDependencyInput),
 			graphql.NewInputUnmarshaler("DeployAppInput", ec.unmarshalInputDeployAppInput),
 			graphql.NewInputUnmarshaler("DeployServiceInput", ec.unmarshalInputDeployServiceInput),
 			graphql.NewInputUnmarshaler("DeregisterInput", ec.unmarshalInputDeregisterInput),
 			graphql.NewInputUnmarshaler("DrainNodeInput", ec.unmarshalInputDrainNodeInput),
 			graphql.NewInputUnmarshaler("FileMountInput", ec.unmarshalInputFileMountInput),
+			graphql.NewInputUnmarshaler("FillCheckInput", ec.unmarshalInputFillCheckInput),
+			graphql.NewInputUnmarshaler("FillFileInput", ec.unmarshalInputFillFileInput),
 			graphql.NewInputUnmarshaler("ForgetNodeInput", ec.unmarshalInputForgetNodeInput),
 			graphql.NewInputUnmarshaler("HealthFilter", ec.unmarshalInputHealthFilter),
 			graphql.NewInputUnmarshaler("HeartbeatInput", ec.unmarshalInputHeartbeatInput),
+			graphql.NewInputUnmarshaler("HostInput", ec.unmarshalInputHostInput),
 			graphql.NewInputUnmarshaler("InstanceFilter", ec.unmarshalInputInstanceFilter),
 			graphql.NewInputUnmarshaler("InstanceReportInput", ec.unmarshalInputInstanceReportInput),
 			graphql.NewInputUnmarshaler("JoinNodeInput", ec.unmarshalInputJoinNodeInput),
@@ -10726,15 +12637,18 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("LogoutRegistryInput", ec.unmarshalInputLogoutRegistryInput),
 			graphql.NewInputUnmarshaler("MachineUsageInput", ec.unmarshalInputMachineUsageInput),
 			graphql.NewInputUnmarshaler("Moment", ec.unmarshalInputMoment),
+			graphql.NewInputUnmarshaler("MoveProjectInput", ec.unmarshalInputMoveProjectInput),
 			graphql.NewInputUnmarshaler("NodeConditionInput", ec.unmarshalInputNodeConditionInput),
 			graphql.NewInputUnmarshaler("NodeFilter", ec.unmarshalInputNodeFilter),
 			graphql.NewInputUnmarshaler("OpenProjectInput", ec.unmarshalInputOpenProjectInput),
 			graphql.NewInputUnmarshaler("PauseRolloutInput", ec.unmarshalInputPauseRolloutInput),
 			graphql.NewInputUnmarshaler("PortMappingInput", ec.unmarshalInputPortMappingInput),
+			graphql.NewInputUnmarshaler("ProjectAppInput", ec.unmarshalInputProjectAppInput),
 			graphql.NewInputUnmarshaler("PruneImagesInput", ec.unmarshalInputPruneImagesInput),
 			graphql.NewInputUnmarshaler("PublishInput", ec.unmarshalInputPublishInput),
 			graphql.NewInputUnmarshaler("PullImageInput", ec.unmarshalInputPullImageInput),
 			graphql.NewInputUnmarshaler("RecoverAppInput", ec.unmarshalInputRecoverAppInput),
+			graphql.NewInputUnmarshaler("RecoverProjectInput", ec.unmarshalInputRecoverProjectInput),
 			graphql.NewInputUnmarshaler("RegisterInput", ec.unmarshalInputRegisterInput),
 			graphql.NewInputUnmarshaler("RegisterNodeInput", ec.unmarshalInputRegisterNodeInput),
 			graphql.NewInputUnmarshaler("RegisterServiceInput", ec.unmarshalInputRegisterServiceInput),
@@ -10742,14 +12656,19 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("RegistrationSpecInput", ec.unmarshalInputRegistrationSpecInput),
 			graphql.NewInputUnmarshaler("ReleaseBrakeInput", ec.unmarshalInputReleaseBrakeInput),
 			graphql.NewInputUnmarshaler("RemoveAppInput", ec.unmarshalInputRemoveAppInput),
+			graphql.NewInputUnmarshaler("RemoveHostCertificateInput", ec.unmarshalInputRemoveHostCertificateInput),
 			graphql.NewInputUnmarshaler("RemoveImageInput", ec.unmarshalInputRemoveImageInput),
 			graphql.NewInputUnmarshaler("RemoveNodeInput", ec.unmarshalInputRemoveNodeInput),
+			graphql.NewInputUnmarshaler("RemoveProjectInput", ec.unmarshalInputRemoveProjectInput),
 			graphql.NewInputUnmarshaler("RemoveServerInput", ec.unmarshalInputRemoveServerInput),
 			graphql.NewInputUnmarshaler("RemoveServiceInput", ec.unmarshalInputRemoveServiceInput),
 			graphql.NewInputUnmarshaler("RemoveVolumeInput", ec.unmarshalInputRemoveVolumeInput),
 			graphql.NewInputUnmarshaler("RenewCertificateInput", ec.unmarshalInputRenewCertificateInput),
+			graphql.NewInputUnmarshaler("RenewHostCertificateInput", ec.unmarshalInputRenewHostCertificateInput),
 			graphql.NewInputUnmarshaler("ReportCheckInput", ec.unmarshalInputReportCheckInput),
+			graphql.NewInputUnmarshaler("ReportIngressInput", ec.unmarshalInputReportIngressInput),
 			graphql.NewInputUnmarshaler("ReportInstancesInput", ec.unmarshalInputReportInstancesInput),
+			graphql.NewInputUnmarshaler("RequestCountInput", ec.unmarshalInputRequestCountInput),
 			graphql.NewInputUnmarshaler("RestartAppInput", ec.unmarshalInputRestartAppInput),
 			graphql.NewInputUnmarshaler("RestartInstanceInput", ec.unmarshalInputRestartInstanceInput),
 			graphql.NewInputUnmarshaler("RestartPolicyInput", ec.unmarshalInputRestartPolicyInput),
@@ -10760,14 +12679,17 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("RevokeAccessKeyInput", ec.unmarshalInputRevokeAccessKeyInput),
 			graphql.NewInputUnmarshaler("RevokeJoinTokenInput", ec.unmarshalInputRevokeJoinTokenInput),
 			graphql.NewInputUnmarshaler("RollbackAppInput", ec.unmarshalInputRollbackAppInput),
+			graphql.NewInputUnmarshaler("RollbackProjectInput", ec.unmarshalInputRollbackProjectInput),
 			graphql.NewInputUnmarshaler("RotateAccessKeyInput", ec.unmarshalInputRotateAccessKeyInput),
 			graphql.NewInputUnmarshaler("RotateCertificateAuthorityInput", ec.unmarshalInputRotateCertificateAuthorityInput),
 			graphql.NewInputUnmarshaler("RuntimeInput", ec.unmarshalInputRuntimeInput),
 			graphql.NewInputUnmarshaler("ScaleAppInput", ec.unmarshalInputScaleAppInput),
 			graphql.NewInputUnmarshaler("ScanVolumeBackupsInput", ec.unmarshalInputScanVolumeBackupsInput),
 			graphql.NewInputUnmarshaler("ScheduleVolumeBackupsInput", ec.unmarshalInputScheduleVolumeBackupsInput),
+			graphql.NewInputUnmarshaler("SecretMountInput", ec.unmarshalInputSecretMountInput),
 			graphql.NewInputUnmarshaler("ServiceFilter", ec.unmarshalInputServiceFilter),
 			graphql.NewInputUnmarshaler("ServiceReportInput", ec.unmarshalInputServiceReportInput),
+			graphql.NewInputUnmarshaler("SetConsoleHostInput", ec.unmarshalInputSetConsoleHostInput),
 			graphql.NewInputUnmarshaler("SetVolumeBackupKeyInput", ec.unmarshalInputSetVolumeBackupKeyInput),
 			graphql.NewInputUnmarshaler("StartAppInput", ec.unmarshalInputStartAppInput),
 			graphql.NewInputUnmarshaler("StartInstanceInput", ec.unmarshalInputStartInstanceInput),
@@ -10783,6 +12705,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("VerifyVolumeBackupInput", ec.unmarshalInputVerifyVolumeBackupInput),
 			graphql.NewInputUnmarshaler("VolumeBackupInput", ec.unmarshalInputVolumeBackupInput),
 			graphql.NewInputUnmarshaler("VolumeDirectoryInput", ec.unmarshalInputVolumeDirectoryInput),
+			graphql.NewInputUnmarshaler("VolumeFillInput", ec.unmarshalInputVolumeFillInput),
 			graphql.NewInputUnmarshaler("VolumeMountInput", ec.unmarshalInputVolumeMountInput),
 			graphql.NewInputUnmarshaler("VolumeResultInput", ec.unmarshalInputVolumeResultInput),
 			graphql.NewInputUnmarshaler("VolumeTaskResultInput", ec.unmarshalInputVolumeTaskResultInput),
@@ -11022,6 +12945,66 @@ type Query {
     name: String!
   ): Project @auth(requires: VIEWER)
 
+  "Returns the newest move of a project, or null. One that has ended is retained as long as terminated instances."
+  projectMove(
+    "The project."
+    name: String!
+  ): ProjectMove @auth(requires: VIEWER)
+
+  "Returns what ` + "`" + `moveProject` + "`" + ` would move, or its error. It changes nothing."
+  planProjectMove(
+    "The project."
+    input: MoveProjectInput!
+  ): ProjectMove @auth(requires: OPERATOR)
+
+  "Lists the hosts of all apps and of the console, sorted by name and path."
+  hosts(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): HostConnection @auth(requires: VIEWER)
+
+  "Lists the certificates of hosts, sorted by name. No query returns their keys."
+  hostCertificates(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): HostCertificateConnection @auth(requires: VIEWER)
+
+  "Returns the nodes that answer for hosts, and where certificates come from."
+  ingress: Ingress @auth(requires: VIEWER)
+
+  """
+  Follows a URL through DNS, certificate, ingress, route, replica and check, to the first broken link. The server
+  resolves and contacts only the names of hosts.
+  """
+  reachUrl(
+    "A URL such as ` + "`" + `https://shop.example/cart` + "`" + `."
+    url: String!
+  ): Reach @auth(requires: VIEWER)
+
+  "Returns what ` + "`" + `applyProject` + "`" + ` would do, or its error. It needs neither uploads nor consents."
+  planProject(
+    "The input of ` + "`" + `applyProject` + "`" + `."
+    input: ApplyProjectInput!
+    "Where the plan gets the images."
+    image: PlanImage! = INSPECT_MISSING
+  ): ProjectPlan @auth(requires: OPERATOR)
+
+  "Returns what ` + "`" + `rollbackProject` + "`" + ` would do, or its error."
+  planProjectRollback(
+    "The input of ` + "`" + `rollbackProject` + "`" + `."
+    input: RollbackProjectInput!
+  ): ProjectPlan @auth(requires: OPERATOR)
+
+  "Returns what ` + "`" + `removeProject` + "`" + ` would do, or its error."
+  planProjectRemoval(
+    "The input of ` + "`" + `removeProject` + "`" + `."
+    input: RemoveProjectInput!
+  ): ProjectPlan @auth(requires: OPERATOR)
+
   "Lists projects, sorted by name."
   projects(
     "The maximum number of results, from 1 to 100; 20 by default."
@@ -11230,6 +13213,31 @@ type Query {
     after: String
   ): AuditConnection @auth(requires: ADMIN)
 
+  "Returns the manifest with which an app fills a volume; empty if there is none, or if the server has lost a part."
+  fillManifest(
+    "The name of the volume."
+    volume: String!
+  ): Bytes @auth(requires: OPERATOR)
+
+  """
+  Returns the paths of the files that a fill would not write, because they have changed both in the volume and since the
+  last fill. Fails with UNAVAILABLE if the node of the volume does not answer.
+  """
+  fillConflicts(
+    "The volume and the files."
+    input: FillCheckInput!
+  ): [String!] @auth(requires: OPERATOR)
+
+  "For agents: returns the value of a secret that an instance on the node mounts."
+  assignedSecret(
+    "The uid of the node."
+    uid: ID!
+    "The incarnation that the agent registered with."
+    incarnation: Int64!
+    "The id of the value."
+    secret: String!
+  ): Bytes @auth(requires: NODE)
+
   "For agents: returns everything that a node has to run."
   assignments(
     "The uid of the node."
@@ -11429,6 +13437,58 @@ type Mutation {
     input: CloseProjectInput!
   ): CloseProjectPayload @auth(requires: OPERATOR)
 
+  "Stores a certificate of your own. Each host that it covers uses it. It replaces one with the same first name."
+  addHostCertificate(
+    "The certificate and its key."
+    input: AddHostCertificateInput!
+  ): AddHostCertificatePayload @auth(requires: OPERATOR)
+
+  "Deletes a certificate and its key. Hosts that used it get another one."
+  removeHostCertificate(
+    "The certificate."
+    input: RemoveHostCertificateInput!
+  ): RemoveHostCertificatePayload @auth(requires: OPERATOR)
+
+  "Orders a certificate now, with a new key. LIMIT: too many orders have failed, or the authority has asked to wait."
+  renewHostCertificate(
+    "The certificate."
+    input: RenewHostCertificateInput!
+  ): RenewHostCertificatePayload @auth(requires: OPERATOR)
+
+  "Serves console and API under a host name, or ends that. CONFLICT: the server runs without access keys."
+  setConsoleHost(
+    "The name."
+    input: SetConsoleHostInput!
+  ): SetConsoleHostPayload @auth(requires: ADMIN)
+
+  "For agents: reports the state of a node's ingress, and counts of its requests."
+  reportIngress(
+    "The report."
+    input: ReportIngressInput!
+  ): ReportIngressPayload @auth(requires: NODE)
+
+  """
+  Deploys all apps of a project in one commit, or none. The server then rolls them out in the order of their
+  dependencies; follow it with ` + "`" + `projectChanges` + "`" + `. NO_CAPACITY: an app fits on no node. CONFLICT: a consent is missing,
+  or the project no longer has ` + "`" + `baseVersion` + "`" + `.
+  """
+  applyProject(
+    "The project and its apps."
+    input: ApplyProjectInput!
+  ): ApplyProjectPayload @auth(requires: OPERATOR)
+
+  "Restores an earlier version as a new one. Apps that were added since are removed, and removed ones return."
+  rollbackProject(
+    "The project and the version."
+    input: RollbackProjectInput!
+  ): RollbackProjectPayload @auth(requires: OPERATOR)
+
+  "Removes the apps that were applied with a project, dependents first, and its versions. Its other apps stay."
+  removeProject(
+    "The project."
+    input: RemoveProjectInput!
+  ): RemoveProjectPayload @auth(requires: OPERATOR)
+
   "Lets every instance connect to a project again. It retains ` + "`" + `allowed` + "`" + `."
   openProject(
     "The project."
@@ -11557,6 +13617,33 @@ type Mutation {
     input: LogoutRegistryInput!
   ): LogoutRegistryPayload @auth(requires: OPERATOR)
 
+  "Backs up all volumes of a project. Those on one node are of one moment, except for apps that allow no pause."
+  backUpProject(
+    "The project."
+    input: BackUpProjectInput!
+  ): BackUpProjectPayload @auth(requires: OPERATOR)
+
+  "Does ` + "`" + `recoverApp` + "`" + ` for all apps of a project in one commit. Apps that share volumes get the same node."
+  recoverProject(
+    "The project."
+    input: RecoverProjectInput!
+  ): RecoverProjectPayload @auth(requires: OPERATOR)
+
+  """
+  Starts to move the replicas and volumes of a project to a node. If the same move is in progress, it returns that one.
+  NO_CAPACITY: a replica does not fit there. CONFLICT: something ties an app or a volume to its node.
+  """
+  moveProject(
+    "The project."
+    input: MoveProjectInput!
+  ): MoveProjectPayload @auth(requires: OPERATOR)
+
+  "Cancels a move, and starts its replicas where they were. CONFLICT: the copies have become the volumes."
+  cancelProjectMove(
+    "The project."
+    input: CancelProjectMoveInput!
+  ): CancelProjectMovePayload @auth(requires: OPERATOR)
+
   "Starts a backup of a volume. For a volume of an app, it backs up all volumes of the replica, with the app's policy."
   backUpVolume(
     "The volume."
@@ -11631,6 +13718,12 @@ type Mutation {
     "The volume."
     input: AcceptVolumeInput!
   ): AcceptVolumePayload @auth(requires: OPERATOR)
+
+  "Creates an empty volume, which gets its node at the first use. If the volume exists, nothing changes."
+  createVolume(
+    "The volume."
+    input: CreateVolumeInput!
+  ): CreateVolumePayload @auth(requires: OPERATOR)
 
   "Deletes a volume and its data. Fails with CONFLICT while an instance or an app uses it, even a stopped one."
   removeVolume(
@@ -11830,13 +13923,21 @@ type Subscription {
     filter: AppFilter
   ): AppChange @auth(requires: VIEWER)
 
-  "Streams the settings of projects. A project that was never closed and allows nobody has none."
+  "Streams the settings and the status of projects. An open project that is not applied and allows nobody has none."
   projectChanges(
     "Resume after this cursor: first the changes since then, then new ones."
     since: Cursor
     "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
     initial: Boolean = true
   ): ProjectChange @auth(requires: VIEWER)
+
+  "Streams the moves of projects."
+  projectMoveChanges(
+    "Resume after this cursor: first the changes since then, then new ones."
+    since: Cursor
+    "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
+    initial: Boolean = true
+  ): ProjectMoveChange @auth(requires: VIEWER)
 
   """
   Streams entries that are added to or removed from the discovery feed. A removed entry is delivered with its last
@@ -11878,6 +13979,22 @@ type Subscription {
     "The incarnation that the agent registered with."
     incarnation: Int64!
   ): AgentRequest @auth(requires: NODE)
+
+  "Streams the settings of hosts, and their certificates."
+  hostChanges(
+    "Resume after this cursor: first the changes since then, then new ones."
+    since: Cursor
+    "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
+    initial: Boolean = true
+  ): HostChange @auth(requires: VIEWER)
+
+  "For agents: streams the routes and certificates of a node's ingress. First all of them, then what changes."
+  routes(
+    "The uid of the node."
+    uid: ID!
+    "The incarnation that the agent registered with."
+    incarnation: Int64!
+  ): DirectoryPart @auth(requires: NODE)
 
   "For agents: streams the directory of names, addresses and allowed callers. First all of it, then what changes."
   directory(
@@ -13221,6 +15338,10 @@ type Runtime {
   stopGrace: Duration
   "The files and directories from the server that are mounted."
   mountFiles: [FileMount!]
+  "The files that are mounted from memory."
+  secrets: [SecretMount!]
+  "The files that are copied into volumes."
+  volumeFills: [VolumeFill!]
   "Whether muster-init is process 1. If false, the program is. The default is true, except for images with s6-overlay."
   init: Boolean
   "Whether the root file system is read-only."
@@ -13257,8 +15378,10 @@ type Runtime {
   dnsOptions: [String!]
   "Further names within the project."
   aliases: [String!]
-  "The networks of the project to join, in place of its network ` + "`" + `default` + "`" + `."
+  "The networks of the project to join, in place of its network ` + "`" + `default` + "`" + `. All projects share ` + "`" + `external:NAME` + "`" + `."
   networks: [String!]
+  "Whether connections from the instance to addresses outside of the cluster are refused."
+  internal: Boolean
   "The node ports, unless ` + "`" + `port` + "`" + ` and ` + "`" + `publish` + "`" + ` describe them completely."
   ports: [PortMapping!]
 }
@@ -13269,6 +15392,10 @@ input RuntimeInput {
   stopGrace: Duration
   "The files and directories from the server to mount into a new instance, at most 128."
   mountFiles: [FileMountInput!]
+  "The files to mount from memory, at most 128."
+  secrets: [SecretMountInput!]
+  "The files to copy into volumes that the instance mounts, at most 128."
+  volumeFills: [VolumeFillInput!]
   "Whether muster-init is process 1. If false, the program is. The default is true, except for images with s6-overlay."
   init: Boolean
   "Whether the root file system is read-only."
@@ -13305,8 +15432,10 @@ input RuntimeInput {
   dnsOptions: [String!]
   "Further names within the project."
   aliases: [String!]
-  "The networks of the project to join, in place of its network ` + "`" + `default` + "`" + `."
+  "The networks of the project to join, in place of its network ` + "`" + `default` + "`" + `. All projects share ` + "`" + `external:NAME` + "`" + `."
   networks: [String!]
+  "Whether connections from the instance to addresses outside of the cluster are refused."
+  internal: Boolean
   """
   The node ports, instead of ` + "`" + `publish` + "`" + `: at most 1,000, where each port of a range counts. The first target is the
   default of ` + "`" + `port` + "`" + `. For an app, each of the two fields replaces the other.
@@ -13677,10 +15806,22 @@ enum ChangeKind {
   VOLUME
   "A ` + "`" + `VolumeJob` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
   VOLUME_JOB
+  "A ` + "`" + `ProjectMove` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
+  PROJECT_MOVE
   "The settings of a project. Not in ` + "`" + `healthChanges` + "`" + `."
   PROJECT
+  "A version of a project. Not in ` + "`" + `healthChanges` + "`" + `."
+  PROJECT_VERSION
+  "The id of a value of a secret, without that value. Not in ` + "`" + `healthChanges` + "`" + `."
+  SECRET_VALUE
   "The address of a removed app, which rests before another app gets it. Not in ` + "`" + `healthChanges` + "`" + `."
   ADDRESS
+  "A ` + "`" + `Host` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
+  HOST
+  "A ` + "`" + `HostCertificate` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
+  CERTIFICATE
+  "The internal authority for hosts, or an ACME account. Not in ` + "`" + `healthChanges` + "`" + `."
+  ISSUER
 }
 
 "The type of an event in a subscription."
@@ -13834,6 +15975,8 @@ enum AppStatus {
   STOPPED
   "Its removal was requested, and replicas are left."
   REMOVING
+  "Its replicas have ended with status 0, and do not run again. Only for apps that were applied with their project."
+  COMPLETED
 }
 
 "A number of equal replicas. Each is a service in an instance of its own."
@@ -13842,6 +15985,8 @@ type App {
   id: ID!
   "The project of the app."
   project: String!
+  "Its place in the project; null unless ` + "`" + `applyProject` + "`" + ` has deployed it."
+  member: Member
   "The name of the app, unique in its project."
   name: String!
   "The stable IP address that leads to its replicas, from instances and nodes; empty if none was free."
@@ -13890,6 +16035,10 @@ type App {
   createdAt: Time!
   "The revision of its last change."
   revision: Int64!
+  "Its present hosts, sorted by name and path."
+  hosts: [Host!]!
+  "The requests to its hosts in the last five minutes, or since the server began to lead."
+  requests: RequestStats!
   "Explains the present state of the app, and what to do about it."
   why: Why!
 }
@@ -13929,6 +16078,8 @@ enum LogStream {
 
 "Selects lines of an app's log."
 input LogFilterInput {
+  "The requests to the app's hosts, instead of the output of its replicas."
+  access: Boolean = false
   "Only lines from this time on."
   since: Time
   "Only lines before this time."
@@ -14266,6 +16417,13 @@ input DeployAppInput {
   env: Map
   "The names of variables to remove."
   removeEnv: [String!]
+  """
+  Hosts to add or change; at most 100 for an app. They take effect at once, and are no part of a release. CONFLICT:
+  another app has the same name and path.
+  """
+  hosts: [HostInput!]
+  "The hosts to remove, as ` + "`" + `NAME[/PATH]` + "`" + `."
+  removeHosts: [String!]
   "The names of fields of this input, from ` + "`" + `image` + "`" + ` to ` + "`" + `verifyEvery` + "`" + `, that return to their default."
   reset: [String!]
   """
@@ -14588,6 +16746,296 @@ type Project {
   networks: [ProjectNetwork!]!
   "The ways in that closing the project leaves open at present, as text for people."
   exceptions: [String!]!
+  "Its state as a whole; null unless ` + "`" + `applyProject` + "`" + ` has deployed it."
+  applied: AppliedProject
+  "Its retained versions in their present state, newest first: the last 10, and ` + "`" + `formerVersion` + "`" + `."
+  versions: [ProjectVersion!]!
+}
+
+"The state of a project that is deployed as a whole."
+type AppliedProject {
+  "Where its description came from."
+  source: String!
+  "The number of its latest version."
+  version: Int!
+  "The newest earlier version that has completed, to which ` + "`" + `rollbackProject` + "`" + ` returns; 0 for none."
+  formerVersion: Int!
+  "The observed status."
+  status: ProjectStatus!
+  "What it waits for, or what has gone wrong; empty if there is nothing to say."
+  statusReason: String!
+  "What its local paths have become, sorted by source."
+  binds: [Bind!]!
+  "What its client has stored for the next run."
+  notes: Map!
+  "The names of the volumes that it has created, without those of ` + "`" + `binds` + "`" + `."
+  volumes: [String!]!
+}
+
+"The observed status of an applied project."
+enum ProjectStatus {
+  "Apps are being started, replaced or removed, or wait for others."
+  DEPLOYING
+  "Every app runs or has completed."
+  RUNNING
+  "Some apps are unhealthy, paused, stopped or without room."
+  DEGRADED
+  "The latest release of an app has failed. It and its dependents stay on their former releases."
+  FAILED
+  "Its apps were stopped."
+  STOPPED
+  "Its removal was requested, and apps or volumes are left to remove."
+  REMOVING
+  "Only volumes, binds and notes are left."
+  REMOVED
+}
+
+"What a local path of a project has become."
+type Bind {
+  "The path, relative to the directory of the project."
+  source: String!
+  "Where its content is."
+  kind: BindKind!
+  "The volume with the live copy, which is never deleted with the project; empty for FILES."
+  volume: String!
+}
+
+"What a local path of a project has become."
+input BindInput {
+  "The path, relative to the directory of the project."
+  source: String!
+  "Where its content is."
+  kind: BindKind!
+  "The volume with the live copy, which is never deleted with the project; empty for FILES."
+  volume: String! = ""
+}
+
+"Where the content of a bound path is."
+enum BindKind {
+  "In each release, as mounted files."
+  FILES
+  "A directory, in a volume."
+  VOLUME
+  "A file, in a copy that outlives replicas."
+  WRITABLE_FILE
+}
+
+"The place of an app in an applied project."
+type Member {
+  "The apps that come first."
+  dependsOn: [Dependency!]!
+  "Whether another app waits for this one to complete."
+  oneShot: Boolean!
+  "Whether its rollout waits for ` + "`" + `dependsOn` + "`" + `."
+  waits: Boolean!
+}
+
+"An app of the same project that comes first."
+type Dependency {
+  "The name of the app."
+  app: String!
+  "What the dependent waits for."
+  condition: DependencyCondition!
+  "Whether the dependent starts although the app is absent or has failed."
+  optional: Boolean!
+  "Whether the dependent's replicas are replaced when a version changes the app."
+  restart: Boolean!
+}
+
+"An app of the same project that comes first."
+input DependencyInput {
+  "The name of the app."
+  app: String!
+  "What the dependent waits for."
+  condition: DependencyCondition! = STARTED
+  "Whether the dependent starts although the app is absent or has failed."
+  optional: Boolean! = false
+  "Whether the dependent's replicas are replaced when a version changes the app."
+  restart: Boolean! = false
+}
+
+"What a dependent waits for."
+enum DependencyCondition {
+  "The program of the app's target release has started."
+  STARTED
+  "The app's rollout has completed, and a replica is healthy."
+  HEALTHY
+  "The app is COMPLETED."
+  COMPLETED
+}
+
+"A numbered state of all apps of an applied project."
+type ProjectVersion {
+  "The number, from 1."
+  number: Int!
+  "Its apps, sorted by name."
+  apps: [VersionApp!]!
+  "The version that this one restores; 0 for none."
+  rollbackOf: Int!
+  "Whether the rollouts of all its apps have completed."
+  completed: Boolean!
+  "The name of the caller that created it."
+  actor: String!
+  "The time of its creation."
+  createdAt: Time!
+}
+
+"An app in a version of a project."
+type VersionApp {
+  "The name of the app."
+  name: String!
+  "The number of its release."
+  release: Int!
+  "The requested number of replicas."
+  replicas: Int!
+}
+
+"The effect of applying, rolling back or removing a project."
+type ProjectPlan {
+  "The version before the change; 0 for a new project."
+  baseVersion: Int!
+  "The version after the change."
+  version: Int!
+  "The version that a rollback restores; otherwise 0."
+  rollbackOf: Int!
+  "Whether anything changes."
+  changed: Boolean!
+  "What the input takes over from another source or from ` + "`" + `deployApp` + "`" + `, which needs ` + "`" + `takeOver` + "`" + `; empty for nothing."
+  takesOver: String!
+  "The effect of closing a project that is in use, which needs a value for ` + "`" + `close` + "`" + `; otherwise empty."
+  closes: String!
+  "The apps, each after its dependencies."
+  apps: [PlannedApp!]!
+  "The volumes of the apps that are removed."
+  volumes: [LeftVolume!]!
+  "The effects that may be unexpected, beside those in the plans of the apps."
+  warnings: [Warning!]!
+}
+
+"The plan for one app of a project."
+type PlannedApp {
+  "The name of the app."
+  name: String!
+  "What happens to it."
+  action: AppAction!
+  "Why; empty if the action needs no explanation."
+  reason: String!
+  "The details; null for REMOVE and ORPHAN."
+  plan: AppPlan
+}
+
+"What a change of a project does with an app."
+enum AppAction {
+  "It is created."
+  CREATE
+  "Its settings change."
+  UPDATE
+  "Its settings are the same, but its replicas start again."
+  RERUN
+  "It stays as it is."
+  KEEP
+  "It is removed."
+  REMOVE
+  "It is no longer in the input, and stays."
+  ORPHAN
+}
+
+"A volume of an app that is removed."
+type LeftVolume {
+  "The name of the volume."
+  name: String!
+  "Whether it is deleted with its data."
+  deleted: Boolean!
+  "Why it would not be deleted even on request; otherwise empty."
+  reason: String!
+}
+
+"The input of ` + "`" + `applyProject` + "`" + `."
+input ApplyProjectInput {
+  "The name of the project."
+  name: String!
+  "Where the description comes from, such as the path of its directory."
+  source: String = ""
+  "From 1 to 256 apps."
+  apps: [ProjectAppInput!]!
+  "Whether to remove the apps of earlier versions that are neither in ` + "`" + `apps` + "`" + ` nor in ` + "`" + `keep` + "`" + `. Their volumes stay."
+  prune: Boolean = false
+  "The names of apps that stay as they are."
+  keep: [String!]
+  "The volumes that must exist, and are never deleted with the project."
+  externalVolumes: [String!]
+  "They replace the remembered binds that have the same source."
+  binds: [BindInput!]
+  "They replace the remembered notes. Every viewer can read them."
+  notes: Map
+  "The version that the project must still have: ` + "`" + `baseVersion` + "`" + ` of the plan."
+  baseVersion: Int
+  "The consent to ` + "`" + `takesOver` + "`" + ` of the plan."
+  takeOver: Boolean = false
+  "Whether the first version closes the project. Default true, unless the plan has ` + "`" + `closes` + "`" + `."
+  close: Boolean
+  "An idempotency key of at most 128 bytes: within 24 hours, a repeated request changes nothing."
+  requestId: String = ""
+}
+
+"An app of ` + "`" + `applyProject` + "`" + `."
+input ProjectAppInput {
+  """
+  All its settings, as with ` + "`" + `replace` + "`" + `; only those of backups keep their values. The defaults differ from ` + "`" + `deployApp` + "`" + `:
+  no limits, small reservations, no check but the image's, restarts ON_FAILURE, and a single replica without a host
+  stops before its replacement starts. A HEALTHCHECK without a command has that of the image.
+  """
+  app: DeployAppInput!
+  "The apps that come first."
+  dependsOn: [DependencyInput!]
+  "Whether ` + "`" + `planProject` + "`" + ` assumes the image if the cluster lacks it, because it is still to be built."
+  imagePending: Boolean = false
+}
+
+"The input of ` + "`" + `rollbackProject` + "`" + `."
+input RollbackProjectInput {
+  "The name of the project."
+  name: String!
+  "The version to restore; 0 for ` + "`" + `formerVersion` + "`" + `."
+  version: Int = 0
+  "Whether the one-shots of that version run again, if they or their dependents change."
+  runOneShots: Boolean = false
+  "An idempotency key of at most 128 bytes: within 24 hours, a repeated request changes nothing."
+  requestId: String = ""
+}
+
+"The input of ` + "`" + `removeProject` + "`" + `."
+input RemoveProjectInput {
+  "The name of the project."
+  name: String!
+  "Whether to delete the volumes that the project has created, except those of binds and those that others use."
+  volumes: Boolean = false
+  "An idempotency key of at most 128 bytes: within 24 hours, a repeated request changes nothing."
+  requestId: String = ""
+}
+
+"The result of ` + "`" + `applyProject` + "`" + `."
+type ApplyProjectPayload {
+  "What the request has begun. For a repeated request it has only the versions."
+  plan: ProjectPlan
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The result of ` + "`" + `rollbackProject` + "`" + `."
+type RollbackProjectPayload {
+  "What the request has begun. For a repeated request it has only the versions."
+  plan: ProjectPlan
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The result of ` + "`" + `removeProject` + "`" + `."
+type RemoveProjectPayload {
+  "What the request has begun. For a repeated request it has only the versions."
+  plan: ProjectPlan
+  "The revision at which the change was committed."
+  revision: Int64!
 }
 
 "A network of a project. Within the project, only apps that share a network resolve each other's names."
@@ -14636,9 +17084,9 @@ type ProjectChange {
   actorKey: ID!
   "The IP address from which the change was requested; empty if unknown."
   actorAddr: String!
-  "Empty: projects have no status."
+  "Empty."
   previousStatus: String!
-  "Empty: projects have no status."
+  "Empty: see ` + "`" + `project.applied.status` + "`" + `."
   status: String!
   "Whether the settings were deleted, which leaves the project open."
   left: Boolean!
@@ -14720,10 +17168,20 @@ enum LinkKind {
   NAME
   "The project of the receiver admits the instance."
   FILTER
-  "Packets arrive at a running receiver."
+  "Packets arrive at a running receiver. For a URL: a host has its path."
   ROUTE
   "A program of the receiver listens on the port."
   LISTENER
+  "The name of a URL leads to this cluster."
+  DNS
+  "The name has a valid certificate."
+  CERTIFICATE
+  "Nodes answer for hosts."
+  INGRESS
+  "The app has a running replica to which the ingress can connect."
+  REPLICA
+  "The checks of a replica pass."
+  CHECK
 }
 
 "The result of a link's examination."
@@ -15155,6 +17613,12 @@ type VolumeMount {
   readOnly: Boolean!
   "The directory or file in the volume that is mounted; empty for the whole volume."
   subpath: String!
+  "Whether an empty volume is left without the files that the image has at the path."
+  noCopy: Boolean!
+  "Whether a missing host path is created as a directory."
+  createHostPath: Boolean!
+  "The options of the file system in memory that has the files of the volume; empty if they are on disk."
+  tmpfs: String!
 }
 
 "A volume or a host directory to mount into an instance. Set either ` + "`" + `name` + "`" + ` or ` + "`" + `hostPath` + "`" + `."
@@ -15171,13 +17635,19 @@ input VolumeMountInput {
   shared: Boolean = false
   "The directory or file in the volume to mount, relative to it. A missing directory is created; a link is refused."
   subpath: String = ""
+  "Whether to leave an empty volume without the files that the image has at the path."
+  noCopy: Boolean = false
+  "Whether to create a missing host path as a directory."
+  createHostPath: Boolean = false
+  "Keeps the files of the volume in memory while instances use it: options such as ` + "`" + `size=64m` + "`" + `, or ` + "`" + `rw` + "`" + ` for none."
+  tmpfs: String = ""
 }
 
 "A named directory on a node that persists after the instances that use it."
 type Volume {
   "The name of the volume."
   name: String!
-  "The node that stores the volume."
+  "The node that stores the volume; null between ` + "`" + `createVolume` + "`" + ` and the first use."
   node: Node
   "Whether the volume was removed but its node has not confirmed this yet."
   removing: Boolean!
@@ -15548,6 +18018,10 @@ enum VolumeJobKind {
   SCAN
   "It renames a volume that was restored on another node, however long its own node stays away."
   SET_ASIDE
+  "It reads volumes for the move of a project."
+  SEND
+  "It writes the copies of volumes for the move of a project."
+  RECEIVE
 }
 
 "The status of a job."
@@ -15701,6 +18175,10 @@ enum ConditionName {
   VOLUME_BACKUP_SLOW
   "An image or an upload that is in use is missing or damaged, and no server that answers has an intact copy."
   FILES_DAMAGED
+  "A host has no valid certificate, or its certificate is not being renewed."
+  CERTIFICATE_FAILING
+  "There are hosts, but no node answers for them."
+  NO_INGRESS
 }
 
 "Whether a condition is active."
@@ -16791,6 +19269,8 @@ type AgentRequest {
   exec: ExecRequest
   "A request to examine a link of a connection."
   probe: ProbeRequest
+  "A request to compare files with a volume. The data of the response has a byte for each: 1 for a conflict."
+  fill: FillCheck
 }
 
 "The result of a TTL check that a service reported."
@@ -17142,6 +19622,12 @@ enum VolumeTaskKind {
   RENAME
   "List the backups of ` + "`" + `name` + "`" + `."
   LIST
+  "Answer requests for the files of ` + "`" + `name` + "`" + `. Only for nodes with the feature ` + "`" + `project-data` + "`" + `, as the following."
+  SEND
+  "Copy ` + "`" + `name` + "`" + `, which is in use on another node, to the volume ` + "`" + `temporary` + "`" + `."
+  RECEIVE
+  "Complete that copy while nothing uses ` + "`" + `name` + "`" + `."
+  RECEIVE_REST
 }
 
 "The assignment of a step of a job."
@@ -17162,6 +19648,10 @@ type VolumeTask {
   service: ID!
   "For BACKUP: the ids of backups to retain in any case."
   retain: [String!]!
+  "For a BACKUP of several apps: their commands, in place of those of ` + "`" + `policy` + "`" + `."
+  hooks: [BackupHook!]!
+  "For RECEIVE: the images to download before the apps stop, each with its digest."
+  images: [String!]!
 }
 
 "The outcome of a task."
@@ -17235,6 +19725,603 @@ type PageInfo {
   startCursor: String
   "The cursor of the last result, to request the next page with; null on an empty page."
   endCursor: String
+}
+
+"The commands that one replica runs around a backup of several apps."
+type BackupHook {
+  "The service of the replica."
+  service: ID!
+  "A volume that it mounts."
+  volume: String!
+  "The command before the backup; empty for none."
+  before: [String!]!
+  "The command after the backup; empty for none."
+  after: [String!]!
+}
+
+"The move of a project's replicas and volumes to one node. It survives restarts of servers and agents."
+type ProjectMove {
+  "The name of the project."
+  project: String!
+  "The id of the new node."
+  to: ID!
+  "The id of the only node that is left; empty for all others."
+  from: ID!
+  "The present step."
+  status: ProjectMoveStatus!
+  "What it does, or why it has failed."
+  statusReason: String!
+  "The replicas that move."
+  replicas: [MovedReplica!]!
+  "The volumes that move."
+  volumes: [MovedVolume!]!
+  "The effects that the caller may not expect."
+  warnings: [Warning!]!
+  "The bytes that have passed through the server, updated every few seconds."
+  transferred: Int64!
+  "The time of the request."
+  createdAt: Time!
+  "The time at which the replicas began to stop."
+  stoppingAt: Time
+  "The time at which the last replica had ended, and the final copy began."
+  stoppedAt: Time
+  "The time at which the copies became the volumes. While it is null, the originals count."
+  switchedAt: Time
+  "The time at which it succeeded or failed."
+  endedAt: Time
+}
+
+"The step of a move."
+enum ProjectMoveStatus {
+  "It is the result of ` + "`" + `planProjectMove` + "`" + `."
+  PLANNED
+  "The volumes are copied while the apps run."
+  COPYING
+  "The replicas stop."
+  STOPPING
+  "What has changed since the first copy is copied."
+  COPYING_REST
+  "The copies get the names of the volumes, and the originals are set aside."
+  SWITCHING
+  "The replicas start on the new node."
+  STARTING
+  "The replicas are ready on the new node."
+  SUCCEEDED
+  "It has failed or was cancelled before the switch, and the replicas start where they were."
+  RETURNING
+  "It has failed or was cancelled. ` + "`" + `switchedAt` + "`" + ` tells which node has the volumes."
+  FAILED
+}
+
+"A replica in a move."
+type MovedReplica {
+  "The id of its app."
+  appId: ID!
+  "Its number in the app."
+  number: Int!
+  "Its name."
+  name: String!
+  "The id of the node that it leaves."
+  from: ID!
+}
+
+"A volume in a move."
+type MovedVolume {
+  "Its name."
+  name: String!
+  "The id of the node that it leaves."
+  from: ID!
+  "Its disk usage in bytes, as last measured before the move; null if unknown."
+  size: Int64
+  "The name under which that node keeps the original; empty before the switch."
+  keptAs: String!
+}
+
+"An event of ` + "`" + `projectMoveChanges` + "`" + `."
+type ProjectMoveChange {
+  "The type of the event."
+  type: EventType!
+  "The cursor with which to resume after this event; null on PRESENT."
+  cursor: Cursor
+  "The position in the change log."
+  revision: Int64!
+  "The time at which the change was committed. It never decreases from one change to the next."
+  at: Time!
+  "The kind of object that changed; null on SYNCED and PROGRESS."
+  kind: ChangeKind
+  "The reason for the change."
+  reason: String!
+  "The name of the caller or component that made the change."
+  actor: String!
+  "The id of the access key that made the change; empty if there was none."
+  actorKey: ID!
+  "The IP address from which the change was requested; empty if unknown."
+  actorAddr: String!
+  "Empty: see ` + "`" + `move.status` + "`" + `."
+  previousStatus: String!
+  "Empty: see ` + "`" + `move.status` + "`" + `."
+  status: String!
+  "Whether the move was deleted, a while after its end."
+  left: Boolean!
+  "The move at this revision; null on SYNCED and PROGRESS."
+  move: ProjectMove
+}
+
+"The input of ` + "`" + `moveProject` + "`" + `."
+input MoveProjectInput {
+  "The name of the project."
+  name: String!
+  "The id or uid of the new node."
+  to: ID!
+  "The id or uid of a node, to move only what is there."
+  from: ID
+}
+
+"The result of ` + "`" + `moveProject` + "`" + `."
+type MoveProjectPayload {
+  "The move."
+  move: ProjectMove
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `cancelProjectMove` + "`" + `."
+input CancelProjectMoveInput {
+  "The name of the project."
+  name: String!
+}
+
+"The result of ` + "`" + `cancelProjectMove` + "`" + `."
+type CancelProjectMovePayload {
+  "The move."
+  move: ProjectMove
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `backUpProject` + "`" + `."
+input BackUpProjectInput {
+  "The name of the project."
+  name: String!
+}
+
+"The result of ` + "`" + `backUpProject` + "`" + `."
+type BackUpProjectPayload {
+  "The backups."
+  jobs: [VolumeJob!]!
+  "The data that they leave out."
+  warnings: [Warning!]!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `recoverProject` + "`" + `."
+input RecoverProjectInput {
+  "The name of the project."
+  name: String!
+  "The id of a backup of a lost volume. The others get their newest backup that is not later. Default: the newest."
+  backup: String
+  "The id or uid of the new node; default any that fits."
+  nodeId: ID
+  "Whether volumes without any backup start empty. Otherwise the recovery is refused."
+  allowEmpty: Boolean
+}
+
+"The result of ` + "`" + `recoverProject` + "`" + `."
+type RecoverProjectPayload {
+  "The apps that are recovered."
+  apps: [App!]!
+  "The restores for which their replicas wait."
+  jobs: [VolumeJob!]!
+  "The effects that the caller may not expect."
+  warnings: [Warning!]!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"A host to add to an app, or to change. Fields that you omit keep their values, unless the deployment has ` + "`" + `replace` + "`" + `."
+input HostInput {
+  """
+  ` + "`" + `NAME[/PATH]` + "`" + `, such as ` + "`" + `shop.example/api` + "`" + `. An internationalised name is converted to ASCII. A first label ` + "`" + `*` + "`" + ` matches
+  any one label.
+  """
+  host: String!
+  "The port of the replicas; 0, the default, for the port of the app."
+  port: Int
+  "What the replicas speak; HTTP by default."
+  protocol: HostProtocol
+  "Whether the path of the host is removed from requests."
+  stripPath: Boolean
+  "A name or a URL to which requests are redirected, with the rest of their path; empty for none."
+  redirectTo: String
+  "Whether plain HTTP is served. By default it is redirected to HTTPS."
+  allowHttp: Boolean
+  "Who may log in, as ` + "`" + `USER:PASSWORD` + "`" + `, or ` + "`" + `USER:HASH` + "`" + ` with a bcrypt hash; empty for no login. No query returns them."
+  logins: [String!]
+  "The IP addresses and networks that may send requests; empty for all."
+  allowFrom: [String!]
+  "Whether the host and its settings outlast deployments with ` + "`" + `replace` + "`" + `."
+  pinned: Boolean
+}
+
+"What the ingress speaks to replicas."
+enum HostProtocol {
+  "HTTP/1.1, and HTTP/2 without TLS for gRPC."
+  HTTP
+  "HTTP/2 without TLS."
+  H2C
+  "HTTPS. The certificate of the replica is not verified."
+  HTTPS
+}
+
+"Whether the ingress serves a host. It does not depend on the health of the app."
+enum HostStatus {
+  "Its certificate is being ordered, or nodes are about to get it."
+  PENDING
+  "Nodes answer for it with a valid certificate."
+  READY
+  "It has no valid certificate, or no node answers."
+  FAILING
+}
+
+"A name and a path under which the ingress serves an app, or console and API."
+type Host {
+  "The name, in ASCII and lower case."
+  name: String!
+  "The path, such as ` + "`" + `/api` + "`" + `; empty for all paths. The longest matching path of a name gets a request."
+  path: String!
+  "The id of the app; empty for the console."
+  appId: ID!
+  "The app as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `; empty for the console."
+  appName: String!
+  "The port of the replicas; 0 for the port of the app."
+  port: Int!
+  "What the replicas speak."
+  protocol: HostProtocol!
+  "Whether the path is removed from requests."
+  stripPath: Boolean!
+  "The URL to which requests are redirected; empty for none."
+  redirectTo: String!
+  "Whether plain HTTP is served instead of redirected."
+  allowHttp: Boolean!
+  "The users who may log in; empty if no login is needed."
+  users: [String!]!
+  "The networks that may send requests; empty for all."
+  allowFrom: [String!]!
+  "Whether it outlasts deployments with ` + "`" + `replace` + "`" + `."
+  pinned: Boolean!
+  "The link for a browser."
+  url: String!
+  "Its present status."
+  status: HostStatus!
+  "Why it is not READY; otherwise empty."
+  statusReason: String!
+  "Its present certificate; null before the first attempt to get one."
+  certificate: HostCertificate
+}
+
+"A page of hosts."
+type HostConnection {
+  "The hosts of this page."
+  edges: [HostEdge!]!
+  "How to continue."
+  pageInfo: PageInfo!
+  "The number of all hosts."
+  totalCount: Int!
+}
+
+"A host with its cursor."
+type HostEdge {
+  "The cursor with which to continue after this host."
+  cursor: String!
+  "The host."
+  node: Host!
+}
+
+"An event of ` + "`" + `hostChanges` + "`" + `."
+type HostChange {
+  "The type of the event."
+  type: EventType!
+  "The cursor with which to resume after this event; null on PRESENT."
+  cursor: Cursor
+  "The position in the change log."
+  revision: Int64!
+  "The time at which the change was committed. It never decreases from one change to the next."
+  at: Time!
+  "HOST or CERTIFICATE; null on SYNCED and PROGRESS."
+  kind: ChangeKind
+  "The reason for the change."
+  reason: String!
+  "The name of the caller or component that made the change."
+  actor: String!
+  "Empty: the status of a host is not stored."
+  previousStatus: String!
+  "Whether the object was deleted."
+  left: Boolean!
+  "The host with its settings at this revision; null for other kinds."
+  host: Host
+  "The certificate at this revision; null for other kinds."
+  certificate: HostCertificate
+}
+
+"The origin of a certificate."
+enum CertificateSource {
+  "The server orders and renews it."
+  ACME
+  "The internal authority issues it, for a name that ends in ` + "`" + `.localhost` + "`" + ` or ` + "`" + `.internal` + "`" + `."
+  INTERNAL
+  "It was stored with ` + "`" + `addHostCertificate` + "`" + `."
+  OWN
+}
+
+"A certificate of the ingress, or the attempts to get it."
+type HostCertificate {
+  "Its first name."
+  name: String!
+  "All names that it covers."
+  names: [String!]!
+  "Its origin."
+  source: CertificateSource!
+  "The authority that has signed it; empty if none was issued yet."
+  issuer: String!
+  "Its serial number in hexadecimal; empty if none was issued yet."
+  serial: String!
+  "The end of its validity; null if none was issued yet."
+  notAfter: Time
+  "The time of its renewal, if a host uses it then; null if the server does not renew it."
+  renewAt: Time
+  "Why the last attempt to get it has failed; empty after a success."
+  problem: String!
+  "The time of the next order after a problem."
+  retryAt: Time
+}
+
+"A page of certificates."
+type HostCertificateConnection {
+  "The certificates of this page."
+  edges: [HostCertificateEdge!]!
+  "How to continue."
+  pageInfo: PageInfo!
+  "The number of all certificates."
+  totalCount: Int!
+}
+
+"A certificate with its cursor."
+type HostCertificateEdge {
+  "The cursor with which to continue after this certificate."
+  cursor: String!
+  "The certificate."
+  node: HostCertificate!
+}
+
+"The input of ` + "`" + `addHostCertificate` + "`" + `."
+input AddHostCertificateInput {
+  "The certificate and then its intermediates, as PEM."
+  chain: String!
+  "Its private key as PEM, without a passphrase."
+  key: String!
+}
+
+"The result of ` + "`" + `addHostCertificate` + "`" + `."
+type AddHostCertificatePayload {
+  "The certificate."
+  certificate: HostCertificate
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `removeHostCertificate` + "`" + `."
+input RemoveHostCertificateInput {
+  "The name of the certificate."
+  name: String!
+}
+
+"The result of ` + "`" + `removeHostCertificate` + "`" + `."
+type RemoveHostCertificatePayload {
+  "The certificate."
+  certificate: HostCertificate
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `renewHostCertificate` + "`" + `."
+input RenewHostCertificateInput {
+  "The name of the certificate."
+  name: String!
+}
+
+"The result of ` + "`" + `renewHostCertificate` + "`" + `."
+type RenewHostCertificatePayload {
+  "The certificate."
+  certificate: HostCertificate
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `setConsoleHost` + "`" + `."
+input SetConsoleHostInput {
+  "The name, without a path; empty for none."
+  name: String!
+  "The IP addresses and networks that may send requests; empty for all. Absent: as before."
+  allowFrom: [String!]
+}
+
+"The result of ` + "`" + `setConsoleHost` + "`" + `."
+type SetConsoleHostPayload {
+  "The host; null if there is none now."
+  host: Host
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The nodes that answer for hosts, and where certificates come from."
+type Ingress {
+  "All nodes, sorted by id."
+  nodes: [IngressNode!]!
+  "The root certificate of the internal authority as PEM; empty until a host needs it."
+  internalRoot: String!
+  "The URL of the ACME directory; empty if the server orders no certificates."
+  acmeDirectory: String!
+}
+
+"Whether a node answers for hosts. The label ` + "`" + `ingress=off` + "`" + ` makes it free its ports."
+type IngressNode {
+  "The id of the node."
+  node: ID!
+  "Its address."
+  addr: String!
+  "Its port for HTTP; 0 if its agent offers no ingress."
+  httpPort: Int!
+  "Its port for HTTPS; 0 if its agent offers no ingress."
+  httpsPort: Int!
+  "Whether it answers."
+  serving: Boolean!
+  "Why it does not; otherwise empty."
+  reason: String!
+}
+
+"Counts and latencies of requests. A latency is the time until the header of the response."
+type RequestStats {
+  "The number of requests."
+  count: Int64!
+  "The number of responses with a status from 400 to 499."
+  clientErrors: Int64!
+  "The number of responses with a status from 500 on."
+  serverErrors: Int64!
+  "The median latency in milliseconds, estimated from a histogram."
+  medianMs: Float!
+  "The 99th percentile of the latencies in milliseconds, estimated from a histogram."
+  p99Ms: Float!
+}
+
+"The input of ` + "`" + `reportIngress` + "`" + `."
+input ReportIngressInput {
+  "The uid of the node."
+  uid: ID!
+  "The incarnation that the agent registered with."
+  incarnation: Int64!
+  "Grows with each report. The requests of a report that repeats it are not counted again."
+  sequence: Int64!
+  "The revision of the routes in use."
+  applied: Int64!
+  "Why the ingress does not listen for HTTPS; empty if it does."
+  problem: String!
+  "The replicas to which it cannot connect, as ` + "`" + `ADDRESS:PORT` + "`" + `."
+  unreachable: [String!]
+  "The requests since the last report."
+  requests: [RequestCountInput!]
+}
+
+"The requests to an app on one node."
+input RequestCountInput {
+  "The id of the app."
+  app: ID!
+  "Five counts, for the status codes 1xx to 5xx."
+  statuses: [Int64!]!
+  "A count for each bucket of the metric ` + "`" + `muster_app_request_duration_seconds` + "`" + `, without those of lower buckets."
+  latencies: [Int64!]!
+  "The sum of the latencies."
+  seconds: Float!
+}
+
+"The result of ` + "`" + `reportIngress` + "`" + `."
+type ReportIngressPayload {
+  "The revision of the newest routes. A report commits nothing."
+  revision: Int64!
+}
+
+"A read-only file of an instance whose content is only in the memory of its node."
+type SecretMount {
+  "The path in the instance."
+  path: String!
+  "The random id of the value, which changes with it."
+  id: String!
+  "The owner; root by default."
+  uid: Int
+  "The group; root by default."
+  gid: Int
+  "The permissions, in octal; empty for ` + "`" + `0444` + "`" + `."
+  mode: String!
+}
+
+"A read-only file to mount from memory. Its value is in no release, plan or change."
+input SecretMountInput {
+  "The absolute path in the instance, such as ` + "`" + `/run/secrets/password` + "`" + `."
+  path: String!
+  "The content, at most 500 KiB. Without it and ` + "`" + `id` + "`" + `, the file is empty."
+  value: Bytes
+  "The id of a secret in a release of the same app, to keep its value."
+  id: String = ""
+  "The owner; root by default."
+  uid: Int
+  "The group; root by default."
+  gid: Int
+  "The permissions, in octal; empty for ` + "`" + `0444` + "`" + `."
+  mode: String = ""
+}
+
+"Files that a node copies into a volume before an instance starts. It never replaces what an instance has written."
+type VolumeFill {
+  "The name of the volume."
+  volume: String!
+  "The ids of the manifest and of the parts with the content."
+  ids: [String!]!
+}
+
+"Files to copy into a volume, as ` + "`" + `muster up` + "`" + ` packs them. Give either ` + "`" + `checksums` + "`" + ` or ` + "`" + `ids` + "`" + `."
+input VolumeFillInput {
+  "The name of the volume."
+  volume: String!
+  "The checksums of the manifest and of the parts with the content, from ` + "`" + `PUT /mounted-files` + "`" + `; at most 256."
+  checksums: [String!]
+  "Their ids from a release of the same app."
+  ids: [String!]
+}
+
+"Files to compare with a volume."
+type FillCheck {
+  "The name of the volume."
+  volume: String!
+  "The files, at most 1,000."
+  files: [FillFile!]!
+}
+
+"Files to compare with a volume."
+input FillCheckInput {
+  "The name of the volume."
+  volume: String!
+  "The files, at most 1,000."
+  files: [FillFileInput!]!
+}
+
+"An entry of the manifest of a fill."
+type FillFile {
+  "The path relative to the source, which itself is ` + "`" + `.` + "`" + `."
+  path: String!
+  "` + "`" + `dir` + "`" + `, ` + "`" + `link:TARGET` + "`" + ` or ` + "`" + `file:SHA256` + "`" + `."
+  content: String!
+}
+
+"An entry of the manifest of a fill."
+input FillFileInput {
+  "The path relative to the source, which itself is ` + "`" + `.` + "`" + `."
+  path: String!
+  "` + "`" + `dir` + "`" + `, ` + "`" + `link:TARGET` + "`" + ` or ` + "`" + `file:SHA256` + "`" + `."
+  content: String!
+}
+
+"The input of ` + "`" + `createVolume` + "`" + `."
+input CreateVolumeInput {
+  "The name of the volume."
+  name: String!
+}
+
+"The result of ` + "`" + `createVolume` + "`" + `."
+type CreateVolumePayload {
+  "The volume."
+  volume: Volume
+  "The revision at which the change was committed."
+  revision: Int64!
 }
 `, BuiltIn: false},
 }
@@ -17310,6 +20397,16 @@ func (ec *executionContext) childFields_AccessKeyEdge(ctx context.Context, field
 	return nil, fmt.Errorf("no field named %q was found under type AccessKeyEdge", field.Name)
 }
 
+func (ec *executionContext) childFields_AddHostCertificatePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "certificate":
+		return ec.fieldContext_AddHostCertificatePayload_certificate(ctx, field)
+	case "revision":
+		return ec.fieldContext_AddHostCertificatePayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AddHostCertificatePayload", field.Name)
+}
+
 func (ec *executionContext) childFields_AdoptInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "instance":
@@ -17334,6 +20431,8 @@ func (ec *executionContext) childFields_AgentRequest(ctx context.Context, field 
 		return ec.fieldContext_AgentRequest_exec(ctx, field)
 	case "probe":
 		return ec.fieldContext_AgentRequest_probe(ctx, field)
+	case "fill":
+		return ec.fieldContext_AgentRequest_fill(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type AgentRequest", field.Name)
 }
@@ -17362,6 +20461,8 @@ func (ec *executionContext) childFields_App(ctx context.Context, field graphql.C
 		return ec.fieldContext_App_id(ctx, field)
 	case "project":
 		return ec.fieldContext_App_project(ctx, field)
+	case "member":
+		return ec.fieldContext_App_member(ctx, field)
 	case "name":
 		return ec.fieldContext_App_name(ctx, field)
 	case "address":
@@ -17410,6 +20511,10 @@ func (ec *executionContext) childFields_App(ctx context.Context, field graphql.C
 		return ec.fieldContext_App_createdAt(ctx, field)
 	case "revision":
 		return ec.fieldContext_App_revision(ctx, field)
+	case "hosts":
+		return ec.fieldContext_App_hosts(ctx, field)
+	case "requests":
+		return ec.fieldContext_App_requests(ctx, field)
 	case "why":
 		return ec.fieldContext_App_why(ctx, field)
 	}
@@ -17518,6 +20623,38 @@ func (ec *executionContext) childFields_AppPlan(ctx context.Context, field graph
 		return ec.fieldContext_AppPlan_warnings(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type AppPlan", field.Name)
+}
+
+func (ec *executionContext) childFields_AppliedProject(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "source":
+		return ec.fieldContext_AppliedProject_source(ctx, field)
+	case "version":
+		return ec.fieldContext_AppliedProject_version(ctx, field)
+	case "formerVersion":
+		return ec.fieldContext_AppliedProject_formerVersion(ctx, field)
+	case "status":
+		return ec.fieldContext_AppliedProject_status(ctx, field)
+	case "statusReason":
+		return ec.fieldContext_AppliedProject_statusReason(ctx, field)
+	case "binds":
+		return ec.fieldContext_AppliedProject_binds(ctx, field)
+	case "notes":
+		return ec.fieldContext_AppliedProject_notes(ctx, field)
+	case "volumes":
+		return ec.fieldContext_AppliedProject_volumes(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AppliedProject", field.Name)
+}
+
+func (ec *executionContext) childFields_ApplyProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "plan":
+		return ec.fieldContext_ApplyProjectPayload_plan(ctx, field)
+	case "revision":
+		return ec.fieldContext_ApplyProjectPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ApplyProjectPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_Assignment(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -17640,6 +20777,18 @@ func (ec *executionContext) childFields_AuditEntry(ctx context.Context, field gr
 	return nil, fmt.Errorf("no field named %q was found under type AuditEntry", field.Name)
 }
 
+func (ec *executionContext) childFields_BackUpProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "jobs":
+		return ec.fieldContext_BackUpProjectPayload_jobs(ctx, field)
+	case "warnings":
+		return ec.fieldContext_BackUpProjectPayload_warnings(ctx, field)
+	case "revision":
+		return ec.fieldContext_BackUpProjectPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type BackUpProjectPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_BackUpVolumePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "job":
@@ -17664,6 +20813,20 @@ func (ec *executionContext) childFields_Backup(ctx context.Context, field graphq
 	return nil, fmt.Errorf("no field named %q was found under type Backup", field.Name)
 }
 
+func (ec *executionContext) childFields_BackupHook(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "service":
+		return ec.fieldContext_BackupHook_service(ctx, field)
+	case "volume":
+		return ec.fieldContext_BackupHook_volume(ctx, field)
+	case "before":
+		return ec.fieldContext_BackupHook_before(ctx, field)
+	case "after":
+		return ec.fieldContext_BackupHook_after(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type BackupHook", field.Name)
+}
+
 func (ec *executionContext) childFields_BackupPolicy(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "every":
@@ -17684,6 +20847,18 @@ func (ec *executionContext) childFields_BackupPolicy(ctx context.Context, field 
 	return nil, fmt.Errorf("no field named %q was found under type BackupPolicy", field.Name)
 }
 
+func (ec *executionContext) childFields_Bind(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "source":
+		return ec.fieldContext_Bind_source(ctx, field)
+	case "kind":
+		return ec.fieldContext_Bind_kind(ctx, field)
+	case "volume":
+		return ec.fieldContext_Bind_volume(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Bind", field.Name)
+}
+
 func (ec *executionContext) childFields_Brake(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "state":
@@ -17696,6 +20871,16 @@ func (ec *executionContext) childFields_Brake(ctx context.Context, field graphql
 		return ec.fieldContext_Brake_releasesAt(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Brake", field.Name)
+}
+
+func (ec *executionContext) childFields_CancelProjectMovePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "move":
+		return ec.fieldContext_CancelProjectMovePayload_move(ctx, field)
+	case "revision":
+		return ec.fieldContext_CancelProjectMovePayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type CancelProjectMovePayload", field.Name)
 }
 
 func (ec *executionContext) childFields_CancelVolumeJobPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -17974,6 +21159,16 @@ func (ec *executionContext) childFields_CreateSignInPayload(ctx context.Context,
 	return nil, fmt.Errorf("no field named %q was found under type CreateSignInPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_CreateVolumePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "volume":
+		return ec.fieldContext_CreateVolumePayload_volume(ctx, field)
+	case "revision":
+		return ec.fieldContext_CreateVolumePayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type CreateVolumePayload", field.Name)
+}
+
 func (ec *executionContext) childFields_DegradedReason(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "code":
@@ -17986,6 +21181,20 @@ func (ec *executionContext) childFields_DegradedReason(ctx context.Context, fiel
 		return ec.fieldContext_DegradedReason_message(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type DegradedReason", field.Name)
+}
+
+func (ec *executionContext) childFields_Dependency(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "app":
+		return ec.fieldContext_Dependency_app(ctx, field)
+	case "condition":
+		return ec.fieldContext_Dependency_condition(ctx, field)
+	case "optional":
+		return ec.fieldContext_Dependency_optional(ctx, field)
+	case "restart":
+		return ec.fieldContext_Dependency_restart(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Dependency", field.Name)
 }
 
 func (ec *executionContext) childFields_DeployAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -18188,6 +21397,26 @@ func (ec *executionContext) childFields_FileMount(ctx context.Context, field gra
 	return nil, fmt.Errorf("no field named %q was found under type FileMount", field.Name)
 }
 
+func (ec *executionContext) childFields_FillCheck(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "volume":
+		return ec.fieldContext_FillCheck_volume(ctx, field)
+	case "files":
+		return ec.fieldContext_FillCheck_files(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type FillCheck", field.Name)
+}
+
+func (ec *executionContext) childFields_FillFile(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "path":
+		return ec.fieldContext_FillFile_path(ctx, field)
+	case "content":
+		return ec.fieldContext_FillFile_content(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type FillFile", field.Name)
+}
+
 func (ec *executionContext) childFields_ForgetNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "node":
@@ -18254,6 +21483,140 @@ func (ec *executionContext) childFields_HeartbeatPayload(ctx context.Context, fi
 		return ec.fieldContext_HeartbeatPayload_peers(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type HeartbeatPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_Host(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_Host_name(ctx, field)
+	case "path":
+		return ec.fieldContext_Host_path(ctx, field)
+	case "appId":
+		return ec.fieldContext_Host_appId(ctx, field)
+	case "appName":
+		return ec.fieldContext_Host_appName(ctx, field)
+	case "port":
+		return ec.fieldContext_Host_port(ctx, field)
+	case "protocol":
+		return ec.fieldContext_Host_protocol(ctx, field)
+	case "stripPath":
+		return ec.fieldContext_Host_stripPath(ctx, field)
+	case "redirectTo":
+		return ec.fieldContext_Host_redirectTo(ctx, field)
+	case "allowHttp":
+		return ec.fieldContext_Host_allowHttp(ctx, field)
+	case "users":
+		return ec.fieldContext_Host_users(ctx, field)
+	case "allowFrom":
+		return ec.fieldContext_Host_allowFrom(ctx, field)
+	case "pinned":
+		return ec.fieldContext_Host_pinned(ctx, field)
+	case "url":
+		return ec.fieldContext_Host_url(ctx, field)
+	case "status":
+		return ec.fieldContext_Host_status(ctx, field)
+	case "statusReason":
+		return ec.fieldContext_Host_statusReason(ctx, field)
+	case "certificate":
+		return ec.fieldContext_Host_certificate(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Host", field.Name)
+}
+
+func (ec *executionContext) childFields_HostCertificate(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_HostCertificate_name(ctx, field)
+	case "names":
+		return ec.fieldContext_HostCertificate_names(ctx, field)
+	case "source":
+		return ec.fieldContext_HostCertificate_source(ctx, field)
+	case "issuer":
+		return ec.fieldContext_HostCertificate_issuer(ctx, field)
+	case "serial":
+		return ec.fieldContext_HostCertificate_serial(ctx, field)
+	case "notAfter":
+		return ec.fieldContext_HostCertificate_notAfter(ctx, field)
+	case "renewAt":
+		return ec.fieldContext_HostCertificate_renewAt(ctx, field)
+	case "problem":
+		return ec.fieldContext_HostCertificate_problem(ctx, field)
+	case "retryAt":
+		return ec.fieldContext_HostCertificate_retryAt(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type HostCertificate", field.Name)
+}
+
+func (ec *executionContext) childFields_HostCertificateConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "edges":
+		return ec.fieldContext_HostCertificateConnection_edges(ctx, field)
+	case "pageInfo":
+		return ec.fieldContext_HostCertificateConnection_pageInfo(ctx, field)
+	case "totalCount":
+		return ec.fieldContext_HostCertificateConnection_totalCount(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type HostCertificateConnection", field.Name)
+}
+
+func (ec *executionContext) childFields_HostCertificateEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "cursor":
+		return ec.fieldContext_HostCertificateEdge_cursor(ctx, field)
+	case "node":
+		return ec.fieldContext_HostCertificateEdge_node(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type HostCertificateEdge", field.Name)
+}
+
+func (ec *executionContext) childFields_HostChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "type":
+		return ec.fieldContext_HostChange_type(ctx, field)
+	case "cursor":
+		return ec.fieldContext_HostChange_cursor(ctx, field)
+	case "revision":
+		return ec.fieldContext_HostChange_revision(ctx, field)
+	case "at":
+		return ec.fieldContext_HostChange_at(ctx, field)
+	case "kind":
+		return ec.fieldContext_HostChange_kind(ctx, field)
+	case "reason":
+		return ec.fieldContext_HostChange_reason(ctx, field)
+	case "actor":
+		return ec.fieldContext_HostChange_actor(ctx, field)
+	case "previousStatus":
+		return ec.fieldContext_HostChange_previousStatus(ctx, field)
+	case "left":
+		return ec.fieldContext_HostChange_left(ctx, field)
+	case "host":
+		return ec.fieldContext_HostChange_host(ctx, field)
+	case "certificate":
+		return ec.fieldContext_HostChange_certificate(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type HostChange", field.Name)
+}
+
+func (ec *executionContext) childFields_HostConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "edges":
+		return ec.fieldContext_HostConnection_edges(ctx, field)
+	case "pageInfo":
+		return ec.fieldContext_HostConnection_pageInfo(ctx, field)
+	case "totalCount":
+		return ec.fieldContext_HostConnection_totalCount(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type HostConnection", field.Name)
+}
+
+func (ec *executionContext) childFields_HostEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "cursor":
+		return ec.fieldContext_HostEdge_cursor(ctx, field)
+	case "node":
+		return ec.fieldContext_HostEdge_node(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type HostEdge", field.Name)
 }
 
 func (ec *executionContext) childFields_Image(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -18378,6 +21741,36 @@ func (ec *executionContext) childFields_ImageTag(ctx context.Context, field grap
 		return ec.fieldContext_ImageTag_problem(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ImageTag", field.Name)
+}
+
+func (ec *executionContext) childFields_Ingress(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "nodes":
+		return ec.fieldContext_Ingress_nodes(ctx, field)
+	case "internalRoot":
+		return ec.fieldContext_Ingress_internalRoot(ctx, field)
+	case "acmeDirectory":
+		return ec.fieldContext_Ingress_acmeDirectory(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Ingress", field.Name)
+}
+
+func (ec *executionContext) childFields_IngressNode(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "node":
+		return ec.fieldContext_IngressNode_node(ctx, field)
+	case "addr":
+		return ec.fieldContext_IngressNode_addr(ctx, field)
+	case "httpPort":
+		return ec.fieldContext_IngressNode_httpPort(ctx, field)
+	case "httpsPort":
+		return ec.fieldContext_IngressNode_httpsPort(ctx, field)
+	case "serving":
+		return ec.fieldContext_IngressNode_serving(ctx, field)
+	case "reason":
+		return ec.fieldContext_IngressNode_reason(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type IngressNode", field.Name)
 }
 
 func (ec *executionContext) childFields_Instance(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -18652,6 +22045,18 @@ func (ec *executionContext) childFields_LaunchOneOffPayload(ctx context.Context,
 	return nil, fmt.Errorf("no field named %q was found under type LaunchOneOffPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_LeftVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_LeftVolume_name(ctx, field)
+	case "deleted":
+		return ec.fieldContext_LeftVolume_deleted(ctx, field)
+	case "reason":
+		return ec.fieldContext_LeftVolume_reason(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type LeftVolume", field.Name)
+}
+
 func (ec *executionContext) childFields_Link(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "kind":
@@ -18762,6 +22167,18 @@ func (ec *executionContext) childFields_LogoutRegistryPayload(ctx context.Contex
 	return nil, fmt.Errorf("no field named %q was found under type LogoutRegistryPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_Member(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "dependsOn":
+		return ec.fieldContext_Member_dependsOn(ctx, field)
+	case "oneShot":
+		return ec.fieldContext_Member_oneShot(ctx, field)
+	case "waits":
+		return ec.fieldContext_Member_waits(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Member", field.Name)
+}
+
 func (ec *executionContext) childFields_Move(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "instance":
@@ -18778,6 +22195,44 @@ func (ec *executionContext) childFields_Move(ctx context.Context, field graphql.
 		return ec.fieldContext_Move_reason(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Move", field.Name)
+}
+
+func (ec *executionContext) childFields_MoveProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "move":
+		return ec.fieldContext_MoveProjectPayload_move(ctx, field)
+	case "revision":
+		return ec.fieldContext_MoveProjectPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type MoveProjectPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_MovedReplica(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "appId":
+		return ec.fieldContext_MovedReplica_appId(ctx, field)
+	case "number":
+		return ec.fieldContext_MovedReplica_number(ctx, field)
+	case "name":
+		return ec.fieldContext_MovedReplica_name(ctx, field)
+	case "from":
+		return ec.fieldContext_MovedReplica_from(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type MovedReplica", field.Name)
+}
+
+func (ec *executionContext) childFields_MovedVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_MovedVolume_name(ctx, field)
+	case "from":
+		return ec.fieldContext_MovedVolume_from(ctx, field)
+	case "size":
+		return ec.fieldContext_MovedVolume_size(ctx, field)
+	case "keptAs":
+		return ec.fieldContext_MovedVolume_keptAs(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type MovedVolume", field.Name)
 }
 
 func (ec *executionContext) childFields_Node(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -19062,6 +22517,20 @@ func (ec *executionContext) childFields_Placement(ctx context.Context, field gra
 	return nil, fmt.Errorf("no field named %q was found under type Placement", field.Name)
 }
 
+func (ec *executionContext) childFields_PlannedApp(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_PlannedApp_name(ctx, field)
+	case "action":
+		return ec.fieldContext_PlannedApp_action(ctx, field)
+	case "reason":
+		return ec.fieldContext_PlannedApp_reason(ctx, field)
+	case "plan":
+		return ec.fieldContext_PlannedApp_plan(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type PlannedApp", field.Name)
+}
+
 func (ec *executionContext) childFields_PlannedVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "replica":
@@ -19122,6 +22591,10 @@ func (ec *executionContext) childFields_Project(ctx context.Context, field graph
 		return ec.fieldContext_Project_networks(ctx, field)
 	case "exceptions":
 		return ec.fieldContext_Project_exceptions(ctx, field)
+	case "applied":
+		return ec.fieldContext_Project_applied(ctx, field)
+	case "versions":
+		return ec.fieldContext_Project_versions(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Project", field.Name)
 }
@@ -19180,6 +22653,72 @@ func (ec *executionContext) childFields_ProjectEdge(ctx context.Context, field g
 	return nil, fmt.Errorf("no field named %q was found under type ProjectEdge", field.Name)
 }
 
+func (ec *executionContext) childFields_ProjectMove(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "project":
+		return ec.fieldContext_ProjectMove_project(ctx, field)
+	case "to":
+		return ec.fieldContext_ProjectMove_to(ctx, field)
+	case "from":
+		return ec.fieldContext_ProjectMove_from(ctx, field)
+	case "status":
+		return ec.fieldContext_ProjectMove_status(ctx, field)
+	case "statusReason":
+		return ec.fieldContext_ProjectMove_statusReason(ctx, field)
+	case "replicas":
+		return ec.fieldContext_ProjectMove_replicas(ctx, field)
+	case "volumes":
+		return ec.fieldContext_ProjectMove_volumes(ctx, field)
+	case "warnings":
+		return ec.fieldContext_ProjectMove_warnings(ctx, field)
+	case "transferred":
+		return ec.fieldContext_ProjectMove_transferred(ctx, field)
+	case "createdAt":
+		return ec.fieldContext_ProjectMove_createdAt(ctx, field)
+	case "stoppingAt":
+		return ec.fieldContext_ProjectMove_stoppingAt(ctx, field)
+	case "stoppedAt":
+		return ec.fieldContext_ProjectMove_stoppedAt(ctx, field)
+	case "switchedAt":
+		return ec.fieldContext_ProjectMove_switchedAt(ctx, field)
+	case "endedAt":
+		return ec.fieldContext_ProjectMove_endedAt(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ProjectMove", field.Name)
+}
+
+func (ec *executionContext) childFields_ProjectMoveChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "type":
+		return ec.fieldContext_ProjectMoveChange_type(ctx, field)
+	case "cursor":
+		return ec.fieldContext_ProjectMoveChange_cursor(ctx, field)
+	case "revision":
+		return ec.fieldContext_ProjectMoveChange_revision(ctx, field)
+	case "at":
+		return ec.fieldContext_ProjectMoveChange_at(ctx, field)
+	case "kind":
+		return ec.fieldContext_ProjectMoveChange_kind(ctx, field)
+	case "reason":
+		return ec.fieldContext_ProjectMoveChange_reason(ctx, field)
+	case "actor":
+		return ec.fieldContext_ProjectMoveChange_actor(ctx, field)
+	case "actorKey":
+		return ec.fieldContext_ProjectMoveChange_actorKey(ctx, field)
+	case "actorAddr":
+		return ec.fieldContext_ProjectMoveChange_actorAddr(ctx, field)
+	case "previousStatus":
+		return ec.fieldContext_ProjectMoveChange_previousStatus(ctx, field)
+	case "status":
+		return ec.fieldContext_ProjectMoveChange_status(ctx, field)
+	case "left":
+		return ec.fieldContext_ProjectMoveChange_left(ctx, field)
+	case "move":
+		return ec.fieldContext_ProjectMoveChange_move(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ProjectMoveChange", field.Name)
+}
+
 func (ec *executionContext) childFields_ProjectNetwork(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "name":
@@ -19188,6 +22727,48 @@ func (ec *executionContext) childFields_ProjectNetwork(ctx context.Context, fiel
 		return ec.fieldContext_ProjectNetwork_apps(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ProjectNetwork", field.Name)
+}
+
+func (ec *executionContext) childFields_ProjectPlan(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "baseVersion":
+		return ec.fieldContext_ProjectPlan_baseVersion(ctx, field)
+	case "version":
+		return ec.fieldContext_ProjectPlan_version(ctx, field)
+	case "rollbackOf":
+		return ec.fieldContext_ProjectPlan_rollbackOf(ctx, field)
+	case "changed":
+		return ec.fieldContext_ProjectPlan_changed(ctx, field)
+	case "takesOver":
+		return ec.fieldContext_ProjectPlan_takesOver(ctx, field)
+	case "closes":
+		return ec.fieldContext_ProjectPlan_closes(ctx, field)
+	case "apps":
+		return ec.fieldContext_ProjectPlan_apps(ctx, field)
+	case "volumes":
+		return ec.fieldContext_ProjectPlan_volumes(ctx, field)
+	case "warnings":
+		return ec.fieldContext_ProjectPlan_warnings(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ProjectPlan", field.Name)
+}
+
+func (ec *executionContext) childFields_ProjectVersion(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "number":
+		return ec.fieldContext_ProjectVersion_number(ctx, field)
+	case "apps":
+		return ec.fieldContext_ProjectVersion_apps(ctx, field)
+	case "rollbackOf":
+		return ec.fieldContext_ProjectVersion_rollbackOf(ctx, field)
+	case "completed":
+		return ec.fieldContext_ProjectVersion_completed(ctx, field)
+	case "actor":
+		return ec.fieldContext_ProjectVersion_actor(ctx, field)
+	case "createdAt":
+		return ec.fieldContext_ProjectVersion_createdAt(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ProjectVersion", field.Name)
 }
 
 func (ec *executionContext) childFields_PruneImagesPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -19246,6 +22827,20 @@ func (ec *executionContext) childFields_RecoverAppPayload(ctx context.Context, f
 		return ec.fieldContext_RecoverAppPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type RecoverAppPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_RecoverProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "apps":
+		return ec.fieldContext_RecoverProjectPayload_apps(ctx, field)
+	case "jobs":
+		return ec.fieldContext_RecoverProjectPayload_jobs(ctx, field)
+	case "warnings":
+		return ec.fieldContext_RecoverProjectPayload_warnings(ctx, field)
+	case "revision":
+		return ec.fieldContext_RecoverProjectPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RecoverProjectPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_Refusal(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -19556,6 +23151,16 @@ func (ec *executionContext) childFields_RemoveAppPayload(ctx context.Context, fi
 	return nil, fmt.Errorf("no field named %q was found under type RemoveAppPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_RemoveHostCertificatePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "certificate":
+		return ec.fieldContext_RemoveHostCertificatePayload_certificate(ctx, field)
+	case "revision":
+		return ec.fieldContext_RemoveHostCertificatePayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RemoveHostCertificatePayload", field.Name)
+}
+
 func (ec *executionContext) childFields_RemoveImagePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "image":
@@ -19576,6 +23181,16 @@ func (ec *executionContext) childFields_RemoveNodePayload(ctx context.Context, f
 		return ec.fieldContext_RemoveNodePayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type RemoveNodePayload", field.Name)
+}
+
+func (ec *executionContext) childFields_RemoveProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "plan":
+		return ec.fieldContext_RemoveProjectPayload_plan(ctx, field)
+	case "revision":
+		return ec.fieldContext_RemoveProjectPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RemoveProjectPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_RemoveServerPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -19616,6 +23231,16 @@ func (ec *executionContext) childFields_RenewCertificatePayload(ctx context.Cont
 	return nil, fmt.Errorf("no field named %q was found under type RenewCertificatePayload", field.Name)
 }
 
+func (ec *executionContext) childFields_RenewHostCertificatePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "certificate":
+		return ec.fieldContext_RenewHostCertificatePayload_certificate(ctx, field)
+	case "revision":
+		return ec.fieldContext_RenewHostCertificatePayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RenewHostCertificatePayload", field.Name)
+}
+
 func (ec *executionContext) childFields_Replica(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "appId":
@@ -19638,6 +23263,14 @@ func (ec *executionContext) childFields_ReportCheckPayload(ctx context.Context, 
 	return nil, fmt.Errorf("no field named %q was found under type ReportCheckPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_ReportIngressPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "revision":
+		return ec.fieldContext_ReportIngressPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ReportIngressPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_ReportInstancesPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "remove":
@@ -19646,6 +23279,22 @@ func (ec *executionContext) childFields_ReportInstancesPayload(ctx context.Conte
 		return ec.fieldContext_ReportInstancesPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ReportInstancesPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_RequestStats(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "count":
+		return ec.fieldContext_RequestStats_count(ctx, field)
+	case "clientErrors":
+		return ec.fieldContext_RequestStats_clientErrors(ctx, field)
+	case "serverErrors":
+		return ec.fieldContext_RequestStats_serverErrors(ctx, field)
+	case "medianMs":
+		return ec.fieldContext_RequestStats_medianMs(ctx, field)
+	case "p99Ms":
+		return ec.fieldContext_RequestStats_p99Ms(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RequestStats", field.Name)
 }
 
 func (ec *executionContext) childFields_Reservation(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -19778,6 +23427,16 @@ func (ec *executionContext) childFields_RollbackAppPayload(ctx context.Context, 
 	return nil, fmt.Errorf("no field named %q was found under type RollbackAppPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_RollbackProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "plan":
+		return ec.fieldContext_RollbackProjectPayload_plan(ctx, field)
+	case "revision":
+		return ec.fieldContext_RollbackProjectPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RollbackProjectPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_Rollout(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "surge":
@@ -19818,6 +23477,10 @@ func (ec *executionContext) childFields_Runtime(ctx context.Context, field graph
 		return ec.fieldContext_Runtime_stopGrace(ctx, field)
 	case "mountFiles":
 		return ec.fieldContext_Runtime_mountFiles(ctx, field)
+	case "secrets":
+		return ec.fieldContext_Runtime_secrets(ctx, field)
+	case "volumeFills":
+		return ec.fieldContext_Runtime_volumeFills(ctx, field)
 	case "init":
 		return ec.fieldContext_Runtime_init(ctx, field)
 	case "readOnly":
@@ -19856,6 +23519,8 @@ func (ec *executionContext) childFields_Runtime(ctx context.Context, field graph
 		return ec.fieldContext_Runtime_aliases(ctx, field)
 	case "networks":
 		return ec.fieldContext_Runtime_networks(ctx, field)
+	case "internal":
+		return ec.fieldContext_Runtime_internal(ctx, field)
 	case "ports":
 		return ec.fieldContext_Runtime_ports(ctx, field)
 	}
@@ -19894,6 +23559,22 @@ func (ec *executionContext) childFields_ScheduleVolumeBackupsPayload(ctx context
 		return ec.fieldContext_ScheduleVolumeBackupsPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ScheduleVolumeBackupsPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_SecretMount(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "path":
+		return ec.fieldContext_SecretMount_path(ctx, field)
+	case "id":
+		return ec.fieldContext_SecretMount_id(ctx, field)
+	case "uid":
+		return ec.fieldContext_SecretMount_uid(ctx, field)
+	case "gid":
+		return ec.fieldContext_SecretMount_gid(ctx, field)
+	case "mode":
+		return ec.fieldContext_SecretMount_mode(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type SecretMount", field.Name)
 }
 
 func (ec *executionContext) childFields_Server(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -20158,6 +23839,16 @@ func (ec *executionContext) childFields_ServiceEdge(ctx context.Context, field g
 		return ec.fieldContext_ServiceEdge_node(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ServiceEdge", field.Name)
+}
+
+func (ec *executionContext) childFields_SetConsoleHostPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "host":
+		return ec.fieldContext_SetConsoleHostPayload_host(ctx, field)
+	case "revision":
+		return ec.fieldContext_SetConsoleHostPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type SetConsoleHostPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_SetVolumeBackupKeyPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -20464,6 +24155,18 @@ func (ec *executionContext) childFields_VerifyVolumeBackupPayload(ctx context.Co
 	return nil, fmt.Errorf("no field named %q was found under type VerifyVolumeBackupPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_VersionApp(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_VersionApp_name(ctx, field)
+	case "release":
+		return ec.fieldContext_VersionApp_release(ctx, field)
+	case "replicas":
+		return ec.fieldContext_VersionApp_replicas(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type VersionApp", field.Name)
+}
+
 func (ec *executionContext) childFields_Volume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "name":
@@ -20542,6 +24245,16 @@ func (ec *executionContext) childFields_VolumeEdge(ctx context.Context, field gr
 	return nil, fmt.Errorf("no field named %q was found under type VolumeEdge", field.Name)
 }
 
+func (ec *executionContext) childFields_VolumeFill(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "volume":
+		return ec.fieldContext_VolumeFill_volume(ctx, field)
+	case "ids":
+		return ec.fieldContext_VolumeFill_ids(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type VolumeFill", field.Name)
+}
+
 func (ec *executionContext) childFields_VolumeJob(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "id":
@@ -20606,6 +24319,12 @@ func (ec *executionContext) childFields_VolumeMount(ctx context.Context, field g
 		return ec.fieldContext_VolumeMount_readOnly(ctx, field)
 	case "subpath":
 		return ec.fieldContext_VolumeMount_subpath(ctx, field)
+	case "noCopy":
+		return ec.fieldContext_VolumeMount_noCopy(ctx, field)
+	case "createHostPath":
+		return ec.fieldContext_VolumeMount_createHostPath(ctx, field)
+	case "tmpfs":
+		return ec.fieldContext_VolumeMount_tmpfs(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type VolumeMount", field.Name)
 }
@@ -20680,6 +24399,10 @@ func (ec *executionContext) childFields_VolumeTask(ctx context.Context, field gr
 		return ec.fieldContext_VolumeTask_service(ctx, field)
 	case "retain":
 		return ec.fieldContext_VolumeTask_retain(ctx, field)
+	case "hooks":
+		return ec.fieldContext_VolumeTask_hooks(ctx, field)
+	case "images":
+		return ec.fieldContext_VolumeTask_images(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type VolumeTask", field.Name)
 }
@@ -20906,6 +24629,20 @@ func (ec *executionContext) field_Mutation_acceptVolume_args(ctx context.Context
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_addHostCertificate_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (AddHostCertificateInput, error) {
+			return ec.unmarshalNAddHostCertificateInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAddHostCertificateInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_adoptInstance_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -20948,12 +24685,54 @@ func (ec *executionContext) field_Mutation_answerAgentRequest_args(ctx context.C
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_applyProject_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.ApplyProjectInput, error) {
+			return ec.unmarshalNApplyProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApplyProjectInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_backUpProject_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (BackUpProjectInput, error) {
+			return ec.unmarshalNBackUpProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐBackUpProjectInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_backUpVolume_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (BackUpVolumeInput, error) {
 			return ec.unmarshalNBackUpVolumeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐBackUpVolumeInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_cancelProjectMove_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (CancelProjectMoveInput, error) {
+			return ec.unmarshalNCancelProjectMoveInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelProjectMoveInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -21038,6 +24817,20 @@ func (ec *executionContext) field_Mutation_createSignIn_args(ctx context.Context
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (CreateSignInInput, error) {
 			return ec.unmarshalNCreateSignInInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCreateSignInInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_createVolume_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.CreateVolumeInput, error) {
+			return ec.unmarshalNCreateVolumeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCreateVolumeInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -21228,6 +25021,20 @@ func (ec *executionContext) field_Mutation_logoutRegistry_args(ctx context.Conte
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_moveProject_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.MoveProjectInput, error) {
+			return ec.unmarshalNMoveProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMoveProjectInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_openProject_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -21290,6 +25097,20 @@ func (ec *executionContext) field_Mutation_recoverApp_args(ctx context.Context, 
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (model.RecoverAppInput, error) {
 			return ec.unmarshalNRecoverAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoverAppInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_recoverProject_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.RecoverProjectInput, error) {
+			return ec.unmarshalNRecoverProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoverProjectInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -21368,6 +25189,20 @@ func (ec *executionContext) field_Mutation_removeApp_args(ctx context.Context, r
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_removeHostCertificate_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (RemoveHostCertificateInput, error) {
+			return ec.unmarshalNRemoveHostCertificateInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveHostCertificateInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_removeImage_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -21388,6 +25223,20 @@ func (ec *executionContext) field_Mutation_removeNode_args(ctx context.Context, 
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (RemoveNodeInput, error) {
 			return ec.unmarshalNRemoveNodeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveNodeInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_removeProject_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.RemoveProjectInput, error) {
+			return ec.unmarshalNRemoveProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRemoveProjectInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -21452,12 +25301,40 @@ func (ec *executionContext) field_Mutation_renewCertificate_args(ctx context.Con
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_renewHostCertificate_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (RenewHostCertificateInput, error) {
+			return ec.unmarshalNRenewHostCertificateInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRenewHostCertificateInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_reportCheck_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (model.ReportCheckInput, error) {
 			return ec.unmarshalNReportCheckInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReportCheckInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_reportIngress_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.ReportIngressInput, error) {
+			return ec.unmarshalNReportIngressInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReportIngressInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -21606,6 +25483,20 @@ func (ec *executionContext) field_Mutation_rollbackApp_args(ctx context.Context,
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_rollbackProject_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.RollbackProjectInput, error) {
+			return ec.unmarshalNRollbackProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRollbackProjectInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_rotateAccessKey_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -21668,6 +25559,20 @@ func (ec *executionContext) field_Mutation_scheduleVolumeBackups_args(ctx contex
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (ScheduleVolumeBackupsInput, error) {
 			return ec.unmarshalNScheduleVolumeBackupsInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScheduleVolumeBackupsInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_setConsoleHost_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (SetConsoleHostInput, error) {
+			return ec.unmarshalNSetConsoleHostInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSetConsoleHostInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -21946,6 +25851,36 @@ func (ec *executionContext) field_Query_apps_args(ctx context.Context, rawArgs m
 	return args, nil
 }
 
+func (ec *executionContext) field_Query_assignedSecret_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "uid",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["uid"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "incarnation",
+		func(ctx context.Context, v any) (int64, error) {
+			return ec.unmarshalNInt642int64(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["incarnation"] = arg1
+	arg2, err := graphql.ProcessArgField(ctx, rawArgs, "secret",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNString2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["secret"] = arg2
+	return args, nil
+}
+
 func (ec *executionContext) field_Query_assignments_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -22063,6 +25998,78 @@ func (ec *executionContext) field_Query_difference_args(ctx context.Context, raw
 		return nil, err
 	}
 	args["after"] = arg3
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_fillConflicts_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.FillCheck, error) {
+			return ec.unmarshalNFillCheckInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillCheck(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_fillManifest_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "volume",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNString2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["volume"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_hostCertificates_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_hosts_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg1
 	return args, nil
 }
 
@@ -22292,6 +26299,84 @@ func (ec *executionContext) field_Query_planDrain_args(ctx context.Context, rawA
 	return args, nil
 }
 
+func (ec *executionContext) field_Query_planProjectMove_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.MoveProjectInput, error) {
+			return ec.unmarshalNMoveProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMoveProjectInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_planProjectRemoval_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.RemoveProjectInput, error) {
+			return ec.unmarshalNRemoveProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRemoveProjectInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_planProjectRollback_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.RollbackProjectInput, error) {
+			return ec.unmarshalNRollbackProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRollbackProjectInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_planProject_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.ApplyProjectInput, error) {
+			return ec.unmarshalNApplyProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApplyProjectInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "image",
+		func(ctx context.Context, v any) (model.PlanImage, error) {
+			return ec.unmarshalNPlanImage2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlanImage(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["image"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_projectMove_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "name",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNString2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["name"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Query_project_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -22325,6 +26410,20 @@ func (ec *executionContext) field_Query_projects_args(ctx context.Context, rawAr
 		return nil, err
 	}
 	args["after"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_reachUrl_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "url",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNString2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["url"] = arg0
 	return args, nil
 }
 
@@ -23110,6 +27209,28 @@ func (ec *executionContext) field_Subscription_healthChanges_args(ctx context.Co
 	return args, nil
 }
 
+func (ec *executionContext) field_Subscription_hostChanges_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "since",
+		func(ctx context.Context, v any) (*model.Cursor, error) {
+			return ec.unmarshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["since"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "initial",
+		func(ctx context.Context, v any) (*bool, error) {
+			return ec.unmarshalOBoolean2ᚖbool(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["initial"] = arg1
+	return args, nil
+}
+
 func (ec *executionContext) field_Subscription_instanceChanges_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -23252,6 +27373,28 @@ func (ec *executionContext) field_Subscription_projectChanges_args(ctx context.C
 	return args, nil
 }
 
+func (ec *executionContext) field_Subscription_projectMoveChanges_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "since",
+		func(ctx context.Context, v any) (*model.Cursor, error) {
+			return ec.unmarshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["since"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "initial",
+		func(ctx context.Context, v any) (*bool, error) {
+			return ec.unmarshalOBoolean2ᚖbool(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["initial"] = arg1
+	return args, nil
+}
+
 func (ec *executionContext) field_Subscription_registrationChanges_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -23279,6 +27422,28 @@ func (ec *executionContext) field_Subscription_registrationChanges_args(ctx cont
 		return nil, err
 	}
 	args["filter"] = arg2
+	return args, nil
+}
+
+func (ec *executionContext) field_Subscription_routes_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "uid",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["uid"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "incarnation",
+		func(ctx context.Context, v any) (int64, error) {
+			return ec.unmarshalNInt642int64(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["incarnation"] = arg1
 	return args, nil
 }
 
@@ -24023,6 +28188,63 @@ func (ec *executionContext) fieldContext_AccessKeyEdge_node(_ context.Context, f
 	return fc, nil
 }
 
+func (ec *executionContext) _AddHostCertificatePayload_certificate(ctx context.Context, field graphql.CollectedField, obj *AddHostCertificatePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AddHostCertificatePayload_certificate(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Certificate, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
+			return ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_AddHostCertificatePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AddHostCertificatePayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_HostCertificate(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AddHostCertificatePayload_revision(ctx context.Context, field graphql.CollectedField, obj *AddHostCertificatePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AddHostCertificatePayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AddHostCertificatePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AddHostCertificatePayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _AdoptInstancePayload_instance(ctx context.Context, field graphql.CollectedField, obj *AdoptInstancePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -24269,6 +28491,39 @@ func (ec *executionContext) fieldContext_AgentRequest_probe(_ context.Context, f
 	return fc, nil
 }
 
+func (ec *executionContext) _AgentRequest_fill(ctx context.Context, field graphql.CollectedField, obj *model.AgentRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AgentRequest_fill(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Fill, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.FillCheck) graphql.Marshaler {
+			return ec.marshalOFillCheck2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillCheck(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_AgentRequest_fill(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AgentRequest",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_FillCheck(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _AllowProjectPayload_project(ctx context.Context, field graphql.CollectedField, obj *AllowProjectPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -24396,6 +28651,39 @@ func (ec *executionContext) _App_project(ctx context.Context, field graphql.Coll
 
 func (ec *executionContext) fieldContext_App_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "String")
+}
+
+func (ec *executionContext) _App_member(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_member(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Member, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Member) graphql.Marshaler {
+			return ec.marshalOMember2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMember(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_member(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "App",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Member(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _App_name(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
@@ -25017,6 +29305,72 @@ func (ec *executionContext) _App_revision(ctx context.Context, field graphql.Col
 
 func (ec *executionContext) fieldContext_App_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _App_hosts(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_hosts(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.App().Hosts(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.Host) graphql.Marshaler {
+			return ec.marshalNHost2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_hosts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "App",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Host(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _App_requests(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_requests(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.App().Requests(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.RequestStats) graphql.Marshaler {
+			return ec.marshalNRequestStats2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestStats(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_requests(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "App",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RequestStats(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _App_why(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
@@ -25956,6 +30310,264 @@ func (ec *executionContext) fieldContext_AppPlan_warnings(_ context.Context, fie
 		},
 	}
 	return fc, nil
+}
+
+func (ec *executionContext) _AppliedProject_source(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppliedProject_source(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Source, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppliedProject_source(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "String")
+}
+
+func (ec *executionContext) _AppliedProject_version(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppliedProject_version(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Version, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppliedProject_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "Int")
+}
+
+func (ec *executionContext) _AppliedProject_formerVersion(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppliedProject_formerVersion(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.FormerVersion, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppliedProject_formerVersion(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "Int")
+}
+
+func (ec *executionContext) _AppliedProject_status(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppliedProject_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.ProjectStatus) graphql.Marshaler {
+			return ec.marshalNProjectStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectStatus(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppliedProject_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "ProjectStatus")
+}
+
+func (ec *executionContext) _AppliedProject_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppliedProject_statusReason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StatusReason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppliedProject_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "String")
+}
+
+func (ec *executionContext) _AppliedProject_binds(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppliedProject_binds(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Binds, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.Bind) graphql.Marshaler {
+			return ec.marshalNBind2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBindᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppliedProject_binds(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AppliedProject",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Bind(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AppliedProject_notes(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppliedProject_notes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Notes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.Map) graphql.Marshaler {
+			return ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppliedProject_notes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "Map")
+}
+
+func (ec *executionContext) _AppliedProject_volumes(ctx context.Context, field graphql.CollectedField, obj *model.AppliedProject) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppliedProject_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppliedProject_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppliedProject", field, false, false, "String")
+}
+
+func (ec *executionContext) _ApplyProjectPayload_plan(ctx context.Context, field graphql.CollectedField, obj *ApplyProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ApplyProjectPayload_plan(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Plan, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectPlan) graphql.Marshaler {
+			return ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ApplyProjectPayload_plan(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ApplyProjectPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectPlan(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ApplyProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ApplyProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ApplyProjectPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ApplyProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ApplyProjectPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _Assignment_id(ctx context.Context, field graphql.CollectedField, obj *model.Assignment) (ret graphql.Marshaler) {
@@ -27119,6 +31731,96 @@ func (ec *executionContext) fieldContext_AuditEntry_count(_ context.Context, fie
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "Int")
 }
 
+func (ec *executionContext) _BackUpProjectPayload_jobs(ctx context.Context, field graphql.CollectedField, obj *BackUpProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackUpProjectPayload_jobs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Jobs, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.VolumeJob) graphql.Marshaler {
+			return ec.marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackUpProjectPayload_jobs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "BackUpProjectPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeJob(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _BackUpProjectPayload_warnings(ctx context.Context, field graphql.CollectedField, obj *BackUpProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackUpProjectPayload_warnings(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Warnings, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
+			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackUpProjectPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "BackUpProjectPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Warning(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _BackUpProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *BackUpProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackUpProjectPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackUpProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("BackUpProjectPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _BackUpVolumePayload_job(ctx context.Context, field graphql.CollectedField, obj *BackUpVolumePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -27270,6 +31972,102 @@ func (ec *executionContext) _Backup_target(ctx context.Context, field graphql.Co
 
 func (ec *executionContext) fieldContext_Backup_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "String")
+}
+
+func (ec *executionContext) _BackupHook_service(ctx context.Context, field graphql.CollectedField, obj *model.BackupHook) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackupHook_service(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Service, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.ServiceID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackupHook_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("BackupHook", field, false, false, "ID")
+}
+
+func (ec *executionContext) _BackupHook_volume(ctx context.Context, field graphql.CollectedField, obj *model.BackupHook) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackupHook_volume(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volume, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackupHook_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("BackupHook", field, false, false, "String")
+}
+
+func (ec *executionContext) _BackupHook_before(ctx context.Context, field graphql.CollectedField, obj *model.BackupHook) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackupHook_before(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Before, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackupHook_before(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("BackupHook", field, false, false, "String")
+}
+
+func (ec *executionContext) _BackupHook_after(ctx context.Context, field graphql.CollectedField, obj *model.BackupHook) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackupHook_after(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.After, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackupHook_after(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("BackupHook", field, false, false, "String")
 }
 
 func (ec *executionContext) _BackupPolicy_every(ctx context.Context, field graphql.CollectedField, obj *model.BackupPolicy) (ret graphql.Marshaler) {
@@ -27440,6 +32238,78 @@ func (ec *executionContext) fieldContext_BackupPolicy_verifyEvery(_ context.Cont
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Duration")
 }
 
+func (ec *executionContext) _Bind_source(ctx context.Context, field graphql.CollectedField, obj *model.Bind) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Bind_source(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Source, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Bind_source(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Bind", field, false, false, "String")
+}
+
+func (ec *executionContext) _Bind_kind(ctx context.Context, field graphql.CollectedField, obj *model.Bind) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Bind_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Kind, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.BindKind) graphql.Marshaler {
+			return ec.marshalNBindKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBindKind(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Bind_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Bind", field, false, false, "BindKind")
+}
+
+func (ec *executionContext) _Bind_volume(ctx context.Context, field graphql.CollectedField, obj *model.Bind) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Bind_volume(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volume, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Bind_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Bind", field, false, false, "String")
+}
+
 func (ec *executionContext) _Brake_state(ctx context.Context, field graphql.CollectedField, obj *model.Condition) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -27534,6 +32404,63 @@ func (ec *executionContext) _Brake_releasesAt(ctx context.Context, field graphql
 
 func (ec *executionContext) fieldContext_Brake_releasesAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "Time")
+}
+
+func (ec *executionContext) _CancelProjectMovePayload_move(ctx context.Context, field graphql.CollectedField, obj *CancelProjectMovePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_CancelProjectMovePayload_move(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Move, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectMove) graphql.Marshaler {
+			return ec.marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_CancelProjectMovePayload_move(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "CancelProjectMovePayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectMove(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _CancelProjectMovePayload_revision(ctx context.Context, field graphql.CollectedField, obj *CancelProjectMovePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_CancelProjectMovePayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_CancelProjectMovePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("CancelProjectMovePayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _CancelVolumeJobPayload_job(ctx context.Context, field graphql.CollectedField, obj *CancelVolumeJobPayload) (ret graphql.Marshaler) {
@@ -29903,6 +34830,63 @@ func (ec *executionContext) fieldContext_CreateSignInPayload_consolePath(_ conte
 	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "String")
 }
 
+func (ec *executionContext) _CreateVolumePayload_volume(ctx context.Context, field graphql.CollectedField, obj *CreateVolumePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_CreateVolumePayload_volume(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volume, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Volume) graphql.Marshaler {
+			return ec.marshalOVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolume(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_CreateVolumePayload_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "CreateVolumePayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Volume(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _CreateVolumePayload_revision(ctx context.Context, field graphql.CollectedField, obj *CreateVolumePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_CreateVolumePayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_CreateVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("CreateVolumePayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _DegradedReason_code(ctx context.Context, field graphql.CollectedField, obj *model.DegradedReason) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -29997,6 +34981,102 @@ func (ec *executionContext) _DegradedReason_message(ctx context.Context, field g
 
 func (ec *executionContext) fieldContext_DegradedReason_message(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "String")
+}
+
+func (ec *executionContext) _Dependency_app(ctx context.Context, field graphql.CollectedField, obj *model.Dependency) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Dependency_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Dependency_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Dependency", field, false, false, "String")
+}
+
+func (ec *executionContext) _Dependency_condition(ctx context.Context, field graphql.CollectedField, obj *model.Dependency) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Dependency_condition(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Condition, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.DependencyCondition) graphql.Marshaler {
+			return ec.marshalNDependencyCondition2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependencyCondition(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Dependency_condition(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Dependency", field, false, false, "DependencyCondition")
+}
+
+func (ec *executionContext) _Dependency_optional(ctx context.Context, field graphql.CollectedField, obj *model.Dependency) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Dependency_optional(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Optional, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Dependency_optional(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Dependency", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Dependency_restart(ctx context.Context, field graphql.CollectedField, obj *model.Dependency) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Dependency_restart(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Restart, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Dependency_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Dependency", field, false, false, "Boolean")
 }
 
 func (ec *executionContext) _DeployAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *DeployAppPayload) (ret graphql.Marshaler) {
@@ -31526,6 +36606,111 @@ func (ec *executionContext) fieldContext_FileMount_mode(_ context.Context, field
 	return graphql.NewScalarFieldContext("FileMount", field, false, false, "String")
 }
 
+func (ec *executionContext) _FillCheck_volume(ctx context.Context, field graphql.CollectedField, obj *model.FillCheck) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_FillCheck_volume(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volume, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_FillCheck_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("FillCheck", field, false, false, "String")
+}
+
+func (ec *executionContext) _FillCheck_files(ctx context.Context, field graphql.CollectedField, obj *model.FillCheck) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_FillCheck_files(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Files, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.FillFile) graphql.Marshaler {
+			return ec.marshalNFillFile2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillFileᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_FillCheck_files(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "FillCheck",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_FillFile(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _FillFile_path(ctx context.Context, field graphql.CollectedField, obj *model.FillFile) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_FillFile_path(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Path, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_FillFile_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("FillFile", field, false, false, "String")
+}
+
+func (ec *executionContext) _FillFile_content(ctx context.Context, field graphql.CollectedField, obj *model.FillFile) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_FillFile_content(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Content, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_FillFile_content(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("FillFile", field, false, false, "String")
+}
+
 func (ec *executionContext) _ForgetNodePayload_node(ctx context.Context, field graphql.CollectedField, obj *ForgetNodePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -32178,6 +37363,1191 @@ func (ec *executionContext) _HeartbeatPayload_peers(ctx context.Context, field g
 
 func (ec *executionContext) fieldContext_HeartbeatPayload_peers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "String")
+}
+
+func (ec *executionContext) _Host_name(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
+}
+
+func (ec *executionContext) _Host_path(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_path(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Path, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
+}
+
+func (ec *executionContext) _Host_appId(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_appId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AppID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.AppID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "ID")
+}
+
+func (ec *executionContext) _Host_appName(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_appName(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AppName, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_appName(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
+}
+
+func (ec *executionContext) _Host_port(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_port(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Port, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Host_protocol(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_protocol(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Protocol, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.HostProtocol) graphql.Marshaler {
+			return ec.marshalNHostProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostProtocol(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "HostProtocol")
+}
+
+func (ec *executionContext) _Host_stripPath(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_stripPath(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StripPath, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_stripPath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Host_redirectTo(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_redirectTo(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.RedirectTo, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_redirectTo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
+}
+
+func (ec *executionContext) _Host_allowHttp(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_allowHttp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AllowHTTP, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_allowHttp(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Host_users(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_users(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Users, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_users(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
+}
+
+func (ec *executionContext) _Host_allowFrom(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_allowFrom(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AllowFrom, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_allowFrom(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
+}
+
+func (ec *executionContext) _Host_pinned(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_pinned(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Pinned, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_pinned(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Host_url(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_url(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.URL, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_url(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
+}
+
+func (ec *executionContext) _Host_status(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.HostStatus) graphql.Marshaler {
+			return ec.marshalNHostStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostStatus(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "HostStatus")
+}
+
+func (ec *executionContext) _Host_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_statusReason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StatusReason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Host", field, false, false, "String")
+}
+
+func (ec *executionContext) _Host_certificate(ctx context.Context, field graphql.CollectedField, obj *model.Host) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Host_certificate(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Certificate, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
+			return ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Host_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Host",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_HostCertificate(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _HostCertificate_name(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificate_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificate_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "String")
+}
+
+func (ec *executionContext) _HostCertificate_names(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificate_names(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Names, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificate_names(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "String")
+}
+
+func (ec *executionContext) _HostCertificate_source(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificate_source(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Source, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.CertificateSource) graphql.Marshaler {
+			return ec.marshalNCertificateSource2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCertificateSource(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificate_source(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "CertificateSource")
+}
+
+func (ec *executionContext) _HostCertificate_issuer(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificate_issuer(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Issuer, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificate_issuer(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "String")
+}
+
+func (ec *executionContext) _HostCertificate_serial(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificate_serial(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Serial, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificate_serial(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "String")
+}
+
+func (ec *executionContext) _HostCertificate_notAfter(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificate_notAfter(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.NotAfter, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificate_notAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "Time")
+}
+
+func (ec *executionContext) _HostCertificate_renewAt(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificate_renewAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.RenewAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificate_renewAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "Time")
+}
+
+func (ec *executionContext) _HostCertificate_problem(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificate_problem(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Problem, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificate_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "String")
+}
+
+func (ec *executionContext) _HostCertificate_retryAt(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificate) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificate_retryAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.RetryAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificate_retryAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostCertificate", field, false, false, "Time")
+}
+
+func (ec *executionContext) _HostCertificateConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificateConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificateConnection_edges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Edges, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.HostCertificateEdge) graphql.Marshaler {
+			return ec.marshalNHostCertificateEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificateEdgeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificateConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "HostCertificateConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_HostCertificateEdge(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _HostCertificateConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificateConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificateConnection_pageInfo(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PageInfo, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
+			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificateConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "HostCertificateConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PageInfo(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _HostCertificateConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificateConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificateConnection_totalCount(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TotalCount, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificateConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostCertificateConnection", field, false, false, "Int")
+}
+
+func (ec *executionContext) _HostCertificateEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificateEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificateEdge_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificateEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostCertificateEdge", field, false, false, "String")
+}
+
+func (ec *executionContext) _HostCertificateEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.HostCertificateEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostCertificateEdge_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
+			return ec.marshalNHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostCertificateEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "HostCertificateEdge",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_HostCertificate(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _HostChange_type(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostChange_type(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Type, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.EventType) graphql.Marshaler {
+			return ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostChange", field, false, false, "EventType")
+}
+
+func (ec *executionContext) _HostChange_cursor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostChange_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Cursor) graphql.Marshaler {
+			return ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostChange", field, true, false, "Cursor")
+}
+
+func (ec *executionContext) _HostChange_revision(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostChange_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostChange", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _HostChange_at(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostChange_at(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.At, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostChange", field, false, false, "Time")
+}
+
+func (ec *executionContext) _HostChange_kind(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostChange_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ObjectKind(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ChangeKind) graphql.Marshaler {
+			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostChange", field, true, false, "ChangeKind")
+}
+
+func (ec *executionContext) _HostChange_reason(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostChange_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _HostChange_actor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostChange_actor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Actor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _HostChange_previousStatus(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostChange_previousStatus(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PreviousStatus, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _HostChange_left(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostChange_left(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Left, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostChange", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _HostChange_host(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostChange_host(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.HostChange().Host(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Host) graphql.Marshaler {
+			return ec.marshalOHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostChange_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "HostChange",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Host(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _HostChange_certificate(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostChange_certificate(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.HostChange().Certificate(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
+			return ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostChange_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "HostChange",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_HostCertificate(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _HostConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.HostConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostConnection_edges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Edges, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.HostEdge) graphql.Marshaler {
+			return ec.marshalNHostEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostEdgeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "HostConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_HostEdge(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _HostConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.HostConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostConnection_pageInfo(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PageInfo, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
+			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "HostConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PageInfo(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _HostConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.HostConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostConnection_totalCount(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TotalCount, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostConnection", field, false, false, "Int")
+}
+
+func (ec *executionContext) _HostEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.HostEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostEdge_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("HostEdge", field, false, false, "String")
+}
+
+func (ec *executionContext) _HostEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.HostEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HostEdge_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Host) graphql.Marshaler {
+			return ec.marshalNHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_HostEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "HostEdge",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Host(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _Image_name(ctx context.Context, field graphql.CollectedField, obj *model.Image) (ret graphql.Marshaler) {
@@ -33153,6 +39523,231 @@ func (ec *executionContext) _ImageTag_problem(ctx context.Context, field graphql
 
 func (ec *executionContext) fieldContext_ImageTag_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageTag", field, false, false, "String")
+}
+
+func (ec *executionContext) _Ingress_nodes(ctx context.Context, field graphql.CollectedField, obj *model.Ingress) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Ingress_nodes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Nodes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.IngressNode) graphql.Marshaler {
+			return ec.marshalNIngressNode2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐIngressNodeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Ingress_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Ingress",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_IngressNode(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Ingress_internalRoot(ctx context.Context, field graphql.CollectedField, obj *model.Ingress) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Ingress_internalRoot(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.InternalRoot, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Ingress_internalRoot(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Ingress", field, false, false, "String")
+}
+
+func (ec *executionContext) _Ingress_acmeDirectory(ctx context.Context, field graphql.CollectedField, obj *model.Ingress) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Ingress_acmeDirectory(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ACMEDirectory, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Ingress_acmeDirectory(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Ingress", field, false, false, "String")
+}
+
+func (ec *executionContext) _IngressNode_node(ctx context.Context, field graphql.CollectedField, obj *model.IngressNode) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_IngressNode_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_IngressNode_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("IngressNode", field, false, false, "ID")
+}
+
+func (ec *executionContext) _IngressNode_addr(ctx context.Context, field graphql.CollectedField, obj *model.IngressNode) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_IngressNode_addr(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Addr, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_IngressNode_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("IngressNode", field, false, false, "String")
+}
+
+func (ec *executionContext) _IngressNode_httpPort(ctx context.Context, field graphql.CollectedField, obj *model.IngressNode) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_IngressNode_httpPort(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.HTTPPort, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_IngressNode_httpPort(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("IngressNode", field, false, false, "Int")
+}
+
+func (ec *executionContext) _IngressNode_httpsPort(ctx context.Context, field graphql.CollectedField, obj *model.IngressNode) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_IngressNode_httpsPort(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.HTTPSPort, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_IngressNode_httpsPort(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("IngressNode", field, false, false, "Int")
+}
+
+func (ec *executionContext) _IngressNode_serving(ctx context.Context, field graphql.CollectedField, obj *model.IngressNode) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_IngressNode_serving(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Serving, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_IngressNode_serving(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("IngressNode", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _IngressNode_reason(ctx context.Context, field graphql.CollectedField, obj *model.IngressNode) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_IngressNode_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_IngressNode_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("IngressNode", field, false, false, "String")
 }
 
 func (ec *executionContext) _Instance_id(ctx context.Context, field graphql.CollectedField, obj *model.Instance) (ret graphql.Marshaler) {
@@ -35597,6 +42192,78 @@ func (ec *executionContext) fieldContext_LaunchOneOffPayload_revision(_ context.
 	return graphql.NewScalarFieldContext("LaunchOneOffPayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _LeftVolume_name(ctx context.Context, field graphql.CollectedField, obj *model.LeftVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LeftVolume_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LeftVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LeftVolume", field, false, false, "String")
+}
+
+func (ec *executionContext) _LeftVolume_deleted(ctx context.Context, field graphql.CollectedField, obj *model.LeftVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LeftVolume_deleted(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Deleted, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LeftVolume_deleted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LeftVolume", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _LeftVolume_reason(ctx context.Context, field graphql.CollectedField, obj *model.LeftVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LeftVolume_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_LeftVolume_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LeftVolume", field, false, false, "String")
+}
+
 func (ec *executionContext) _Link_kind(ctx context.Context, field graphql.CollectedField, obj *model.Link) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -36431,6 +43098,87 @@ func (ec *executionContext) fieldContext_LogoutRegistryPayload_revision(_ contex
 	return graphql.NewScalarFieldContext("LogoutRegistryPayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _Member_dependsOn(ctx context.Context, field graphql.CollectedField, obj *model.Member) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Member_dependsOn(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.DependsOn, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.Dependency) graphql.Marshaler {
+			return ec.marshalNDependency2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependencyᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Member_dependsOn(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Member",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Dependency(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Member_oneShot(ctx context.Context, field graphql.CollectedField, obj *model.Member) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Member_oneShot(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.OneShot, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Member_oneShot(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Member", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Member_waits(ctx context.Context, field graphql.CollectedField, obj *model.Member) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Member_waits(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Waits, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Member_waits(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Member", field, false, false, "Boolean")
+}
+
 func (ec *executionContext) _Move_instance(ctx context.Context, field graphql.CollectedField, obj *model.Move) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -36573,6 +43321,255 @@ func (ec *executionContext) _Move_reason(ctx context.Context, field graphql.Coll
 
 func (ec *executionContext) fieldContext_Move_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Move", field, false, false, "String")
+}
+
+func (ec *executionContext) _MoveProjectPayload_move(ctx context.Context, field graphql.CollectedField, obj *MoveProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_MoveProjectPayload_move(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Move, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectMove) graphql.Marshaler {
+			return ec.marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_MoveProjectPayload_move(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "MoveProjectPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectMove(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _MoveProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *MoveProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_MoveProjectPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_MoveProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("MoveProjectPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _MovedReplica_appId(ctx context.Context, field graphql.CollectedField, obj *model.MovedReplica) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_MovedReplica_appId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AppID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.AppID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_MovedReplica_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("MovedReplica", field, false, false, "ID")
+}
+
+func (ec *executionContext) _MovedReplica_number(ctx context.Context, field graphql.CollectedField, obj *model.MovedReplica) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_MovedReplica_number(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Number, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_MovedReplica_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("MovedReplica", field, false, false, "Int")
+}
+
+func (ec *executionContext) _MovedReplica_name(ctx context.Context, field graphql.CollectedField, obj *model.MovedReplica) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_MovedReplica_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_MovedReplica_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("MovedReplica", field, false, false, "String")
+}
+
+func (ec *executionContext) _MovedReplica_from(ctx context.Context, field graphql.CollectedField, obj *model.MovedReplica) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_MovedReplica_from(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.From, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_MovedReplica_from(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("MovedReplica", field, false, false, "ID")
+}
+
+func (ec *executionContext) _MovedVolume_name(ctx context.Context, field graphql.CollectedField, obj *model.MovedVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_MovedVolume_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_MovedVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("MovedVolume", field, false, false, "String")
+}
+
+func (ec *executionContext) _MovedVolume_from(ctx context.Context, field graphql.CollectedField, obj *model.MovedVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_MovedVolume_from(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.From, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_MovedVolume_from(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("MovedVolume", field, false, false, "ID")
+}
+
+func (ec *executionContext) _MovedVolume_size(ctx context.Context, field graphql.CollectedField, obj *model.MovedVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_MovedVolume_size(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Size, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *int64) graphql.Marshaler {
+			return ec.marshalOInt642ᚖint64(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_MovedVolume_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("MovedVolume", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _MovedVolume_keptAs(ctx context.Context, field graphql.CollectedField, obj *model.MovedVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_MovedVolume_keptAs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.KeptAs, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_MovedVolume_keptAs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("MovedVolume", field, false, false, "String")
 }
 
 func (ec *executionContext) _Mutation_registerNode(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
@@ -38087,6 +45084,510 @@ func (ec *executionContext) fieldContext_Mutation_closeProject(ctx context.Conte
 	return fc, nil
 }
 
+func (ec *executionContext) _Mutation_addHostCertificate(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_addHostCertificate(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().AddHostCertificate(ctx, fc.Args["input"].(AddHostCertificateInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *AddHostCertificatePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *AddHostCertificatePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *AddHostCertificatePayload) graphql.Marshaler {
+			return ec.marshalOAddHostCertificatePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAddHostCertificatePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_addHostCertificate(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AddHostCertificatePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_addHostCertificate_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_removeHostCertificate(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_removeHostCertificate(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RemoveHostCertificate(ctx, fc.Args["input"].(RemoveHostCertificateInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RemoveHostCertificatePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RemoveHostCertificatePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RemoveHostCertificatePayload) graphql.Marshaler {
+			return ec.marshalORemoveHostCertificatePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveHostCertificatePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_removeHostCertificate(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RemoveHostCertificatePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_removeHostCertificate_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_renewHostCertificate(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_renewHostCertificate(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RenewHostCertificate(ctx, fc.Args["input"].(RenewHostCertificateInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RenewHostCertificatePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RenewHostCertificatePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RenewHostCertificatePayload) graphql.Marshaler {
+			return ec.marshalORenewHostCertificatePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRenewHostCertificatePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_renewHostCertificate(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RenewHostCertificatePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_renewHostCertificate_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_setConsoleHost(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_setConsoleHost(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().SetConsoleHost(ctx, fc.Args["input"].(SetConsoleHostInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
+				if err != nil {
+					var zeroVal *SetConsoleHostPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *SetConsoleHostPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *SetConsoleHostPayload) graphql.Marshaler {
+			return ec.marshalOSetConsoleHostPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSetConsoleHostPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_setConsoleHost(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_SetConsoleHostPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_setConsoleHost_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_reportIngress(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_reportIngress(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().ReportIngress(ctx, fc.Args["input"].(model.ReportIngressInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
+				if err != nil {
+					var zeroVal *ReportIngressPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *ReportIngressPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *ReportIngressPayload) graphql.Marshaler {
+			return ec.marshalOReportIngressPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReportIngressPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_reportIngress(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ReportIngressPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_reportIngress_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_applyProject(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_applyProject(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().ApplyProject(ctx, fc.Args["input"].(model.ApplyProjectInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *ApplyProjectPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *ApplyProjectPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *ApplyProjectPayload) graphql.Marshaler {
+			return ec.marshalOApplyProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐApplyProjectPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_applyProject(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ApplyProjectPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_applyProject_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_rollbackProject(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_rollbackProject(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RollbackProject(ctx, fc.Args["input"].(model.RollbackProjectInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RollbackProjectPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RollbackProjectPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RollbackProjectPayload) graphql.Marshaler {
+			return ec.marshalORollbackProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRollbackProjectPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_rollbackProject(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RollbackProjectPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_rollbackProject_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_removeProject(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_removeProject(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RemoveProject(ctx, fc.Args["input"].(model.RemoveProjectInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RemoveProjectPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RemoveProjectPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RemoveProjectPayload) graphql.Marshaler {
+			return ec.marshalORemoveProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveProjectPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_removeProject(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RemoveProjectPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_removeProject_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Mutation_openProject(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -39284,6 +46785,258 @@ func (ec *executionContext) fieldContext_Mutation_logoutRegistry(ctx context.Con
 	return fc, nil
 }
 
+func (ec *executionContext) _Mutation_backUpProject(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_backUpProject(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().BackUpProject(ctx, fc.Args["input"].(BackUpProjectInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *BackUpProjectPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *BackUpProjectPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *BackUpProjectPayload) graphql.Marshaler {
+			return ec.marshalOBackUpProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐBackUpProjectPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_backUpProject(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_BackUpProjectPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_backUpProject_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_recoverProject(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_recoverProject(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RecoverProject(ctx, fc.Args["input"].(model.RecoverProjectInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RecoverProjectPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RecoverProjectPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RecoverProjectPayload) graphql.Marshaler {
+			return ec.marshalORecoverProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRecoverProjectPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_recoverProject(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RecoverProjectPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_recoverProject_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_moveProject(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_moveProject(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().MoveProject(ctx, fc.Args["input"].(model.MoveProjectInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *MoveProjectPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *MoveProjectPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *MoveProjectPayload) graphql.Marshaler {
+			return ec.marshalOMoveProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐMoveProjectPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_moveProject(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_MoveProjectPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_moveProject_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_cancelProjectMove(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_cancelProjectMove(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().CancelProjectMove(ctx, fc.Args["input"].(CancelProjectMoveInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *CancelProjectMovePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *CancelProjectMovePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *CancelProjectMovePayload) graphql.Marshaler {
+			return ec.marshalOCancelProjectMovePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelProjectMovePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_cancelProjectMove(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_CancelProjectMovePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_cancelProjectMove_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Mutation_backUpVolume(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -39908,6 +47661,69 @@ func (ec *executionContext) fieldContext_Mutation_acceptVolume(ctx context.Conte
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Mutation_acceptVolume_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_createVolume(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_createVolume(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().CreateVolume(ctx, fc.Args["input"].(model.CreateVolumeInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *CreateVolumePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *CreateVolumePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *CreateVolumePayload) graphql.Marshaler {
+			return ec.marshalOCreateVolumePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCreateVolumePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_createVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_CreateVolumePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_createVolume_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -43412,6 +51228,111 @@ func (ec *executionContext) fieldContext_Placement_reason(_ context.Context, fie
 	return graphql.NewScalarFieldContext("Placement", field, false, false, "String")
 }
 
+func (ec *executionContext) _PlannedApp_name(ctx context.Context, field graphql.CollectedField, obj *model.PlannedApp) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PlannedApp_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PlannedApp_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PlannedApp", field, false, false, "String")
+}
+
+func (ec *executionContext) _PlannedApp_action(ctx context.Context, field graphql.CollectedField, obj *model.PlannedApp) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PlannedApp_action(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Action, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.AppAction) graphql.Marshaler {
+			return ec.marshalNAppAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppAction(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PlannedApp_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PlannedApp", field, false, false, "AppAction")
+}
+
+func (ec *executionContext) _PlannedApp_reason(ctx context.Context, field graphql.CollectedField, obj *model.PlannedApp) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PlannedApp_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PlannedApp_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PlannedApp", field, false, false, "String")
+}
+
+func (ec *executionContext) _PlannedApp_plan(ctx context.Context, field graphql.CollectedField, obj *model.PlannedApp) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PlannedApp_plan(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Plan, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AppPlan) graphql.Marshaler {
+			return ec.marshalOAppPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppPlan(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_PlannedApp_plan(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "PlannedApp",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AppPlan(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _PlannedVolume_replica(ctx context.Context, field graphql.CollectedField, obj *model.PlannedVolume) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -43910,6 +51831,72 @@ func (ec *executionContext) fieldContext_Project_exceptions(_ context.Context, f
 	return graphql.NewScalarFieldContext("Project", field, true, true, "String")
 }
 
+func (ec *executionContext) _Project_applied(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Project_applied(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Applied, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AppliedProject) graphql.Marshaler {
+			return ec.marshalOAppliedProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppliedProject(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Project_applied(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Project",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AppliedProject(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Project_versions(ctx context.Context, field graphql.CollectedField, obj *model.Project) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Project_versions(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Project().Versions(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.ProjectVersion) graphql.Marshaler {
+			return ec.marshalNProjectVersion2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVersionᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Project_versions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Project",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectVersion(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _ProjectChange_type(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -44378,6 +52365,690 @@ func (ec *executionContext) fieldContext_ProjectEdge_node(_ context.Context, fie
 	return fc, nil
 }
 
+func (ec *executionContext) _ProjectMove_project(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_project(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Project, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectMove_to(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_to(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.To, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_to(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "ID")
+}
+
+func (ec *executionContext) _ProjectMove_from(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_from(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.From, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_from(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "ID")
+}
+
+func (ec *executionContext) _ProjectMove_status(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.ProjectMoveStatus) graphql.Marshaler {
+			return ec.marshalNProjectMoveStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMoveStatus(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "ProjectMoveStatus")
+}
+
+func (ec *executionContext) _ProjectMove_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_statusReason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StatusReason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectMove_replicas(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_replicas(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Replicas, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.MovedReplica) graphql.Marshaler {
+			return ec.marshalNMovedReplica2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedReplicaᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_replicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ProjectMove",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_MovedReplica(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ProjectMove_volumes(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.MovedVolume) graphql.Marshaler {
+			return ec.marshalNMovedVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedVolumeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ProjectMove",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_MovedVolume(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ProjectMove_warnings(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_warnings(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Warnings, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.Warning) graphql.Marshaler {
+			return ec.marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ProjectMove",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Warning(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ProjectMove_transferred(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_transferred(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Transferred, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_transferred(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _ProjectMove_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_createdAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CreatedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "Time")
+}
+
+func (ec *executionContext) _ProjectMove_stoppingAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_stoppingAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StoppingAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_stoppingAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "Time")
+}
+
+func (ec *executionContext) _ProjectMove_stoppedAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_stoppedAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StoppedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_stoppedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "Time")
+}
+
+func (ec *executionContext) _ProjectMove_switchedAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_switchedAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.SwitchedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_switchedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "Time")
+}
+
+func (ec *executionContext) _ProjectMove_endedAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectMove) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMove_endedAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.EndedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMove_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMove", field, false, false, "Time")
+}
+
+func (ec *executionContext) _ProjectMoveChange_type(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMoveChange_type(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Type, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.EventType) graphql.Marshaler {
+			return ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMoveChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "EventType")
+}
+
+func (ec *executionContext) _ProjectMoveChange_cursor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMoveChange_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Cursor) graphql.Marshaler {
+			return ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMoveChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMoveChange", field, true, false, "Cursor")
+}
+
+func (ec *executionContext) _ProjectMoveChange_revision(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMoveChange_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMoveChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _ProjectMoveChange_at(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMoveChange_at(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.At, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMoveChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "Time")
+}
+
+func (ec *executionContext) _ProjectMoveChange_kind(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMoveChange_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ObjectKind(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ChangeKind) graphql.Marshaler {
+			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMoveChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMoveChange", field, true, false, "ChangeKind")
+}
+
+func (ec *executionContext) _ProjectMoveChange_reason(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMoveChange_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMoveChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectMoveChange_actor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMoveChange_actor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Actor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMoveChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectMoveChange_actorKey(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMoveChange_actorKey(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ActorKey, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.KeyID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐKeyID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMoveChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "ID")
+}
+
+func (ec *executionContext) _ProjectMoveChange_actorAddr(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMoveChange_actorAddr(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ActorAddr, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMoveChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectMoveChange_previousStatus(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMoveChange_previousStatus(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PreviousStatus, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMoveChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectMoveChange_status(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMoveChange_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMoveChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectMoveChange_left(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMoveChange_left(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Left, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMoveChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectMoveChange", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _ProjectMoveChange_move(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectMoveChange_move(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.ProjectMoveChange().Move(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectMove) graphql.Marshaler {
+			return ec.marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectMoveChange_move(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ProjectMoveChange",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectMove(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _ProjectNetwork_name(ctx context.Context, field graphql.CollectedField, obj *model.ProjectNetwork) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -44424,6 +53095,402 @@ func (ec *executionContext) _ProjectNetwork_apps(ctx context.Context, field grap
 
 func (ec *executionContext) fieldContext_ProjectNetwork_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ProjectNetwork", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectPlan_baseVersion(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectPlan_baseVersion(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.BaseVersion, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectPlan_baseVersion(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectPlan", field, false, false, "Int")
+}
+
+func (ec *executionContext) _ProjectPlan_version(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectPlan_version(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Version, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectPlan_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectPlan", field, false, false, "Int")
+}
+
+func (ec *executionContext) _ProjectPlan_rollbackOf(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectPlan_rollbackOf(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.RollbackOf, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectPlan_rollbackOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectPlan", field, false, false, "Int")
+}
+
+func (ec *executionContext) _ProjectPlan_changed(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectPlan_changed(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Changed, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectPlan_changed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectPlan", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _ProjectPlan_takesOver(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectPlan_takesOver(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TakesOver, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectPlan_takesOver(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectPlan", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectPlan_closes(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectPlan_closes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Closes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectPlan_closes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectPlan", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectPlan_apps(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectPlan_apps(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Apps, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.PlannedApp) graphql.Marshaler {
+			return ec.marshalNPlannedApp2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedAppᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectPlan_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ProjectPlan",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PlannedApp(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ProjectPlan_volumes(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectPlan_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.LeftVolume) graphql.Marshaler {
+			return ec.marshalNLeftVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLeftVolumeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectPlan_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ProjectPlan",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_LeftVolume(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ProjectPlan_warnings(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectPlan_warnings(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Warnings, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.Warning) graphql.Marshaler {
+			return ec.marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectPlan_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ProjectPlan",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Warning(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ProjectVersion_number(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectVersion_number(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Number, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectVersion_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectVersion", field, false, false, "Int")
+}
+
+func (ec *executionContext) _ProjectVersion_apps(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectVersion_apps(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Apps, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.VersionApp) graphql.Marshaler {
+			return ec.marshalNVersionApp2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionAppᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectVersion_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ProjectVersion",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VersionApp(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ProjectVersion_rollbackOf(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectVersion_rollbackOf(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.RollbackOf, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectVersion_rollbackOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectVersion", field, false, false, "Int")
+}
+
+func (ec *executionContext) _ProjectVersion_completed(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectVersion_completed(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Completed, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectVersion_completed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectVersion", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _ProjectVersion_actor(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectVersion_actor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Actor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectVersion_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectVersion", field, false, false, "String")
+}
+
+func (ec *executionContext) _ProjectVersion_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.ProjectVersion) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectVersion_createdAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CreatedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectVersion_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ProjectVersion", field, false, false, "Time")
 }
 
 func (ec *executionContext) _PruneImagesPayload_images(ctx context.Context, field graphql.CollectedField, obj *PruneImagesPayload) (ret graphql.Marshaler) {
@@ -45350,6 +54417,561 @@ func (ec *executionContext) fieldContext_Query_project(ctx context.Context, fiel
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Query_project_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_projectMove(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_projectMove(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().ProjectMove(ctx, fc.Args["name"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.ProjectMove
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.ProjectMove
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectMove) graphql.Marshaler {
+			return ec.marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_projectMove(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectMove(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_projectMove_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_planProjectMove(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_planProjectMove(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().PlanProjectMove(ctx, fc.Args["input"].(model.MoveProjectInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *model.ProjectMove
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.ProjectMove
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectMove) graphql.Marshaler {
+			return ec.marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_planProjectMove(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectMove(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_planProjectMove_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_hosts(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_hosts(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Hosts(ctx, fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.HostConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.HostConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.HostConnection) graphql.Marshaler {
+			return ec.marshalOHostConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_hosts(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_HostConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_hosts_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_hostCertificates(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_hostCertificates(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().HostCertificates(ctx, fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.HostCertificateConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.HostCertificateConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.HostCertificateConnection) graphql.Marshaler {
+			return ec.marshalOHostCertificateConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificateConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_hostCertificates(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_HostCertificateConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_hostCertificates_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_ingress(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_ingress(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Query().Ingress(ctx)
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.Ingress
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Ingress
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Ingress) graphql.Marshaler {
+			return ec.marshalOIngress2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐIngress(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_ingress(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Ingress(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_reachUrl(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_reachUrl(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().ReachURL(ctx, fc.Args["url"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.Reach
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Reach
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Reach) graphql.Marshaler {
+			return ec.marshalOReach2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReach(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_reachUrl(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Reach(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_reachUrl_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_planProject(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_planProject(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().PlanProject(ctx, fc.Args["input"].(model.ApplyProjectInput), fc.Args["image"].(model.PlanImage))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *model.ProjectPlan
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.ProjectPlan
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectPlan) graphql.Marshaler {
+			return ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_planProject(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectPlan(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_planProject_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_planProjectRollback(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_planProjectRollback(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().PlanProjectRollback(ctx, fc.Args["input"].(model.RollbackProjectInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *model.ProjectPlan
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.ProjectPlan
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectPlan) graphql.Marshaler {
+			return ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_planProjectRollback(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectPlan(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_planProjectRollback_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_planProjectRemoval(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_planProjectRemoval(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().PlanProjectRemoval(ctx, fc.Args["input"].(model.RemoveProjectInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *model.ProjectPlan
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.ProjectPlan
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectPlan) graphql.Marshaler {
+			return ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_planProjectRemoval(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectPlan(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_planProjectRemoval_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -46973,6 +56595,195 @@ func (ec *executionContext) fieldContext_Query_auditLog(ctx context.Context, fie
 	return fc, nil
 }
 
+func (ec *executionContext) _Query_fillManifest(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_fillManifest(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().FillManifest(ctx, fc.Args["volume"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal []byte
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal []byte
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v []byte) graphql.Marshaler {
+			return ec.marshalOBytes2ᚕbyte(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_fillManifest(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return nil, errors.New("field of type Bytes does not have child fields")
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_fillManifest_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_fillConflicts(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_fillConflicts(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().FillConflicts(ctx, fc.Args["input"].(model.FillCheck))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal []string
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal []string
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_fillConflicts(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return nil, errors.New("field of type String does not have child fields")
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_fillConflicts_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_assignedSecret(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_assignedSecret(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().AssignedSecret(ctx, fc.Args["uid"].(string), fc.Args["incarnation"].(int64), fc.Args["secret"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
+				if err != nil {
+					var zeroVal []byte
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal []byte
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v []byte) graphql.Marshaler {
+			return ec.marshalOBytes2ᚕbyte(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_assignedSecret(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return nil, errors.New("field of type Bytes does not have child fields")
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_assignedSecret_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Query_assignments(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -47442,6 +57253,129 @@ func (ec *executionContext) _RecoverAppPayload_revision(ctx context.Context, fie
 
 func (ec *executionContext) fieldContext_RecoverAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RecoverAppPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _RecoverProjectPayload_apps(ctx context.Context, field graphql.CollectedField, obj *RecoverProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RecoverProjectPayload_apps(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Apps, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.App) graphql.Marshaler {
+			return ec.marshalNApp2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RecoverProjectPayload_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RecoverProjectPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RecoverProjectPayload_jobs(ctx context.Context, field graphql.CollectedField, obj *RecoverProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RecoverProjectPayload_jobs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Jobs, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.VolumeJob) graphql.Marshaler {
+			return ec.marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RecoverProjectPayload_jobs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RecoverProjectPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeJob(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RecoverProjectPayload_warnings(ctx context.Context, field graphql.CollectedField, obj *RecoverProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RecoverProjectPayload_warnings(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Warnings, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
+			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RecoverProjectPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RecoverProjectPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Warning(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RecoverProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RecoverProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RecoverProjectPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RecoverProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RecoverProjectPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _Refusal_node(ctx context.Context, field graphql.CollectedField, obj *model.Refusal) (ret graphql.Marshaler) {
@@ -50285,6 +60219,63 @@ func (ec *executionContext) fieldContext_RemoveAppPayload_revision(_ context.Con
 	return graphql.NewScalarFieldContext("RemoveAppPayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _RemoveHostCertificatePayload_certificate(ctx context.Context, field graphql.CollectedField, obj *RemoveHostCertificatePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RemoveHostCertificatePayload_certificate(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Certificate, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
+			return ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RemoveHostCertificatePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RemoveHostCertificatePayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_HostCertificate(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RemoveHostCertificatePayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveHostCertificatePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RemoveHostCertificatePayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RemoveHostCertificatePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RemoveHostCertificatePayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _RemoveImagePayload_image(ctx context.Context, field graphql.CollectedField, obj *RemoveImagePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -50421,6 +60412,63 @@ func (ec *executionContext) _RemoveNodePayload_revision(ctx context.Context, fie
 
 func (ec *executionContext) fieldContext_RemoveNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveNodePayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _RemoveProjectPayload_plan(ctx context.Context, field graphql.CollectedField, obj *RemoveProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RemoveProjectPayload_plan(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Plan, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectPlan) graphql.Marshaler {
+			return ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RemoveProjectPayload_plan(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RemoveProjectPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectPlan(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RemoveProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RemoveProjectPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RemoveProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RemoveProjectPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _RemoveServerPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveServerPayload) (ret graphql.Marshaler) {
@@ -50609,6 +60657,63 @@ func (ec *executionContext) fieldContext_RenewCertificatePayload_ca(_ context.Co
 	return graphql.NewScalarFieldContext("RenewCertificatePayload", field, false, false, "String")
 }
 
+func (ec *executionContext) _RenewHostCertificatePayload_certificate(ctx context.Context, field graphql.CollectedField, obj *RenewHostCertificatePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RenewHostCertificatePayload_certificate(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Certificate, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
+			return ec.marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RenewHostCertificatePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RenewHostCertificatePayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_HostCertificate(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RenewHostCertificatePayload_revision(ctx context.Context, field graphql.CollectedField, obj *RenewHostCertificatePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RenewHostCertificatePayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RenewHostCertificatePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RenewHostCertificatePayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _Replica_appId(ctx context.Context, field graphql.CollectedField, obj *model.Replica) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -50738,6 +60843,30 @@ func (ec *executionContext) fieldContext_ReportCheckPayload_service(_ context.Co
 	return fc, nil
 }
 
+func (ec *executionContext) _ReportIngressPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ReportIngressPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReportIngressPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReportIngressPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReportIngressPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _ReportInstancesPayload_remove(ctx context.Context, field graphql.CollectedField, obj *ReportInstancesPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -50784,6 +60913,126 @@ func (ec *executionContext) _ReportInstancesPayload_revision(ctx context.Context
 
 func (ec *executionContext) fieldContext_ReportInstancesPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReportInstancesPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _RequestStats_count(ctx context.Context, field graphql.CollectedField, obj *model.RequestStats) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RequestStats_count(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Count, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RequestStats_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RequestStats", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _RequestStats_clientErrors(ctx context.Context, field graphql.CollectedField, obj *model.RequestStats) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RequestStats_clientErrors(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ClientErrors, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RequestStats_clientErrors(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RequestStats", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _RequestStats_serverErrors(ctx context.Context, field graphql.CollectedField, obj *model.RequestStats) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RequestStats_serverErrors(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ServerErrors, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RequestStats_serverErrors(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RequestStats", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _RequestStats_medianMs(ctx context.Context, field graphql.CollectedField, obj *model.RequestStats) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RequestStats_medianMs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.MedianMs, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v float64) graphql.Marshaler {
+			return ec.marshalNFloat2float64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RequestStats_medianMs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RequestStats", field, false, false, "Float")
+}
+
+func (ec *executionContext) _RequestStats_p99Ms(ctx context.Context, field graphql.CollectedField, obj *model.RequestStats) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RequestStats_p99Ms(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.P99Ms, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v float64) graphql.Marshaler {
+			return ec.marshalNFloat2float64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RequestStats_p99Ms(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RequestStats", field, false, false, "Float")
 }
 
 func (ec *executionContext) _Reservation_cpuPercent(ctx context.Context, field graphql.CollectedField, obj *model.Reservation) (ret graphql.Marshaler) {
@@ -51680,6 +61929,63 @@ func (ec *executionContext) fieldContext_RollbackAppPayload_warnings(_ context.C
 	return fc, nil
 }
 
+func (ec *executionContext) _RollbackProjectPayload_plan(ctx context.Context, field graphql.CollectedField, obj *RollbackProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RollbackProjectPayload_plan(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Plan, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ProjectPlan) graphql.Marshaler {
+			return ec.marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RollbackProjectPayload_plan(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RollbackProjectPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectPlan(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RollbackProjectPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RollbackProjectPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RollbackProjectPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RollbackProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RollbackProjectPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _Rollout_surge(ctx context.Context, field graphql.CollectedField, obj *model.Rollout) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -51942,6 +62248,72 @@ func (ec *executionContext) fieldContext_Runtime_mountFiles(_ context.Context, f
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_FileMount(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Runtime_secrets(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_secrets(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Secrets, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.SecretMount) graphql.Marshaler {
+			return ec.marshalOSecretMount2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMountᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_secrets(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Runtime",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_SecretMount(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Runtime_volumeFills(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_volumeFills(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.VolumeFills, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.VolumeFill) graphql.Marshaler {
+			return ec.marshalOVolumeFill2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeFillᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_volumeFills(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Runtime",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeFill(ctx, field)
 		},
 	}
 	return fc, nil
@@ -52403,6 +62775,30 @@ func (ec *executionContext) fieldContext_Runtime_networks(_ context.Context, fie
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
 
+func (ec *executionContext) _Runtime_internal(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_internal(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Internal, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *bool) graphql.Marshaler {
+			return ec.marshalOBoolean2ᚖbool(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_internal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Boolean")
+}
+
 func (ec *executionContext) _Runtime_ports(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -52671,6 +63067,126 @@ func (ec *executionContext) _ScheduleVolumeBackupsPayload_revision(ctx context.C
 
 func (ec *executionContext) fieldContext_ScheduleVolumeBackupsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ScheduleVolumeBackupsPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _SecretMount_path(ctx context.Context, field graphql.CollectedField, obj *model.SecretMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretMount_path(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Path, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretMount_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretMount", field, false, false, "String")
+}
+
+func (ec *executionContext) _SecretMount_id(ctx context.Context, field graphql.CollectedField, obj *model.SecretMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretMount_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretMount_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretMount", field, false, false, "String")
+}
+
+func (ec *executionContext) _SecretMount_uid(ctx context.Context, field graphql.CollectedField, obj *model.SecretMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretMount_uid(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.UID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
+			return ec.marshalOInt2ᚖint(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretMount_uid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretMount", field, false, false, "Int")
+}
+
+func (ec *executionContext) _SecretMount_gid(ctx context.Context, field graphql.CollectedField, obj *model.SecretMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretMount_gid(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.GID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
+			return ec.marshalOInt2ᚖint(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretMount_gid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretMount", field, false, false, "Int")
+}
+
+func (ec *executionContext) _SecretMount_mode(ctx context.Context, field graphql.CollectedField, obj *model.SecretMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretMount_mode(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Mode, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretMount_mode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretMount", field, false, false, "String")
 }
 
 func (ec *executionContext) _Server_name(ctx context.Context, field graphql.CollectedField, obj *model.Server) (ret graphql.Marshaler) {
@@ -55538,6 +66054,63 @@ func (ec *executionContext) fieldContext_ServiceEdge_node(_ context.Context, fie
 	return fc, nil
 }
 
+func (ec *executionContext) _SetConsoleHostPayload_host(ctx context.Context, field graphql.CollectedField, obj *SetConsoleHostPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SetConsoleHostPayload_host(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Host, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Host) graphql.Marshaler {
+			return ec.marshalOHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_SetConsoleHostPayload_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "SetConsoleHostPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Host(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _SetConsoleHostPayload_revision(ctx context.Context, field graphql.CollectedField, obj *SetConsoleHostPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SetConsoleHostPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SetConsoleHostPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SetConsoleHostPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _SetVolumeBackupKeyPayload_key(ctx context.Context, field graphql.CollectedField, obj *SetVolumeBackupKeyPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -57176,6 +67749,69 @@ func (ec *executionContext) fieldContext_Subscription_projectChanges(ctx context
 	return fc, nil
 }
 
+func (ec *executionContext) _Subscription_projectMoveChanges(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_projectMoveChanges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().ProjectMoveChanges(ctx, fc.Args["since"].(*model.Cursor), fc.Args["initial"].(*bool))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.Event
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Event
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Event) graphql.Marshaler {
+			return ec.marshalOProjectMoveChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEvent(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_projectMoveChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ProjectMoveChange(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_projectMoveChanges_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Subscription_registrationChanges(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
 	return graphql.ResolveFieldStream(
 		ctx,
@@ -57422,6 +68058,132 @@ func (ec *executionContext) fieldContext_Subscription_agentRequests(ctx context.
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Subscription_agentRequests_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Subscription_hostChanges(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_hostChanges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().HostChanges(ctx, fc.Args["since"].(*model.Cursor), fc.Args["initial"].(*bool))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.Event
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Event
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Event) graphql.Marshaler {
+			return ec.marshalOHostChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEvent(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_hostChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_HostChange(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_hostChanges_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Subscription_routes(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_routes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().Routes(ctx, fc.Args["uid"].(string), fc.Args["incarnation"].(int64))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
+				if err != nil {
+					var zeroVal *model.DirectoryPart
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.DirectoryPart
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.DirectoryPart) graphql.Marshaler {
+			return ec.marshalODirectoryPart2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDirectoryPart(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_routes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_DirectoryPart(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_routes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -58901,6 +69663,78 @@ func (ec *executionContext) fieldContext_VerifyVolumeBackupPayload_revision(_ co
 	return graphql.NewScalarFieldContext("VerifyVolumeBackupPayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _VersionApp_name(ctx context.Context, field graphql.CollectedField, obj *model.VersionApp) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VersionApp_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VersionApp_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VersionApp", field, false, false, "String")
+}
+
+func (ec *executionContext) _VersionApp_release(ctx context.Context, field graphql.CollectedField, obj *model.VersionApp) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VersionApp_release(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Release, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VersionApp_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VersionApp", field, false, false, "Int")
+}
+
+func (ec *executionContext) _VersionApp_replicas(ctx context.Context, field graphql.CollectedField, obj *model.VersionApp) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VersionApp_replicas(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Replicas, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VersionApp_replicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VersionApp", field, false, false, "Int")
+}
+
 func (ec *executionContext) _Volume_name(ctx context.Context, field graphql.CollectedField, obj *model.Volume) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -59531,6 +70365,54 @@ func (ec *executionContext) fieldContext_VolumeEdge_node(_ context.Context, fiel
 	return fc, nil
 }
 
+func (ec *executionContext) _VolumeFill_volume(ctx context.Context, field graphql.CollectedField, obj *model.VolumeFill) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeFill_volume(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volume, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeFill_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeFill", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeFill_ids(ctx context.Context, field graphql.CollectedField, obj *model.VolumeFill) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeFill_ids(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.IDs, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeFill_ids(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeFill", field, false, false, "String")
+}
+
 func (ec *executionContext) _VolumeJob_id(ctx context.Context, field graphql.CollectedField, obj *model.VolumeJob) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -60092,6 +70974,78 @@ func (ec *executionContext) _VolumeMount_subpath(ctx context.Context, field grap
 }
 
 func (ec *executionContext) fieldContext_VolumeMount_subpath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeMount_noCopy(ctx context.Context, field graphql.CollectedField, obj *model.VolumeMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeMount_noCopy(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.NoCopy, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeMount_noCopy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _VolumeMount_createHostPath(ctx context.Context, field graphql.CollectedField, obj *model.VolumeMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeMount_createHostPath(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CreateHostPath, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeMount_createHostPath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _VolumeMount_tmpfs(ctx context.Context, field graphql.CollectedField, obj *model.VolumeMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeMount_tmpfs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Tmpfs, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeMount_tmpfs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
 
@@ -60764,6 +71718,63 @@ func (ec *executionContext) _VolumeTask_retain(ctx context.Context, field graphq
 }
 
 func (ec *executionContext) fieldContext_VolumeTask_retain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeTask_hooks(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTask) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeTask_hooks(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Hooks, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.BackupHook) graphql.Marshaler {
+			return ec.marshalNBackupHook2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackupHookᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeTask_hooks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VolumeTask",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_BackupHook(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VolumeTask_images(ctx context.Context, field graphql.CollectedField, obj *model.VolumeTask) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeTask_images(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Images, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeTask_images(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
 }
 
@@ -62463,6 +73474,55 @@ func UnmarshalAcceptVolumeInput(ctx context.Context, raw any) (model.AcceptVolum
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputAddHostCertificateInput(ctx context.Context, obj any) (AddHostCertificateInput, error) {
+	var it AddHostCertificateInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"chain", "key"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "chain":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("chain"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Chain = data
+		case "key":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("key"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Key = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalAddHostCertificateInput unmarshals raw into the AddHostCertificateInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalAddHostCertificateInput(ctx context.Context, raw any) (AddHostCertificateInput, error) {
+	var out AddHostCertificateInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "AddHostCertificateInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputAdoptInstanceInput(ctx context.Context, obj any) (AdoptInstanceInput, error) {
 	var it AdoptInstanceInput
 	if obj == nil {
@@ -62826,6 +73886,138 @@ func UnmarshalAppLogAnswerInput(ctx context.Context, raw any) (model.AppLogAnswe
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputApplyProjectInput(ctx context.Context, obj any) (model.ApplyProjectInput, error) {
+	var it model.ApplyProjectInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["source"]; !present {
+		asMap["source"] = ""
+	}
+	if _, present := asMap["prune"]; !present {
+		asMap["prune"] = false
+	}
+	if _, present := asMap["takeOver"]; !present {
+		asMap["takeOver"] = false
+	}
+	if _, present := asMap["requestId"]; !present {
+		asMap["requestId"] = ""
+	}
+
+	fieldsInOrder := [...]string{"name", "source", "apps", "prune", "keep", "externalVolumes", "binds", "notes", "baseVersion", "takeOver", "close", "requestId"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "source":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("source"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Source = data
+		case "apps":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("apps"))
+			data, err := ec.unmarshalNProjectAppInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectAppInputᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Apps = data
+		case "prune":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("prune"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Prune = data
+		case "keep":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("keep"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Keep = data
+		case "externalVolumes":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("externalVolumes"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ExternalVolumes = data
+		case "binds":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("binds"))
+			data, err := ec.unmarshalOBindInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBindᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Binds = data
+		case "notes":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("notes"))
+			data, err := ec.unmarshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Notes = data
+		case "baseVersion":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("baseVersion"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.BaseVersion = data
+		case "takeOver":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("takeOver"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.TakeOver = data
+		case "close":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("close"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Close = data
+		case "requestId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("requestId"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.RequestID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalApplyProjectInput unmarshals raw into the ApplyProjectInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalApplyProjectInput(ctx context.Context, raw any) (model.ApplyProjectInput, error) {
+	var out model.ApplyProjectInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "ApplyProjectInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputAuditFilter(ctx context.Context, obj any) (model.AuditFilter, error) {
 	var it model.AuditFilter
 	if obj == nil {
@@ -62896,6 +74088,48 @@ func UnmarshalAuditFilter(ctx context.Context, raw any) (model.AuditFilter, erro
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputBackUpProjectInput(ctx context.Context, obj any) (BackUpProjectInput, error) {
+	var it BackUpProjectInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalBackUpProjectInput unmarshals raw into the BackUpProjectInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalBackUpProjectInput(ctx context.Context, raw any) (BackUpProjectInput, error) {
+	var out BackUpProjectInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "BackUpProjectInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputBackUpVolumeInput(ctx context.Context, obj any) (BackUpVolumeInput, error) {
 	var it BackUpVolumeInput
 	if obj == nil {
@@ -62935,6 +74169,108 @@ func (ec *executionContext) unmarshalInputBackUpVolumeInput(ctx context.Context,
 func UnmarshalBackUpVolumeInput(ctx context.Context, raw any) (BackUpVolumeInput, error) {
 	var out BackUpVolumeInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "BackUpVolumeInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputBindInput(ctx context.Context, obj any) (model.Bind, error) {
+	var it model.Bind
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["volume"]; !present {
+		asMap["volume"] = ""
+	}
+
+	fieldsInOrder := [...]string{"source", "kind", "volume"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "source":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("source"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Source = data
+		case "kind":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("kind"))
+			data, err := ec.unmarshalNBindKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBindKind(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Kind = data
+		case "volume":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volume"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Volume = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalBindInput unmarshals raw into the BindInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalBindInput(ctx context.Context, raw any) (model.Bind, error) {
+	var out model.Bind
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "BindInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputCancelProjectMoveInput(ctx context.Context, obj any) (CancelProjectMoveInput, error) {
+	var it CancelProjectMoveInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalCancelProjectMoveInput unmarshals raw into the CancelProjectMoveInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalCancelProjectMoveInput(ctx context.Context, raw any) (CancelProjectMoveInput, error) {
+	var out CancelProjectMoveInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "CancelProjectMoveInput", raw, &out)
 	return out, err
 }
 
@@ -63529,6 +74865,121 @@ func UnmarshalCreateSignInInput(ctx context.Context, raw any) (CreateSignInInput
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputCreateVolumeInput(ctx context.Context, obj any) (model.CreateVolumeInput, error) {
+	var it model.CreateVolumeInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalCreateVolumeInput unmarshals raw into the CreateVolumeInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalCreateVolumeInput(ctx context.Context, raw any) (model.CreateVolumeInput, error) {
+	var out model.CreateVolumeInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "CreateVolumeInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputDependencyInput(ctx context.Context, obj any) (model.Dependency, error) {
+	var it model.Dependency
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["condition"]; !present {
+		asMap["condition"] = "STARTED"
+	}
+	if _, present := asMap["optional"]; !present {
+		asMap["optional"] = false
+	}
+	if _, present := asMap["restart"]; !present {
+		asMap["restart"] = false
+	}
+
+	fieldsInOrder := [...]string{"app", "condition", "optional", "restart"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "app":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("app"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.App = data
+		case "condition":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("condition"))
+			data, err := ec.unmarshalNDependencyCondition2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependencyCondition(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Condition = data
+		case "optional":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("optional"))
+			data, err := ec.unmarshalNBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Optional = data
+		case "restart":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("restart"))
+			data, err := ec.unmarshalNBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Restart = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalDependencyInput unmarshals raw into the DependencyInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalDependencyInput(ctx context.Context, raw any) (model.Dependency, error) {
+	var out model.Dependency
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "DependencyInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, obj any) (model.DeployAppInput, error) {
 	var it model.DeployAppInput
 	if obj == nil {
@@ -63547,7 +74998,7 @@ func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, ob
 		asMap["requestId"] = ""
 	}
 
-	fieldsInOrder := [...]string{"name", "project", "replicas", "image", "type", "cpuLimit", "memLimitMb", "cpuReservation", "memReservationMb", "diskLimitMb", "volumes", "labels", "capabilities", "nodeId", "nodeSelector", "deployUrl", "sha256", "entrypoint", "command", "user", "dir", "stopSignal", "port", "publish", "checks", "skipImageCheck", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "beforeDeploy", "exclusive", "onePerNode", "surge", "unavailable", "deadline", "backupEvery", "backupKeep", "backupKeepDays", "backupPause", "beforeBackup", "afterBackup", "verifyEvery", "env", "removeEnv", "reset", "replace", "requestId", "temporaryVolumes", "acknowledge", "runtime"}
+	fieldsInOrder := [...]string{"name", "project", "replicas", "image", "type", "cpuLimit", "memLimitMb", "cpuReservation", "memReservationMb", "diskLimitMb", "volumes", "labels", "capabilities", "nodeId", "nodeSelector", "deployUrl", "sha256", "entrypoint", "command", "user", "dir", "stopSignal", "port", "publish", "checks", "skipImageCheck", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "beforeDeploy", "exclusive", "onePerNode", "surge", "unavailable", "deadline", "backupEvery", "backupKeep", "backupKeepDays", "backupPause", "beforeBackup", "afterBackup", "verifyEvery", "env", "removeEnv", "hosts", "removeHosts", "reset", "replace", "requestId", "temporaryVolumes", "acknowledge", "runtime"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -63876,6 +75327,20 @@ func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, ob
 				return it, err
 			}
 			it.RemoveEnv = data
+		case "hosts":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("hosts"))
+			data, err := ec.unmarshalOHostInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostInputᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Hosts = data
+		case "removeHosts":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("removeHosts"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.RemoveHosts = data
 		case "reset":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("reset"))
 			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
@@ -64470,6 +75935,104 @@ func UnmarshalFileMountInput(ctx context.Context, raw any) (model.FileMount, err
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputFillCheckInput(ctx context.Context, obj any) (model.FillCheck, error) {
+	var it model.FillCheck
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"volume", "files"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "volume":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volume"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Volume = data
+		case "files":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("files"))
+			data, err := ec.unmarshalNFillFileInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillFileᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Files = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalFillCheckInput unmarshals raw into the FillCheckInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalFillCheckInput(ctx context.Context, raw any) (model.FillCheck, error) {
+	var out model.FillCheck
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "FillCheckInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputFillFileInput(ctx context.Context, obj any) (model.FillFile, error) {
+	var it model.FillFile
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"path", "content"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "path":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("path"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Path = data
+		case "content":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("content"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Content = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalFillFileInput unmarshals raw into the FillFileInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalFillFileInput(ctx context.Context, raw any) (model.FillFile, error) {
+	var out model.FillFile
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "FillFileInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputForgetNodeInput(ctx context.Context, obj any) (ForgetNodeInput, error) {
 	var it ForgetNodeInput
 	if obj == nil {
@@ -64653,6 +76216,104 @@ func (ec *executionContext) unmarshalInputHeartbeatInput(ctx context.Context, ob
 func UnmarshalHeartbeatInput(ctx context.Context, raw any) (model.HeartbeatInput, error) {
 	var out model.HeartbeatInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "HeartbeatInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputHostInput(ctx context.Context, obj any) (model.HostInput, error) {
+	var it model.HostInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"host", "port", "protocol", "stripPath", "redirectTo", "allowHttp", "logins", "allowFrom", "pinned"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "host":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("host"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Host = data
+		case "port":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("port"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Port = data
+		case "protocol":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("protocol"))
+			data, err := ec.unmarshalOHostProtocol2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostProtocol(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Protocol = data
+		case "stripPath":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("stripPath"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.StripPath = data
+		case "redirectTo":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("redirectTo"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.RedirectTo = data
+		case "allowHttp":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("allowHttp"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.AllowHTTP = data
+		case "logins":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("logins"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Logins = data
+		case "allowFrom":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("allowFrom"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.AllowFrom = data
+		case "pinned":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("pinned"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Pinned = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalHostInput unmarshals raw into the HostInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalHostInput(ctx context.Context, raw any) (model.HostInput, error) {
+	var out model.HostInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "HostInput", raw, &out)
 	return out, err
 }
 
@@ -65378,6 +77039,9 @@ func (ec *executionContext) unmarshalInputLogFilterInput(ctx context.Context, ob
 		asMap[k] = v
 	}
 
+	if _, present := asMap["access"]; !present {
+		asMap["access"] = false
+	}
 	if _, present := asMap["release"]; !present {
 		asMap["release"] = 0
 	}
@@ -65388,13 +77052,20 @@ func (ec *executionContext) unmarshalInputLogFilterInput(ctx context.Context, ob
 		asMap["grep"] = ""
 	}
 
-	fieldsInOrder := [...]string{"since", "until", "release", "service", "stream", "grep"}
+	fieldsInOrder := [...]string{"access", "since", "until", "release", "service", "stream", "grep"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
 			continue
 		}
 		switch k {
+		case "access":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("access"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Access = data
 		case "since":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("since"))
 			data, err := ec.unmarshalOTime2ᚖtimeᚐTime(ctx, v)
@@ -65722,6 +77393,62 @@ func UnmarshalMoment(ctx context.Context, raw any) (model.Moment, error) {
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputMoveProjectInput(ctx context.Context, obj any) (model.MoveProjectInput, error) {
+	var it model.MoveProjectInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name", "to", "from"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "to":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("to"))
+			data, err := ec.unmarshalNID2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.To = data
+		case "from":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("from"))
+			data, err := ec.unmarshalOID2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.From = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalMoveProjectInput unmarshals raw into the MoveProjectInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalMoveProjectInput(ctx context.Context, raw any) (model.MoveProjectInput, error) {
+	var out model.MoveProjectInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "MoveProjectInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputNodeConditionInput(ctx context.Context, obj any) (model.NodeConditionInput, error) {
 	var it model.NodeConditionInput
 	if obj == nil {
@@ -66025,6 +77752,66 @@ func UnmarshalPortMappingInput(ctx context.Context, raw any) (model.PortMapping,
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputProjectAppInput(ctx context.Context, obj any) (model.ProjectAppInput, error) {
+	var it model.ProjectAppInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["imagePending"]; !present {
+		asMap["imagePending"] = false
+	}
+
+	fieldsInOrder := [...]string{"app", "dependsOn", "imagePending"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "app":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("app"))
+			data, err := ec.unmarshalNDeployAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDeployAppInput(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.App = data
+		case "dependsOn":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("dependsOn"))
+			data, err := ec.unmarshalODependencyInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependencyᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.DependsOn = data
+		case "imagePending":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("imagePending"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ImagePending = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalProjectAppInput unmarshals raw into the ProjectAppInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalProjectAppInput(ctx context.Context, raw any) (model.ProjectAppInput, error) {
+	var out model.ProjectAppInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "ProjectAppInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputPruneImagesInput(ctx context.Context, obj any) (model.PruneImagesInput, error) {
 	var it model.PruneImagesInput
 	if obj == nil {
@@ -66287,6 +78074,69 @@ func (ec *executionContext) unmarshalInputRecoverAppInput(ctx context.Context, o
 func UnmarshalRecoverAppInput(ctx context.Context, raw any) (model.RecoverAppInput, error) {
 	var out model.RecoverAppInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "RecoverAppInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputRecoverProjectInput(ctx context.Context, obj any) (model.RecoverProjectInput, error) {
+	var it model.RecoverProjectInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name", "backup", "nodeId", "allowEmpty"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "backup":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("backup"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Backup = data
+		case "nodeId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("nodeId"))
+			data, err := ec.unmarshalOID2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.NodeID = data
+		case "allowEmpty":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("allowEmpty"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.AllowEmpty = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRecoverProjectInput unmarshals raw into the RecoverProjectInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRecoverProjectInput(ctx context.Context, raw any) (model.RecoverProjectInput, error) {
+	var out model.RecoverProjectInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RecoverProjectInput", raw, &out)
 	return out, err
 }
 
@@ -66989,6 +78839,48 @@ func UnmarshalRemoveAppInput(ctx context.Context, raw any) (RemoveAppInput, erro
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputRemoveHostCertificateInput(ctx context.Context, obj any) (RemoveHostCertificateInput, error) {
+	var it RemoveHostCertificateInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRemoveHostCertificateInput unmarshals raw into the RemoveHostCertificateInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRemoveHostCertificateInput(ctx context.Context, raw any) (RemoveHostCertificateInput, error) {
+	var out RemoveHostCertificateInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RemoveHostCertificateInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputRemoveImageInput(ctx context.Context, obj any) (RemoveImageInput, error) {
 	var it RemoveImageInput
 	if obj == nil {
@@ -67077,6 +78969,69 @@ func (ec *executionContext) unmarshalInputRemoveNodeInput(ctx context.Context, o
 func UnmarshalRemoveNodeInput(ctx context.Context, raw any) (RemoveNodeInput, error) {
 	var out RemoveNodeInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "RemoveNodeInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputRemoveProjectInput(ctx context.Context, obj any) (model.RemoveProjectInput, error) {
+	var it model.RemoveProjectInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["volumes"]; !present {
+		asMap["volumes"] = false
+	}
+	if _, present := asMap["requestId"]; !present {
+		asMap["requestId"] = ""
+	}
+
+	fieldsInOrder := [...]string{"name", "volumes", "requestId"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "volumes":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volumes"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Volumes = data
+		case "requestId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("requestId"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.RequestID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRemoveProjectInput unmarshals raw into the RemoveProjectInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRemoveProjectInput(ctx context.Context, raw any) (model.RemoveProjectInput, error) {
+	var out model.RemoveProjectInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RemoveProjectInput", raw, &out)
 	return out, err
 }
 
@@ -67266,6 +79221,48 @@ func UnmarshalRenewCertificateInput(ctx context.Context, raw any) (RenewCertific
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputRenewHostCertificateInput(ctx context.Context, obj any) (RenewHostCertificateInput, error) {
+	var it RenewHostCertificateInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRenewHostCertificateInput unmarshals raw into the RenewHostCertificateInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRenewHostCertificateInput(ctx context.Context, raw any) (RenewHostCertificateInput, error) {
+	var out RenewHostCertificateInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RenewHostCertificateInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputReportCheckInput(ctx context.Context, obj any) (model.ReportCheckInput, error) {
 	var it model.ReportCheckInput
 	if obj == nil {
@@ -67330,6 +79327,90 @@ func (ec *executionContext) unmarshalInputReportCheckInput(ctx context.Context, 
 func UnmarshalReportCheckInput(ctx context.Context, raw any) (model.ReportCheckInput, error) {
 	var out model.ReportCheckInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "ReportCheckInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputReportIngressInput(ctx context.Context, obj any) (model.ReportIngressInput, error) {
+	var it model.ReportIngressInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"uid", "incarnation", "sequence", "applied", "problem", "unreachable", "requests"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "uid":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("uid"))
+			data, err := ec.unmarshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeUID(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.UID = data
+		case "incarnation":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("incarnation"))
+			data, err := ec.unmarshalNInt642int64(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Incarnation = data
+		case "sequence":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("sequence"))
+			data, err := ec.unmarshalNInt642int64(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Sequence = data
+		case "applied":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("applied"))
+			data, err := ec.unmarshalNInt642int64(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Applied = data
+		case "problem":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("problem"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Problem = data
+		case "unreachable":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("unreachable"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Unreachable = data
+		case "requests":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("requests"))
+			data, err := ec.unmarshalORequestCountInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestCountInputᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Requests = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalReportIngressInput unmarshals raw into the ReportIngressInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalReportIngressInput(ctx context.Context, raw any) (model.ReportIngressInput, error) {
+	var out model.ReportIngressInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "ReportIngressInput", raw, &out)
 	return out, err
 }
 
@@ -67442,6 +79523,69 @@ func (ec *executionContext) unmarshalInputReportInstancesInput(ctx context.Conte
 func UnmarshalReportInstancesInput(ctx context.Context, raw any) (model.ReportInstancesInput, error) {
 	var out model.ReportInstancesInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "ReportInstancesInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputRequestCountInput(ctx context.Context, obj any) (model.RequestCountInput, error) {
+	var it model.RequestCountInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"app", "statuses", "latencies", "seconds"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "app":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("app"))
+			data, err := ec.unmarshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppID(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.App = data
+		case "statuses":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("statuses"))
+			data, err := ec.unmarshalNInt642ᚕint64ᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Statuses = data
+		case "latencies":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("latencies"))
+			data, err := ec.unmarshalNInt642ᚕint64ᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Latencies = data
+		case "seconds":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("seconds"))
+			data, err := ec.unmarshalNFloat2float64(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Seconds = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRequestCountInput unmarshals raw into the RequestCountInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRequestCountInput(ctx context.Context, raw any) (model.RequestCountInput, error) {
+	var out model.RequestCountInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RequestCountInput", raw, &out)
 	return out, err
 }
 
@@ -67979,6 +80123,79 @@ func UnmarshalRollbackAppInput(ctx context.Context, raw any) (model.RollbackAppI
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputRollbackProjectInput(ctx context.Context, obj any) (model.RollbackProjectInput, error) {
+	var it model.RollbackProjectInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["version"]; !present {
+		asMap["version"] = 0
+	}
+	if _, present := asMap["runOneShots"]; !present {
+		asMap["runOneShots"] = false
+	}
+	if _, present := asMap["requestId"]; !present {
+		asMap["requestId"] = ""
+	}
+
+	fieldsInOrder := [...]string{"name", "version", "runOneShots", "requestId"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "version":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("version"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Version = data
+		case "runOneShots":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("runOneShots"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.RunOneShots = data
+		case "requestId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("requestId"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.RequestID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRollbackProjectInput unmarshals raw into the RollbackProjectInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRollbackProjectInput(ctx context.Context, raw any) (model.RollbackProjectInput, error) {
+	var out model.RollbackProjectInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RollbackProjectInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputRotateAccessKeyInput(ctx context.Context, obj any) (RotateAccessKeyInput, error) {
 	var it RotateAccessKeyInput
 	if obj == nil {
@@ -68085,7 +80302,7 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"stopGrace", "mountFiles", "init", "readOnly", "tmpfs", "shmSizeMb", "devices", "capDrop", "noNewPrivileges", "groupAdd", "pidsLimit", "ulimits", "sysctls", "tty", "hostname", "extraHosts", "dns", "dnsSearch", "dnsOptions", "aliases", "networks", "ports"}
+	fieldsInOrder := [...]string{"stopGrace", "mountFiles", "secrets", "volumeFills", "init", "readOnly", "tmpfs", "shmSizeMb", "devices", "capDrop", "noNewPrivileges", "groupAdd", "pidsLimit", "ulimits", "sysctls", "tty", "hostname", "extraHosts", "dns", "dnsSearch", "dnsOptions", "aliases", "networks", "internal", "ports"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -68106,6 +80323,20 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 				return it, err
 			}
 			it.MountFiles = data
+		case "secrets":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("secrets"))
+			data, err := ec.unmarshalOSecretMountInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMountᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Secrets = data
+		case "volumeFills":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volumeFills"))
+			data, err := ec.unmarshalOVolumeFillInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeFillᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.VolumeFills = data
 		case "init":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("init"))
 			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
@@ -68239,6 +80470,13 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 				return it, err
 			}
 			it.Networks = data
+		case "internal":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("internal"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Internal = data
 		case "ports":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("ports"))
 			data, err := ec.unmarshalOPortMappingInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, v)
@@ -68400,6 +80638,90 @@ func (ec *executionContext) unmarshalInputScheduleVolumeBackupsInput(ctx context
 func UnmarshalScheduleVolumeBackupsInput(ctx context.Context, raw any) (ScheduleVolumeBackupsInput, error) {
 	var out ScheduleVolumeBackupsInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "ScheduleVolumeBackupsInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputSecretMountInput(ctx context.Context, obj any) (model.SecretMount, error) {
+	var it model.SecretMount
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["id"]; !present {
+		asMap["id"] = ""
+	}
+	if _, present := asMap["mode"]; !present {
+		asMap["mode"] = ""
+	}
+
+	fieldsInOrder := [...]string{"path", "value", "id", "uid", "gid", "mode"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "path":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("path"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Path = data
+		case "value":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("value"))
+			data, err := ec.unmarshalOBytes2ᚕbyte(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Value = data
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		case "uid":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("uid"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.UID = data
+		case "gid":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("gid"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.GID = data
+		case "mode":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("mode"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Mode = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalSecretMountInput unmarshals raw into the SecretMountInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalSecretMountInput(ctx context.Context, raw any) (model.SecretMount, error) {
+	var out model.SecretMount
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "SecretMountInput", raw, &out)
 	return out, err
 }
 
@@ -68615,6 +80937,55 @@ func (ec *executionContext) unmarshalInputServiceReportInput(ctx context.Context
 func UnmarshalServiceReportInput(ctx context.Context, raw any) (model.ServiceReportInput, error) {
 	var out model.ServiceReportInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "ServiceReportInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputSetConsoleHostInput(ctx context.Context, obj any) (SetConsoleHostInput, error) {
+	var it SetConsoleHostInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name", "allowFrom"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "allowFrom":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("allowFrom"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.AllowFrom = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalSetConsoleHostInput unmarshals raw into the SetConsoleHostInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalSetConsoleHostInput(ctx context.Context, raw any) (SetConsoleHostInput, error) {
+	var out SetConsoleHostInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "SetConsoleHostInput", raw, &out)
 	return out, err
 }
 
@@ -69385,6 +81756,62 @@ func UnmarshalVolumeDirectoryInput(ctx context.Context, raw any) (model.VolumeDi
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputVolumeFillInput(ctx context.Context, obj any) (model.VolumeFill, error) {
+	var it model.VolumeFill
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"volume", "checksums", "ids"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "volume":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volume"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Volume = data
+		case "checksums":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("checksums"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Checksums = data
+		case "ids":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("ids"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.IDs = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalVolumeFillInput unmarshals raw into the VolumeFillInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalVolumeFillInput(ctx context.Context, raw any) (model.VolumeFill, error) {
+	var out model.VolumeFill
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "VolumeFillInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputVolumeMountInput(ctx context.Context, obj any) (model.VolumeMount, error) {
 	var it model.VolumeMount
 	if obj == nil {
@@ -69411,8 +81838,17 @@ func (ec *executionContext) unmarshalInputVolumeMountInput(ctx context.Context, 
 	if _, present := asMap["subpath"]; !present {
 		asMap["subpath"] = ""
 	}
+	if _, present := asMap["noCopy"]; !present {
+		asMap["noCopy"] = false
+	}
+	if _, present := asMap["createHostPath"]; !present {
+		asMap["createHostPath"] = false
+	}
+	if _, present := asMap["tmpfs"]; !present {
+		asMap["tmpfs"] = ""
+	}
 
-	fieldsInOrder := [...]string{"name", "hostPath", "path", "readOnly", "shared", "subpath"}
+	fieldsInOrder := [...]string{"name", "hostPath", "path", "readOnly", "shared", "subpath", "noCopy", "createHostPath", "tmpfs"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -69461,6 +81897,27 @@ func (ec *executionContext) unmarshalInputVolumeMountInput(ctx context.Context, 
 				return it, err
 			}
 			it.Subpath = data
+		case "noCopy":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("noCopy"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.NoCopy = data
+		case "createHostPath":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("createHostPath"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.CreateHostPath = data
+		case "tmpfs":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("tmpfs"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Tmpfs = data
 		}
 	}
 	return it, nil
@@ -69831,6 +82288,44 @@ func (ec *executionContext) _AccessKeyEdge(ctx context.Context, sel ast.Selectio
 	return out
 }
 
+var addHostCertificatePayloadImplementors = []string{"AddHostCertificatePayload"}
+
+func (ec *executionContext) _AddHostCertificatePayload(ctx context.Context, sel ast.SelectionSet, obj *AddHostCertificatePayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, addHostCertificatePayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AddHostCertificatePayload")
+		case "certificate":
+			out.Values[i] = ec._AddHostCertificatePayload_certificate(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._AddHostCertificatePayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var adoptInstancePayloadImplementors = []string{"AdoptInstancePayload"}
 
 func (ec *executionContext) _AdoptInstancePayload(ctx context.Context, sel ast.SelectionSet, obj *AdoptInstancePayload) graphql.Marshaler {
@@ -69907,6 +82402,11 @@ func (ec *executionContext) _AgentRequest(ctx context.Context, sel ast.Selection
 			}
 		case "probe":
 			out.Values[i] = ec._AgentRequest_probe(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "fill":
+			out.Values[i] = ec._AgentRequest_fill(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
@@ -70017,6 +82517,11 @@ func (ec *executionContext) _App(ctx context.Context, sel ast.SelectionSet, obj 
 		case "project":
 			out.Values[i] = ec._App_project(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "member":
+			out.Values[i] = ec._App_member(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "name":
@@ -70145,6 +82650,18 @@ func (ec *executionContext) _App(ctx context.Context, sel ast.SelectionSet, obj 
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
+		case "hosts":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._App_hosts(ctx, field, obj)
+				})
+		case "requests":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._App_requests(ctx, field, obj)
+				})
 		case "why":
 			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
 				true, true,
@@ -70486,6 +83003,112 @@ func (ec *executionContext) _AppPlan(ctx context.Context, sel ast.SelectionSet, 
 			}
 		case "warnings":
 			out.Values[i] = ec._AppPlan_warnings(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var appliedProjectImplementors = []string{"AppliedProject"}
+
+func (ec *executionContext) _AppliedProject(ctx context.Context, sel ast.SelectionSet, obj *model.AppliedProject) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, appliedProjectImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AppliedProject")
+		case "source":
+			out.Values[i] = ec._AppliedProject_source(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "version":
+			out.Values[i] = ec._AppliedProject_version(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "formerVersion":
+			out.Values[i] = ec._AppliedProject_formerVersion(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "status":
+			out.Values[i] = ec._AppliedProject_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "statusReason":
+			out.Values[i] = ec._AppliedProject_statusReason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "binds":
+			out.Values[i] = ec._AppliedProject_binds(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "notes":
+			out.Values[i] = ec._AppliedProject_notes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volumes":
+			out.Values[i] = ec._AppliedProject_volumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var applyProjectPayloadImplementors = []string{"ApplyProjectPayload"}
+
+func (ec *executionContext) _ApplyProjectPayload(ctx context.Context, sel ast.SelectionSet, obj *ApplyProjectPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, applyProjectPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ApplyProjectPayload")
+		case "plan":
+			out.Values[i] = ec._ApplyProjectPayload_plan(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._ApplyProjectPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -70871,6 +83494,49 @@ func (ec *executionContext) _AuditEntry(ctx context.Context, sel ast.SelectionSe
 	return out
 }
 
+var backUpProjectPayloadImplementors = []string{"BackUpProjectPayload"}
+
+func (ec *executionContext) _BackUpProjectPayload(ctx context.Context, sel ast.SelectionSet, obj *BackUpProjectPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, backUpProjectPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("BackUpProjectPayload")
+		case "jobs":
+			out.Values[i] = ec._BackUpProjectPayload_jobs(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "warnings":
+			out.Values[i] = ec._BackUpProjectPayload_warnings(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._BackUpProjectPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var backUpVolumePayloadImplementors = []string{"BackUpVolumePayload"}
 
 func (ec *executionContext) _BackUpVolumePayload(ctx context.Context, sel ast.SelectionSet, obj *BackUpVolumePayload) graphql.Marshaler {
@@ -70957,6 +83623,54 @@ func (ec *executionContext) _Backup(ctx context.Context, sel ast.SelectionSet, o
 	return out
 }
 
+var backupHookImplementors = []string{"BackupHook"}
+
+func (ec *executionContext) _BackupHook(ctx context.Context, sel ast.SelectionSet, obj *model.BackupHook) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, backupHookImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("BackupHook")
+		case "service":
+			out.Values[i] = ec._BackupHook_service(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volume":
+			out.Values[i] = ec._BackupHook_volume(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "before":
+			out.Values[i] = ec._BackupHook_before(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "after":
+			out.Values[i] = ec._BackupHook_after(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var backupPolicyImplementors = []string{"BackupPolicy"}
 
 func (ec *executionContext) _BackupPolicy(ctx context.Context, sel ast.SelectionSet, obj *model.BackupPolicy) graphql.Marshaler {
@@ -71020,6 +83734,49 @@ func (ec *executionContext) _BackupPolicy(ctx context.Context, sel ast.Selection
 	return out
 }
 
+var bindImplementors = []string{"Bind"}
+
+func (ec *executionContext) _Bind(ctx context.Context, sel ast.SelectionSet, obj *model.Bind) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, bindImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Bind")
+		case "source":
+			out.Values[i] = ec._Bind_source(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "kind":
+			out.Values[i] = ec._Bind_kind(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volume":
+			out.Values[i] = ec._Bind_volume(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var brakeImplementors = []string{"Brake"}
 
 func (ec *executionContext) _Brake(ctx context.Context, sel ast.SelectionSet, obj *model.Condition) graphql.Marshaler {
@@ -71049,6 +83806,44 @@ func (ec *executionContext) _Brake(ctx context.Context, sel ast.SelectionSet, ob
 		case "releasesAt":
 			out.Values[i] = ec._Brake_releasesAt(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var cancelProjectMovePayloadImplementors = []string{"CancelProjectMovePayload"}
+
+func (ec *executionContext) _CancelProjectMovePayload(ctx context.Context, sel ast.SelectionSet, obj *CancelProjectMovePayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, cancelProjectMovePayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("CancelProjectMovePayload")
+		case "move":
+			out.Values[i] = ec._CancelProjectMovePayload_move(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._CancelProjectMovePayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
 		default:
@@ -71967,6 +84762,44 @@ func (ec *executionContext) _CreateSignInPayload(ctx context.Context, sel ast.Se
 	return out
 }
 
+var createVolumePayloadImplementors = []string{"CreateVolumePayload"}
+
+func (ec *executionContext) _CreateVolumePayload(ctx context.Context, sel ast.SelectionSet, obj *CreateVolumePayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, createVolumePayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("CreateVolumePayload")
+		case "volume":
+			out.Values[i] = ec._CreateVolumePayload_volume(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._CreateVolumePayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var degradedReasonImplementors = []string{"DegradedReason"}
 
 func (ec *executionContext) _DegradedReason(ctx context.Context, sel ast.SelectionSet, obj *model.DegradedReason) graphql.Marshaler {
@@ -71995,6 +84828,54 @@ func (ec *executionContext) _DegradedReason(ctx context.Context, sel ast.Selecti
 			}
 		case "message":
 			out.Values[i] = ec._DegradedReason_message(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var dependencyImplementors = []string{"Dependency"}
+
+func (ec *executionContext) _Dependency(ctx context.Context, sel ast.SelectionSet, obj *model.Dependency) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, dependencyImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Dependency")
+		case "app":
+			out.Values[i] = ec._Dependency_app(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "condition":
+			out.Values[i] = ec._Dependency_condition(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "optional":
+			out.Values[i] = ec._Dependency_optional(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "restart":
+			out.Values[i] = ec._Dependency_restart(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -72697,6 +85578,82 @@ func (ec *executionContext) _FileMount(ctx context.Context, sel ast.SelectionSet
 	return out
 }
 
+var fillCheckImplementors = []string{"FillCheck"}
+
+func (ec *executionContext) _FillCheck(ctx context.Context, sel ast.SelectionSet, obj *model.FillCheck) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, fillCheckImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("FillCheck")
+		case "volume":
+			out.Values[i] = ec._FillCheck_volume(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "files":
+			out.Values[i] = ec._FillCheck_files(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var fillFileImplementors = []string{"FillFile"}
+
+func (ec *executionContext) _FillFile(ctx context.Context, sel ast.SelectionSet, obj *model.FillFile) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, fillFileImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("FillFile")
+		case "path":
+			out.Values[i] = ec._FillFile_path(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "content":
+			out.Values[i] = ec._FillFile_content(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var forgetNodePayloadImplementors = []string{"ForgetNodePayload"}
 
 func (ec *executionContext) _ForgetNodePayload(ctx context.Context, sel ast.SelectionSet, obj *ForgetNodePayload) graphql.Marshaler {
@@ -72886,6 +85843,434 @@ func (ec *executionContext) _HeartbeatPayload(ctx context.Context, sel ast.Selec
 			}
 		case "peers":
 			out.Values[i] = ec._HeartbeatPayload_peers(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var hostImplementors = []string{"Host"}
+
+func (ec *executionContext) _Host(ctx context.Context, sel ast.SelectionSet, obj *model.Host) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, hostImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Host")
+		case "name":
+			out.Values[i] = ec._Host_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "path":
+			out.Values[i] = ec._Host_path(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "appId":
+			out.Values[i] = ec._Host_appId(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "appName":
+			out.Values[i] = ec._Host_appName(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "port":
+			out.Values[i] = ec._Host_port(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "protocol":
+			out.Values[i] = ec._Host_protocol(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "stripPath":
+			out.Values[i] = ec._Host_stripPath(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "redirectTo":
+			out.Values[i] = ec._Host_redirectTo(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "allowHttp":
+			out.Values[i] = ec._Host_allowHttp(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "users":
+			out.Values[i] = ec._Host_users(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "allowFrom":
+			out.Values[i] = ec._Host_allowFrom(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "pinned":
+			out.Values[i] = ec._Host_pinned(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "url":
+			out.Values[i] = ec._Host_url(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "status":
+			out.Values[i] = ec._Host_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "statusReason":
+			out.Values[i] = ec._Host_statusReason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "certificate":
+			out.Values[i] = ec._Host_certificate(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var hostCertificateImplementors = []string{"HostCertificate"}
+
+func (ec *executionContext) _HostCertificate(ctx context.Context, sel ast.SelectionSet, obj *model.HostCertificate) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, hostCertificateImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("HostCertificate")
+		case "name":
+			out.Values[i] = ec._HostCertificate_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "names":
+			out.Values[i] = ec._HostCertificate_names(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "source":
+			out.Values[i] = ec._HostCertificate_source(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "issuer":
+			out.Values[i] = ec._HostCertificate_issuer(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "serial":
+			out.Values[i] = ec._HostCertificate_serial(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "notAfter":
+			out.Values[i] = ec._HostCertificate_notAfter(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "renewAt":
+			out.Values[i] = ec._HostCertificate_renewAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "problem":
+			out.Values[i] = ec._HostCertificate_problem(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "retryAt":
+			out.Values[i] = ec._HostCertificate_retryAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var hostCertificateConnectionImplementors = []string{"HostCertificateConnection"}
+
+func (ec *executionContext) _HostCertificateConnection(ctx context.Context, sel ast.SelectionSet, obj *model.HostCertificateConnection) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, hostCertificateConnectionImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("HostCertificateConnection")
+		case "edges":
+			out.Values[i] = ec._HostCertificateConnection_edges(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "pageInfo":
+			out.Values[i] = ec._HostCertificateConnection_pageInfo(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "totalCount":
+			out.Values[i] = ec._HostCertificateConnection_totalCount(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var hostCertificateEdgeImplementors = []string{"HostCertificateEdge"}
+
+func (ec *executionContext) _HostCertificateEdge(ctx context.Context, sel ast.SelectionSet, obj *model.HostCertificateEdge) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, hostCertificateEdgeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("HostCertificateEdge")
+		case "cursor":
+			out.Values[i] = ec._HostCertificateEdge_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._HostCertificateEdge_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var hostChangeImplementors = []string{"HostChange"}
+
+func (ec *executionContext) _HostChange(ctx context.Context, sel ast.SelectionSet, obj *model.Event) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, hostChangeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("HostChange")
+		case "type":
+			out.Values[i] = ec._HostChange_type(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "cursor":
+			out.Values[i] = ec._HostChange_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "revision":
+			out.Values[i] = ec._HostChange_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "at":
+			out.Values[i] = ec._HostChange_at(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "kind":
+			out.Values[i] = ec._HostChange_kind(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "reason":
+			out.Values[i] = ec._HostChange_reason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "actor":
+			out.Values[i] = ec._HostChange_actor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "previousStatus":
+			out.Values[i] = ec._HostChange_previousStatus(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "left":
+			out.Values[i] = ec._HostChange_left(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "host":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._HostChange_host(ctx, field, obj)
+				})
+		case "certificate":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._HostChange_certificate(ctx, field, obj)
+				})
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var hostConnectionImplementors = []string{"HostConnection"}
+
+func (ec *executionContext) _HostConnection(ctx context.Context, sel ast.SelectionSet, obj *model.HostConnection) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, hostConnectionImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("HostConnection")
+		case "edges":
+			out.Values[i] = ec._HostConnection_edges(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "pageInfo":
+			out.Values[i] = ec._HostConnection_pageInfo(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "totalCount":
+			out.Values[i] = ec._HostConnection_totalCount(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var hostEdgeImplementors = []string{"HostEdge"}
+
+func (ec *executionContext) _HostEdge(ctx context.Context, sel ast.SelectionSet, obj *model.HostEdge) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, hostEdgeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("HostEdge")
+		case "cursor":
+			out.Values[i] = ec._HostEdge_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._HostEdge_node(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -73301,6 +86686,107 @@ func (ec *executionContext) _ImageTag(ctx context.Context, sel ast.SelectionSet,
 			}
 		case "problem":
 			out.Values[i] = ec._ImageTag_problem(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var ingressImplementors = []string{"Ingress"}
+
+func (ec *executionContext) _Ingress(ctx context.Context, sel ast.SelectionSet, obj *model.Ingress) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, ingressImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Ingress")
+		case "nodes":
+			out.Values[i] = ec._Ingress_nodes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "internalRoot":
+			out.Values[i] = ec._Ingress_internalRoot(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "acmeDirectory":
+			out.Values[i] = ec._Ingress_acmeDirectory(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var ingressNodeImplementors = []string{"IngressNode"}
+
+func (ec *executionContext) _IngressNode(ctx context.Context, sel ast.SelectionSet, obj *model.IngressNode) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, ingressNodeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("IngressNode")
+		case "node":
+			out.Values[i] = ec._IngressNode_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "addr":
+			out.Values[i] = ec._IngressNode_addr(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "httpPort":
+			out.Values[i] = ec._IngressNode_httpPort(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "httpsPort":
+			out.Values[i] = ec._IngressNode_httpsPort(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "serving":
+			out.Values[i] = ec._IngressNode_serving(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "reason":
+			out.Values[i] = ec._IngressNode_reason(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -74191,6 +87677,49 @@ func (ec *executionContext) _LaunchOneOffPayload(ctx context.Context, sel ast.Se
 	return out
 }
 
+var leftVolumeImplementors = []string{"LeftVolume"}
+
+func (ec *executionContext) _LeftVolume(ctx context.Context, sel ast.SelectionSet, obj *model.LeftVolume) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, leftVolumeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("LeftVolume")
+		case "name":
+			out.Values[i] = ec._LeftVolume_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "deleted":
+			out.Values[i] = ec._LeftVolume_deleted(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "reason":
+			out.Values[i] = ec._LeftVolume_reason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var linkImplementors = []string{"Link"}
 
 func (ec *executionContext) _Link(ctx context.Context, sel ast.SelectionSet, obj *model.Link) graphql.Marshaler {
@@ -74557,6 +88086,49 @@ func (ec *executionContext) _LogoutRegistryPayload(ctx context.Context, sel ast.
 	return out
 }
 
+var memberImplementors = []string{"Member"}
+
+func (ec *executionContext) _Member(ctx context.Context, sel ast.SelectionSet, obj *model.Member) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, memberImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Member")
+		case "dependsOn":
+			out.Values[i] = ec._Member_dependsOn(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "oneShot":
+			out.Values[i] = ec._Member_oneShot(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "waits":
+			out.Values[i] = ec._Member_waits(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var moveImplementors = []string{"Move"}
 
 func (ec *executionContext) _Move(ctx context.Context, sel ast.SelectionSet, obj *model.Move) graphql.Marshaler {
@@ -74595,6 +88167,140 @@ func (ec *executionContext) _Move(ctx context.Context, sel ast.SelectionSet, obj
 			}
 		case "reason":
 			out.Values[i] = ec._Move_reason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var moveProjectPayloadImplementors = []string{"MoveProjectPayload"}
+
+func (ec *executionContext) _MoveProjectPayload(ctx context.Context, sel ast.SelectionSet, obj *MoveProjectPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, moveProjectPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("MoveProjectPayload")
+		case "move":
+			out.Values[i] = ec._MoveProjectPayload_move(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._MoveProjectPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var movedReplicaImplementors = []string{"MovedReplica"}
+
+func (ec *executionContext) _MovedReplica(ctx context.Context, sel ast.SelectionSet, obj *model.MovedReplica) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, movedReplicaImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("MovedReplica")
+		case "appId":
+			out.Values[i] = ec._MovedReplica_appId(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "number":
+			out.Values[i] = ec._MovedReplica_number(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "name":
+			out.Values[i] = ec._MovedReplica_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "from":
+			out.Values[i] = ec._MovedReplica_from(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var movedVolumeImplementors = []string{"MovedVolume"}
+
+func (ec *executionContext) _MovedVolume(ctx context.Context, sel ast.SelectionSet, obj *model.MovedVolume) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, movedVolumeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("MovedVolume")
+		case "name":
+			out.Values[i] = ec._MovedVolume_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "from":
+			out.Values[i] = ec._MovedVolume_from(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "size":
+			out.Values[i] = ec._MovedVolume_size(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "keptAs":
+			out.Values[i] = ec._MovedVolume_keptAs(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -74802,6 +88508,62 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "addHostCertificate":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_addHostCertificate(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "removeHostCertificate":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_removeHostCertificate(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "renewHostCertificate":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_renewHostCertificate(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "setConsoleHost":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_setConsoleHost(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "reportIngress":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_reportIngress(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "applyProject":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_applyProject(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "rollbackProject":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_rollbackProject(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "removeProject":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_removeProject(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		case "openProject":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_openProject(ctx, field)
@@ -74935,6 +88697,34 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "backUpProject":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_backUpProject(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "recoverProject":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_recoverProject(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "moveProject":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_moveProject(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "cancelProjectMove":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_cancelProjectMove(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		case "backUpVolume":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_backUpVolume(ctx, field)
@@ -75001,6 +88791,13 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 		case "acceptVolume":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_acceptVolume(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "createVolume":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_createVolume(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
@@ -76017,6 +89814,54 @@ func (ec *executionContext) _Placement(ctx context.Context, sel ast.SelectionSet
 	return out
 }
 
+var plannedAppImplementors = []string{"PlannedApp"}
+
+func (ec *executionContext) _PlannedApp(ctx context.Context, sel ast.SelectionSet, obj *model.PlannedApp) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, plannedAppImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("PlannedApp")
+		case "name":
+			out.Values[i] = ec._PlannedApp_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "action":
+			out.Values[i] = ec._PlannedApp_action(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "reason":
+			out.Values[i] = ec._PlannedApp_reason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "plan":
+			out.Values[i] = ec._PlannedApp_plan(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var plannedVolumeImplementors = []string{"PlannedVolume"}
 
 func (ec *executionContext) _PlannedVolume(ctx context.Context, sel ast.SelectionSet, obj *model.PlannedVolume) graphql.Marshaler {
@@ -76215,6 +90060,17 @@ func (ec *executionContext) _Project(ctx context.Context, sel ast.SelectionSet, 
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Project_exceptions(ctx, field, obj)
 				})
+		case "applied":
+			out.Values[i] = ec._Project_applied(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "versions":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Project_versions(ctx, field, obj)
+				})
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -76407,6 +90263,198 @@ func (ec *executionContext) _ProjectEdge(ctx context.Context, sel ast.SelectionS
 	return out
 }
 
+var projectMoveImplementors = []string{"ProjectMove"}
+
+func (ec *executionContext) _ProjectMove(ctx context.Context, sel ast.SelectionSet, obj *model.ProjectMove) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, projectMoveImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ProjectMove")
+		case "project":
+			out.Values[i] = ec._ProjectMove_project(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "to":
+			out.Values[i] = ec._ProjectMove_to(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "from":
+			out.Values[i] = ec._ProjectMove_from(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "status":
+			out.Values[i] = ec._ProjectMove_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "statusReason":
+			out.Values[i] = ec._ProjectMove_statusReason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "replicas":
+			out.Values[i] = ec._ProjectMove_replicas(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volumes":
+			out.Values[i] = ec._ProjectMove_volumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "warnings":
+			out.Values[i] = ec._ProjectMove_warnings(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "transferred":
+			out.Values[i] = ec._ProjectMove_transferred(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "createdAt":
+			out.Values[i] = ec._ProjectMove_createdAt(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "stoppingAt":
+			out.Values[i] = ec._ProjectMove_stoppingAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "stoppedAt":
+			out.Values[i] = ec._ProjectMove_stoppedAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "switchedAt":
+			out.Values[i] = ec._ProjectMove_switchedAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "endedAt":
+			out.Values[i] = ec._ProjectMove_endedAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var projectMoveChangeImplementors = []string{"ProjectMoveChange"}
+
+func (ec *executionContext) _ProjectMoveChange(ctx context.Context, sel ast.SelectionSet, obj *model.Event) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, projectMoveChangeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ProjectMoveChange")
+		case "type":
+			out.Values[i] = ec._ProjectMoveChange_type(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "cursor":
+			out.Values[i] = ec._ProjectMoveChange_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "revision":
+			out.Values[i] = ec._ProjectMoveChange_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "at":
+			out.Values[i] = ec._ProjectMoveChange_at(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "kind":
+			out.Values[i] = ec._ProjectMoveChange_kind(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "reason":
+			out.Values[i] = ec._ProjectMoveChange_reason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "actor":
+			out.Values[i] = ec._ProjectMoveChange_actor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "actorKey":
+			out.Values[i] = ec._ProjectMoveChange_actorKey(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "actorAddr":
+			out.Values[i] = ec._ProjectMoveChange_actorAddr(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "previousStatus":
+			out.Values[i] = ec._ProjectMoveChange_previousStatus(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "status":
+			out.Values[i] = ec._ProjectMoveChange_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "left":
+			out.Values[i] = ec._ProjectMoveChange_left(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "move":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._ProjectMoveChange_move(ctx, field, obj)
+				})
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var projectNetworkImplementors = []string{"ProjectNetwork"}
 
 func (ec *executionContext) _ProjectNetwork(ctx context.Context, sel ast.SelectionSet, obj *model.ProjectNetwork) graphql.Marshaler {
@@ -76425,6 +90473,137 @@ func (ec *executionContext) _ProjectNetwork(ctx context.Context, sel ast.Selecti
 			}
 		case "apps":
 			out.Values[i] = ec._ProjectNetwork_apps(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var projectPlanImplementors = []string{"ProjectPlan"}
+
+func (ec *executionContext) _ProjectPlan(ctx context.Context, sel ast.SelectionSet, obj *model.ProjectPlan) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, projectPlanImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ProjectPlan")
+		case "baseVersion":
+			out.Values[i] = ec._ProjectPlan_baseVersion(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "version":
+			out.Values[i] = ec._ProjectPlan_version(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "rollbackOf":
+			out.Values[i] = ec._ProjectPlan_rollbackOf(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "changed":
+			out.Values[i] = ec._ProjectPlan_changed(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "takesOver":
+			out.Values[i] = ec._ProjectPlan_takesOver(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "closes":
+			out.Values[i] = ec._ProjectPlan_closes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "apps":
+			out.Values[i] = ec._ProjectPlan_apps(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volumes":
+			out.Values[i] = ec._ProjectPlan_volumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "warnings":
+			out.Values[i] = ec._ProjectPlan_warnings(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var projectVersionImplementors = []string{"ProjectVersion"}
+
+func (ec *executionContext) _ProjectVersion(ctx context.Context, sel ast.SelectionSet, obj *model.ProjectVersion) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, projectVersionImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ProjectVersion")
+		case "number":
+			out.Values[i] = ec._ProjectVersion_number(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "apps":
+			out.Values[i] = ec._ProjectVersion_apps(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "rollbackOf":
+			out.Values[i] = ec._ProjectVersion_rollbackOf(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "completed":
+			out.Values[i] = ec._ProjectVersion_completed(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "actor":
+			out.Values[i] = ec._ProjectVersion_actor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "createdAt":
+			out.Values[i] = ec._ProjectVersion_createdAt(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -76655,6 +90834,60 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_project(ctx, field)
 				})
+		case "projectMove":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_projectMove(ctx, field)
+				})
+		case "planProjectMove":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_planProjectMove(ctx, field)
+				})
+		case "hosts":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_hosts(ctx, field)
+				})
+		case "hostCertificates":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_hostCertificates(ctx, field)
+				})
+		case "ingress":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_ingress(ctx, field)
+				})
+		case "reachUrl":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_reachUrl(ctx, field)
+				})
+		case "planProject":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_planProject(ctx, field)
+				})
+		case "planProjectRollback":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_planProjectRollback(ctx, field)
+				})
+		case "planProjectRemoval":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_planProjectRemoval(ctx, field)
+				})
 		case "projects":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
 				true, false,
@@ -76817,6 +91050,24 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_auditLog(ctx, field)
 				})
+		case "fillManifest":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_fillManifest(ctx, field)
+				})
+		case "fillConflicts":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_fillConflicts(ctx, field)
+				})
+		case "assignedSecret":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_assignedSecret(ctx, field)
+				})
 		case "assignments":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
 				true, false,
@@ -76937,6 +91188,54 @@ func (ec *executionContext) _RecoverAppPayload(ctx context.Context, sel ast.Sele
 			}
 		case "revision":
 			out.Values[i] = ec._RecoverAppPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var recoverProjectPayloadImplementors = []string{"RecoverProjectPayload"}
+
+func (ec *executionContext) _RecoverProjectPayload(ctx context.Context, sel ast.SelectionSet, obj *RecoverProjectPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, recoverProjectPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RecoverProjectPayload")
+		case "apps":
+			out.Values[i] = ec._RecoverProjectPayload_apps(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "jobs":
+			out.Values[i] = ec._RecoverProjectPayload_jobs(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "warnings":
+			out.Values[i] = ec._RecoverProjectPayload_warnings(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RecoverProjectPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -77911,6 +92210,44 @@ func (ec *executionContext) _RemoveAppPayload(ctx context.Context, sel ast.Selec
 	return out
 }
 
+var removeHostCertificatePayloadImplementors = []string{"RemoveHostCertificatePayload"}
+
+func (ec *executionContext) _RemoveHostCertificatePayload(ctx context.Context, sel ast.SelectionSet, obj *RemoveHostCertificatePayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, removeHostCertificatePayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RemoveHostCertificatePayload")
+		case "certificate":
+			out.Values[i] = ec._RemoveHostCertificatePayload_certificate(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RemoveHostCertificatePayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var removeImagePayloadImplementors = []string{"RemoveImagePayload"}
 
 func (ec *executionContext) _RemoveImagePayload(ctx context.Context, sel ast.SelectionSet, obj *RemoveImagePayload) graphql.Marshaler {
@@ -77972,6 +92309,44 @@ func (ec *executionContext) _RemoveNodePayload(ctx context.Context, sel ast.Sele
 			}
 		case "revision":
 			out.Values[i] = ec._RemoveNodePayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var removeProjectPayloadImplementors = []string{"RemoveProjectPayload"}
+
+func (ec *executionContext) _RemoveProjectPayload(ctx context.Context, sel ast.SelectionSet, obj *RemoveProjectPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, removeProjectPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RemoveProjectPayload")
+		case "plan":
+			out.Values[i] = ec._RemoveProjectPayload_plan(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RemoveProjectPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -78139,6 +92514,44 @@ func (ec *executionContext) _RenewCertificatePayload(ctx context.Context, sel as
 	return out
 }
 
+var renewHostCertificatePayloadImplementors = []string{"RenewHostCertificatePayload"}
+
+func (ec *executionContext) _RenewHostCertificatePayload(ctx context.Context, sel ast.SelectionSet, obj *RenewHostCertificatePayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, renewHostCertificatePayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RenewHostCertificatePayload")
+		case "certificate":
+			out.Values[i] = ec._RenewHostCertificatePayload_certificate(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RenewHostCertificatePayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var replicaImplementors = []string{"Replica"}
 
 func (ec *executionContext) _Replica(ctx context.Context, sel ast.SelectionSet, obj *model.Replica) graphql.Marshaler {
@@ -78220,6 +92633,39 @@ func (ec *executionContext) _ReportCheckPayload(ctx context.Context, sel ast.Sel
 	return out
 }
 
+var reportIngressPayloadImplementors = []string{"ReportIngressPayload"}
+
+func (ec *executionContext) _ReportIngressPayload(ctx context.Context, sel ast.SelectionSet, obj *ReportIngressPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, reportIngressPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ReportIngressPayload")
+		case "revision":
+			out.Values[i] = ec._ReportIngressPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var reportInstancesPayloadImplementors = []string{"ReportInstancesPayload"}
 
 func (ec *executionContext) _ReportInstancesPayload(ctx context.Context, sel ast.SelectionSet, obj *ReportInstancesPayload) graphql.Marshaler {
@@ -78238,6 +92684,59 @@ func (ec *executionContext) _ReportInstancesPayload(ctx context.Context, sel ast
 			}
 		case "revision":
 			out.Values[i] = ec._ReportInstancesPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var requestStatsImplementors = []string{"RequestStats"}
+
+func (ec *executionContext) _RequestStats(ctx context.Context, sel ast.SelectionSet, obj *model.RequestStats) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, requestStatsImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RequestStats")
+		case "count":
+			out.Values[i] = ec._RequestStats_count(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "clientErrors":
+			out.Values[i] = ec._RequestStats_clientErrors(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "serverErrors":
+			out.Values[i] = ec._RequestStats_serverErrors(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "medianMs":
+			out.Values[i] = ec._RequestStats_medianMs(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "p99Ms":
+			out.Values[i] = ec._RequestStats_p99Ms(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -78726,6 +93225,44 @@ func (ec *executionContext) _RollbackAppPayload(ctx context.Context, sel ast.Sel
 	return out
 }
 
+var rollbackProjectPayloadImplementors = []string{"RollbackProjectPayload"}
+
+func (ec *executionContext) _RollbackProjectPayload(ctx context.Context, sel ast.SelectionSet, obj *RollbackProjectPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, rollbackProjectPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RollbackProjectPayload")
+		case "plan":
+			out.Values[i] = ec._RollbackProjectPayload_plan(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RollbackProjectPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var rolloutImplementors = []string{"Rollout"}
 
 func (ec *executionContext) _Rollout(ctx context.Context, sel ast.SelectionSet, obj *model.Rollout) graphql.Marshaler {
@@ -78871,6 +93408,16 @@ func (ec *executionContext) _Runtime(ctx context.Context, sel ast.SelectionSet, 
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "secrets":
+			out.Values[i] = ec._Runtime_secrets(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "volumeFills":
+			out.Values[i] = ec._Runtime_volumeFills(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		case "init":
 			out.Values[i] = ec._Runtime_init(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
@@ -78963,6 +93510,11 @@ func (ec *executionContext) _Runtime(ctx context.Context, sel ast.SelectionSet, 
 			}
 		case "networks":
 			out.Values[i] = ec._Runtime_networks(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "internal":
+			out.Values[i] = ec._Runtime_internal(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
@@ -79092,6 +93644,59 @@ func (ec *executionContext) _ScheduleVolumeBackupsPayload(ctx context.Context, s
 			}
 		case "revision":
 			out.Values[i] = ec._ScheduleVolumeBackupsPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var secretMountImplementors = []string{"SecretMount"}
+
+func (ec *executionContext) _SecretMount(ctx context.Context, sel ast.SelectionSet, obj *model.SecretMount) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, secretMountImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("SecretMount")
+		case "path":
+			out.Values[i] = ec._SecretMount_path(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "id":
+			out.Values[i] = ec._SecretMount_id(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "uid":
+			out.Values[i] = ec._SecretMount_uid(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "gid":
+			out.Values[i] = ec._SecretMount_gid(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "mode":
+			out.Values[i] = ec._SecretMount_mode(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -79873,6 +94478,44 @@ func (ec *executionContext) _ServiceEdge(ctx context.Context, sel ast.SelectionS
 	return out
 }
 
+var setConsoleHostPayloadImplementors = []string{"SetConsoleHostPayload"}
+
+func (ec *executionContext) _SetConsoleHostPayload(ctx context.Context, sel ast.SelectionSet, obj *SetConsoleHostPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, setConsoleHostPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("SetConsoleHostPayload")
+		case "host":
+			out.Values[i] = ec._SetConsoleHostPayload_host(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._SetConsoleHostPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var setVolumeBackupKeyPayloadImplementors = []string{"SetVolumeBackupKeyPayload"}
 
 func (ec *executionContext) _SetVolumeBackupKeyPayload(ctx context.Context, sel ast.SelectionSet, obj *SetVolumeBackupKeyPayload) graphql.Marshaler {
@@ -80324,6 +94967,8 @@ func (ec *executionContext) _Subscription(ctx context.Context, sel ast.Selection
 		return ec._Subscription_appChanges(ctx, fields[0])
 	case "projectChanges":
 		return ec._Subscription_projectChanges(ctx, fields[0])
+	case "projectMoveChanges":
+		return ec._Subscription_projectMoveChanges(ctx, fields[0])
 	case "registrationChanges":
 		return ec._Subscription_registrationChanges(ctx, fields[0])
 	case "overview":
@@ -80332,6 +94977,10 @@ func (ec *executionContext) _Subscription(ctx context.Context, sel ast.Selection
 		return ec._Subscription_usageHistory(ctx, fields[0])
 	case "agentRequests":
 		return ec._Subscription_agentRequests(ctx, fields[0])
+	case "hostChanges":
+		return ec._Subscription_hostChanges(ctx, fields[0])
+	case "routes":
+		return ec._Subscription_routes(ctx, fields[0])
 	case "directory":
 		return ec._Subscription_directory(ctx, fields[0])
 	default:
@@ -80978,6 +95627,49 @@ func (ec *executionContext) _VerifyVolumeBackupPayload(ctx context.Context, sel 
 	return out
 }
 
+var versionAppImplementors = []string{"VersionApp"}
+
+func (ec *executionContext) _VersionApp(ctx context.Context, sel ast.SelectionSet, obj *model.VersionApp) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, versionAppImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("VersionApp")
+		case "name":
+			out.Values[i] = ec._VersionApp_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "release":
+			out.Values[i] = ec._VersionApp_release(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "replicas":
+			out.Values[i] = ec._VersionApp_replicas(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var volumeImplementors = []string{"Volume"}
 
 func (ec *executionContext) _Volume(ctx context.Context, sel ast.SelectionSet, obj *model.Volume) graphql.Marshaler {
@@ -81244,6 +95936,44 @@ func (ec *executionContext) _VolumeEdge(ctx context.Context, sel ast.SelectionSe
 	return out
 }
 
+var volumeFillImplementors = []string{"VolumeFill"}
+
+func (ec *executionContext) _VolumeFill(ctx context.Context, sel ast.SelectionSet, obj *model.VolumeFill) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, volumeFillImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("VolumeFill")
+		case "volume":
+			out.Values[i] = ec._VolumeFill_volume(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "ids":
+			out.Values[i] = ec._VolumeFill_ids(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var volumeJobImplementors = []string{"VolumeJob"}
 
 func (ec *executionContext) _VolumeJob(ctx context.Context, sel ast.SelectionSet, obj *model.VolumeJob) graphql.Marshaler {
@@ -81446,6 +96176,21 @@ func (ec *executionContext) _VolumeMount(ctx context.Context, sel ast.SelectionS
 			}
 		case "subpath":
 			out.Values[i] = ec._VolumeMount_subpath(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "noCopy":
+			out.Values[i] = ec._VolumeMount_noCopy(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "createHostPath":
+			out.Values[i] = ec._VolumeMount_createHostPath(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "tmpfs":
+			out.Values[i] = ec._VolumeMount_tmpfs(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -81683,6 +96428,16 @@ func (ec *executionContext) _VolumeTask(ctx context.Context, sel ast.SelectionSe
 			}
 		case "retain":
 			out.Values[i] = ec._VolumeTask_retain(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "hooks":
+			out.Values[i] = ec._VolumeTask_hooks(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "images":
+			out.Values[i] = ec._VolumeTask_images(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -82271,6 +97026,11 @@ func (ec *executionContext) marshalNAccessKeyEdge2ᚖgithubᚗcomᚋmusterᚑclo
 	return ec._AccessKeyEdge(ctx, sel, v)
 }
 
+func (ec *executionContext) unmarshalNAddHostCertificateInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAddHostCertificateInput(ctx context.Context, v any) (AddHostCertificateInput, error) {
+	res, err := ec.unmarshalInputAddHostCertificateInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNAdoptInstanceInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAdoptInstanceInput(ctx context.Context, v any) (AdoptInstanceInput, error) {
 	res, err := ec.unmarshalInputAdoptInstanceInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -82310,6 +97070,21 @@ func (ec *executionContext) marshalNApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmuste
 	return ec._App(ctx, sel, v)
 }
 
+func (ec *executionContext) unmarshalNAppAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppAction(ctx context.Context, v any) (model.AppAction, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.AppAction(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNAppAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppAction(ctx context.Context, sel ast.SelectionSet, v model.AppAction) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "AppAction!")
+	}
+	return res
+}
+
 func (ec *executionContext) marshalNAppEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.AppEdge) graphql.Marshaler {
 	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
 		fc := graphql.GetFieldContext(ctx)
@@ -82347,6 +97122,11 @@ func (ec *executionContext) marshalNAppStatus2githubᚗcomᚋmusterᚑcloudᚋmu
 		graphql.AddInvalidNullFromMarshaler(ctx, "AppStatus!")
 	}
 	return res
+}
+
+func (ec *executionContext) unmarshalNApplyProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApplyProjectInput(ctx context.Context, v any) (model.ApplyProjectInput, error) {
+	res, err := ec.unmarshalInputApplyProjectInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) marshalNAssignment2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAssignmentᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Assignment) graphql.Marshaler {
@@ -82405,9 +97185,34 @@ func (ec *executionContext) marshalNAuditEntry2ᚖgithubᚗcomᚋmusterᚑcloud�
 	return ec._AuditEntry(ctx, sel, v)
 }
 
+func (ec *executionContext) unmarshalNBackUpProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐBackUpProjectInput(ctx context.Context, v any) (BackUpProjectInput, error) {
+	res, err := ec.unmarshalInputBackUpProjectInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNBackUpVolumeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐBackUpVolumeInput(ctx context.Context, v any) (BackUpVolumeInput, error) {
 	res, err := ec.unmarshalInputBackUpVolumeInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNBackupHook2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackupHook(ctx context.Context, sel ast.SelectionSet, v model.BackupHook) graphql.Marshaler {
+	return ec._BackupHook(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNBackupHook2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackupHookᚄ(ctx context.Context, sel ast.SelectionSet, v []model.BackupHook) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNBackupHook2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackupHook(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
 }
 
 func (ec *executionContext) marshalNBackupPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBackupPolicy(ctx context.Context, sel ast.SelectionSet, v *model.BackupPolicy) graphql.Marshaler {
@@ -82416,6 +97221,46 @@ func (ec *executionContext) marshalNBackupPolicy2ᚖgithubᚗcomᚋmusterᚑclou
 		return graphql.Null
 	}
 	return ec._BackupPolicy(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNBind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBind(ctx context.Context, sel ast.SelectionSet, v model.Bind) graphql.Marshaler {
+	return ec._Bind(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNBind2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBindᚄ(ctx context.Context, sel ast.SelectionSet, v []model.Bind) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNBind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBind(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalNBindInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBind(ctx context.Context, v any) (model.Bind, error) {
+	res, err := ec.unmarshalInputBindInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNBindKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBindKind(ctx context.Context, v any) (model.BindKind, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.BindKind(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNBindKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBindKind(ctx context.Context, sel ast.SelectionSet, v model.BindKind) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "BindKind!")
+	}
+	return res
 }
 
 func (ec *executionContext) unmarshalNBoolean2bool(ctx context.Context, v any) (bool, error) {
@@ -82458,6 +97303,11 @@ func (ec *executionContext) marshalNBytes2ᚕbyte(ctx context.Context, sel ast.S
 	return res
 }
 
+func (ec *executionContext) unmarshalNCancelProjectMoveInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelProjectMoveInput(ctx context.Context, v any) (CancelProjectMoveInput, error) {
+	res, err := ec.unmarshalInputCancelProjectMoveInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNCancelVolumeJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelVolumeJobInput(ctx context.Context, v any) (CancelVolumeJobInput, error) {
 	res, err := ec.unmarshalInputCancelVolumeJobInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -82493,6 +97343,21 @@ func (ec *executionContext) marshalNCertificateAuthority2ᚖgithubᚗcomᚋmuste
 		return graphql.Null
 	}
 	return ec._CertificateAuthority(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNCertificateSource2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCertificateSource(ctx context.Context, v any) (model.CertificateSource, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.CertificateSource(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNCertificateSource2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCertificateSource(ctx context.Context, sel ast.SelectionSet, v model.CertificateSource) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "CertificateSource!")
+	}
+	return res
 }
 
 func (ec *executionContext) marshalNChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Change) graphql.Marshaler {
@@ -82721,6 +97586,11 @@ func (ec *executionContext) unmarshalNCreateSignInInput2githubᚗcomᚋmusterᚑ
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNCreateVolumeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCreateVolumeInput(ctx context.Context, v any) (model.CreateVolumeInput, error) {
+	res, err := ec.unmarshalInputCreateVolumeInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNCursor2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx context.Context, v any) (model.Cursor, error) {
 	res, err := scalar.UnmarshalCursor(v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -82753,6 +97623,46 @@ func (ec *executionContext) marshalNDegradedReason2ᚕgithubᚗcomᚋmusterᚑcl
 	}
 
 	return ret
+}
+
+func (ec *executionContext) marshalNDependency2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependency(ctx context.Context, sel ast.SelectionSet, v model.Dependency) graphql.Marshaler {
+	return ec._Dependency(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNDependency2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependencyᚄ(ctx context.Context, sel ast.SelectionSet, v []model.Dependency) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNDependency2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependency(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalNDependencyCondition2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependencyCondition(ctx context.Context, v any) (model.DependencyCondition, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.DependencyCondition(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNDependencyCondition2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependencyCondition(ctx context.Context, sel ast.SelectionSet, v model.DependencyCondition) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "DependencyCondition!")
+	}
+	return res
+}
+
+func (ec *executionContext) unmarshalNDependencyInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependency(ctx context.Context, v any) (model.Dependency, error) {
+	res, err := ec.unmarshalInputDependencyInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) unmarshalNDeployAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDeployAppInput(ctx context.Context, v any) (model.DeployAppInput, error) {
@@ -82976,6 +97886,50 @@ func (ec *executionContext) unmarshalNFileMountInput2githubᚗcomᚋmusterᚑclo
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNFillCheckInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillCheck(ctx context.Context, v any) (model.FillCheck, error) {
+	res, err := ec.unmarshalInputFillCheckInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNFillFile2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillFile(ctx context.Context, sel ast.SelectionSet, v model.FillFile) graphql.Marshaler {
+	return ec._FillFile(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNFillFile2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillFileᚄ(ctx context.Context, sel ast.SelectionSet, v []model.FillFile) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNFillFile2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillFile(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalNFillFileInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillFile(ctx context.Context, v any) (model.FillFile, error) {
+	res, err := ec.unmarshalInputFillFileInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNFillFileInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillFileᚄ(ctx context.Context, v any) ([]model.FillFile, error) {
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.FillFile, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNFillFileInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillFile(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
 func (ec *executionContext) unmarshalNFloat2float64(ctx context.Context, v any) (float64, error) {
 	res, err := graphql.UnmarshalFloatContext(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -83013,6 +97967,121 @@ func (ec *executionContext) marshalNHealthStatus2githubᚗcomᚋmusterᚑcloud�
 func (ec *executionContext) unmarshalNHeartbeatInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHeartbeatInput(ctx context.Context, v any) (model.HeartbeatInput, error) {
 	res, err := ec.unmarshalInputHeartbeatInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNHost2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Host) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost(ctx context.Context, sel ast.SelectionSet, v *model.Host) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Host!")
+		return graphql.Null
+	}
+	return ec._Host(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx context.Context, sel ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "HostCertificate!")
+		return graphql.Null
+	}
+	return ec._HostCertificate(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNHostCertificateEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificateEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.HostCertificateEdge) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNHostCertificateEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificateEdge(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNHostCertificateEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificateEdge(ctx context.Context, sel ast.SelectionSet, v *model.HostCertificateEdge) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "HostCertificateEdge!")
+		return graphql.Null
+	}
+	return ec._HostCertificateEdge(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNHostEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.HostEdge) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNHostEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostEdge(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNHostEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostEdge(ctx context.Context, sel ast.SelectionSet, v *model.HostEdge) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "HostEdge!")
+		return graphql.Null
+	}
+	return ec._HostEdge(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNHostInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostInput(ctx context.Context, v any) (model.HostInput, error) {
+	res, err := ec.unmarshalInputHostInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNHostProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostProtocol(ctx context.Context, v any) (model.HostProtocol, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.HostProtocol(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNHostProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostProtocol(ctx context.Context, sel ast.SelectionSet, v model.HostProtocol) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "HostProtocol!")
+	}
+	return res
+}
+
+func (ec *executionContext) unmarshalNHostStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostStatus(ctx context.Context, v any) (model.HostStatus, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.HostStatus(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNHostStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostStatus(ctx context.Context, sel ast.SelectionSet, v model.HostStatus) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "HostStatus!")
+	}
+	return res
 }
 
 func (ec *executionContext) unmarshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppID(ctx context.Context, v any) (model.AppID, error) {
@@ -83313,6 +98382,26 @@ func (ec *executionContext) marshalNImagePort2ᚕgithubᚗcomᚋmusterᚑcloud�
 	return ret
 }
 
+func (ec *executionContext) marshalNIngressNode2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐIngressNode(ctx context.Context, sel ast.SelectionSet, v model.IngressNode) graphql.Marshaler {
+	return ec._IngressNode(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNIngressNode2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐIngressNodeᚄ(ctx context.Context, sel ast.SelectionSet, v []model.IngressNode) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNIngressNode2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐIngressNode(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
 func (ec *executionContext) marshalNInstance2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstanceᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Instance) graphql.Marshaler {
 	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
 		fc := graphql.GetFieldContext(ctx)
@@ -83472,6 +98561,35 @@ func (ec *executionContext) marshalNInt642int64(ctx context.Context, sel ast.Sel
 	return res
 }
 
+func (ec *executionContext) unmarshalNInt642ᚕint64ᚄ(ctx context.Context, v any) ([]int64, error) {
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]int64, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNInt642int64(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
+func (ec *executionContext) marshalNInt642ᚕint64ᚄ(ctx context.Context, sel ast.SelectionSet, v []int64) graphql.Marshaler {
+	ret := make(graphql.Array, len(v))
+	for i := range v {
+		ret[i] = ec.marshalNInt642int64(ctx, sel, v[i])
+	}
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
 func (ec *executionContext) marshalNJobVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobVolume(ctx context.Context, sel ast.SelectionSet, v model.JobVolume) graphql.Marshaler {
 	return ec._JobVolume(ctx, sel, &v)
 }
@@ -83562,6 +98680,26 @@ func (ec *executionContext) unmarshalNLaunchInstanceInput2githubᚗcomᚋmuster�
 func (ec *executionContext) unmarshalNLaunchOneOffInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLaunchOneOffInput(ctx context.Context, v any) (LaunchOneOffInput, error) {
 	res, err := ec.unmarshalInputLaunchOneOffInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNLeftVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLeftVolume(ctx context.Context, sel ast.SelectionSet, v model.LeftVolume) graphql.Marshaler {
+	return ec._LeftVolume(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNLeftVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLeftVolumeᚄ(ctx context.Context, sel ast.SelectionSet, v []model.LeftVolume) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNLeftVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLeftVolume(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
 }
 
 func (ec *executionContext) marshalNLink2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLinkᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Link) graphql.Marshaler {
@@ -83730,6 +98868,51 @@ func (ec *executionContext) marshalNMoveAction2githubᚗcomᚋmusterᚑcloudᚋm
 		graphql.AddInvalidNullFromMarshaler(ctx, "MoveAction!")
 	}
 	return res
+}
+
+func (ec *executionContext) unmarshalNMoveProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMoveProjectInput(ctx context.Context, v any) (model.MoveProjectInput, error) {
+	res, err := ec.unmarshalInputMoveProjectInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNMovedReplica2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedReplica(ctx context.Context, sel ast.SelectionSet, v model.MovedReplica) graphql.Marshaler {
+	return ec._MovedReplica(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNMovedReplica2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedReplicaᚄ(ctx context.Context, sel ast.SelectionSet, v []model.MovedReplica) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNMovedReplica2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedReplica(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNMovedVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedVolume(ctx context.Context, sel ast.SelectionSet, v model.MovedVolume) graphql.Marshaler {
+	return ec._MovedVolume(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNMovedVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedVolumeᚄ(ctx context.Context, sel ast.SelectionSet, v []model.MovedVolume) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNMovedVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMovedVolume(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
 }
 
 func (ec *executionContext) marshalNNode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNode(ctx context.Context, sel ast.SelectionSet, v *model.Node) graphql.Marshaler {
@@ -83911,6 +99094,26 @@ func (ec *executionContext) marshalNPlanImage2githubᚗcomᚋmusterᚑcloudᚋmu
 	return res
 }
 
+func (ec *executionContext) marshalNPlannedApp2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedApp(ctx context.Context, sel ast.SelectionSet, v model.PlannedApp) graphql.Marshaler {
+	return ec._PlannedApp(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNPlannedApp2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedAppᚄ(ctx context.Context, sel ast.SelectionSet, v []model.PlannedApp) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNPlannedApp2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedApp(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
 func (ec *executionContext) marshalNPlannedVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedVolume(ctx context.Context, sel ast.SelectionSet, v model.PlannedVolume) graphql.Marshaler {
 	return ec._PlannedVolume(ctx, sel, &v)
 }
@@ -84003,6 +99206,25 @@ func (ec *executionContext) marshalNProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋm
 	return ec._Project(ctx, sel, v)
 }
 
+func (ec *executionContext) unmarshalNProjectAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectAppInput(ctx context.Context, v any) (model.ProjectAppInput, error) {
+	res, err := ec.unmarshalInputProjectAppInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNProjectAppInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectAppInputᚄ(ctx context.Context, v any) ([]model.ProjectAppInput, error) {
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.ProjectAppInput, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNProjectAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectAppInput(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
 func (ec *executionContext) marshalNProjectEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.ProjectEdge) graphql.Marshaler {
 	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
 		fc := graphql.GetFieldContext(ctx)
@@ -84025,6 +99247,21 @@ func (ec *executionContext) marshalNProjectEdge2ᚖgithubᚗcomᚋmusterᚑcloud
 		return graphql.Null
 	}
 	return ec._ProjectEdge(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNProjectMoveStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMoveStatus(ctx context.Context, v any) (model.ProjectMoveStatus, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.ProjectMoveStatus(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNProjectMoveStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMoveStatus(ctx context.Context, sel ast.SelectionSet, v model.ProjectMoveStatus) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "ProjectMoveStatus!")
+	}
+	return res
 }
 
 func (ec *executionContext) marshalNProjectNetwork2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectNetworkᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.ProjectNetwork) graphql.Marshaler {
@@ -84051,6 +99288,45 @@ func (ec *executionContext) marshalNProjectNetwork2ᚖgithubᚗcomᚋmusterᚑcl
 	return ec._ProjectNetwork(ctx, sel, v)
 }
 
+func (ec *executionContext) unmarshalNProjectStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectStatus(ctx context.Context, v any) (model.ProjectStatus, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.ProjectStatus(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNProjectStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectStatus(ctx context.Context, sel ast.SelectionSet, v model.ProjectStatus) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "ProjectStatus!")
+	}
+	return res
+}
+
+func (ec *executionContext) marshalNProjectVersion2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVersionᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.ProjectVersion) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNProjectVersion2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVersion(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNProjectVersion2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectVersion(ctx context.Context, sel ast.SelectionSet, v *model.ProjectVersion) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "ProjectVersion!")
+		return graphql.Null
+	}
+	return ec._ProjectVersion(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalNPruneImagesInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPruneImagesInput(ctx context.Context, v any) (model.PruneImagesInput, error) {
 	res, err := ec.unmarshalInputPruneImagesInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -84063,6 +99339,11 @@ func (ec *executionContext) unmarshalNPullImageInput2githubᚗcomᚋmusterᚑclo
 
 func (ec *executionContext) unmarshalNRecoverAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoverAppInput(ctx context.Context, v any) (model.RecoverAppInput, error) {
 	res, err := ec.unmarshalInputRecoverAppInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNRecoverProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRecoverProjectInput(ctx context.Context, v any) (model.RecoverProjectInput, error) {
+	res, err := ec.unmarshalInputRecoverProjectInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
@@ -84223,6 +99504,11 @@ func (ec *executionContext) unmarshalNRemoveAppInput2githubᚗcomᚋmusterᚑclo
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNRemoveHostCertificateInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveHostCertificateInput(ctx context.Context, v any) (RemoveHostCertificateInput, error) {
+	res, err := ec.unmarshalInputRemoveHostCertificateInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNRemoveImageInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveImageInput(ctx context.Context, v any) (RemoveImageInput, error) {
 	res, err := ec.unmarshalInputRemoveImageInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -84230,6 +99516,11 @@ func (ec *executionContext) unmarshalNRemoveImageInput2githubᚗcomᚋmusterᚑc
 
 func (ec *executionContext) unmarshalNRemoveNodeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveNodeInput(ctx context.Context, v any) (RemoveNodeInput, error) {
 	res, err := ec.unmarshalInputRemoveNodeInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNRemoveProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRemoveProjectInput(ctx context.Context, v any) (model.RemoveProjectInput, error) {
+	res, err := ec.unmarshalInputRemoveProjectInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
@@ -84253,14 +99544,37 @@ func (ec *executionContext) unmarshalNRenewCertificateInput2githubᚗcomᚋmuste
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNRenewHostCertificateInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRenewHostCertificateInput(ctx context.Context, v any) (RenewHostCertificateInput, error) {
+	res, err := ec.unmarshalInputRenewHostCertificateInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNReportCheckInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReportCheckInput(ctx context.Context, v any) (model.ReportCheckInput, error) {
 	res, err := ec.unmarshalInputReportCheckInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNReportIngressInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReportIngressInput(ctx context.Context, v any) (model.ReportIngressInput, error) {
+	res, err := ec.unmarshalInputReportIngressInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) unmarshalNReportInstancesInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReportInstancesInput(ctx context.Context, v any) (model.ReportInstancesInput, error) {
 	res, err := ec.unmarshalInputReportInstancesInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNRequestCountInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestCountInput(ctx context.Context, v any) (model.RequestCountInput, error) {
+	res, err := ec.unmarshalInputRequestCountInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNRequestStats2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestStats(ctx context.Context, sel ast.SelectionSet, v *model.RequestStats) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "RequestStats!")
+		return graphql.Null
+	}
+	return ec._RequestStats(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalNReservation2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReservation(ctx context.Context, sel ast.SelectionSet, v model.Reservation) graphql.Marshaler {
@@ -84354,6 +99668,11 @@ func (ec *executionContext) unmarshalNRollbackAppInput2githubᚗcomᚋmusterᚑc
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNRollbackProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRollbackProjectInput(ctx context.Context, v any) (model.RollbackProjectInput, error) {
+	res, err := ec.unmarshalInputRollbackProjectInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) marshalNRollout2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRollout(ctx context.Context, sel ast.SelectionSet, v model.Rollout) graphql.Marshaler {
 	return ec._Rollout(ctx, sel, &v)
 }
@@ -84384,6 +99703,15 @@ func (ec *executionContext) unmarshalNScanVolumeBackupsInput2githubᚗcomᚋmust
 
 func (ec *executionContext) unmarshalNScheduleVolumeBackupsInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScheduleVolumeBackupsInput(ctx context.Context, v any) (ScheduleVolumeBackupsInput, error) {
 	res, err := ec.unmarshalInputScheduleVolumeBackupsInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNSecretMount2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMount(ctx context.Context, sel ast.SelectionSet, v model.SecretMount) graphql.Marshaler {
+	return ec._SecretMount(ctx, sel, &v)
+}
+
+func (ec *executionContext) unmarshalNSecretMountInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMount(ctx context.Context, v any) (model.SecretMount, error) {
+	res, err := ec.unmarshalInputSecretMountInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
@@ -84530,6 +99858,11 @@ func (ec *executionContext) marshalNServiceStatus2githubᚗcomᚋmusterᚑcloud�
 		graphql.AddInvalidNullFromMarshaler(ctx, "ServiceStatus!")
 	}
 	return res
+}
+
+func (ec *executionContext) unmarshalNSetConsoleHostInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSetConsoleHostInput(ctx context.Context, v any) (SetConsoleHostInput, error) {
+	res, err := ec.unmarshalInputSetConsoleHostInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) unmarshalNSetVolumeBackupKeyInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSetVolumeBackupKeyInput(ctx context.Context, v any) (SetVolumeBackupKeyInput, error) {
@@ -84783,6 +100116,26 @@ func (ec *executionContext) unmarshalNVerifyVolumeBackupInput2githubᚗcomᚋmus
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) marshalNVersionApp2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionApp(ctx context.Context, sel ast.SelectionSet, v model.VersionApp) graphql.Marshaler {
+	return ec._VersionApp(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNVersionApp2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionAppᚄ(ctx context.Context, sel ast.SelectionSet, v []model.VersionApp) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNVersionApp2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVersionApp(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
 func (ec *executionContext) marshalNVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Volume) graphql.Marshaler {
 	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
 		fc := graphql.GetFieldContext(ctx)
@@ -84883,6 +100236,15 @@ func (ec *executionContext) marshalNVolumeEdge2ᚖgithubᚗcomᚋmusterᚑcloud�
 		return graphql.Null
 	}
 	return ec._VolumeEdge(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNVolumeFill2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeFill(ctx context.Context, sel ast.SelectionSet, v model.VolumeFill) graphql.Marshaler {
+	return ec._VolumeFill(ctx, sel, &v)
+}
+
+func (ec *executionContext) unmarshalNVolumeFillInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeFill(ctx context.Context, v any) (model.VolumeFill, error) {
+	res, err := ec.unmarshalInputVolumeFillInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeJobᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.VolumeJob) graphql.Marshaler {
@@ -85346,6 +100708,13 @@ func (ec *executionContext) marshalOAccessKeyConnection2ᚖgithubᚗcomᚋmuster
 	return ec._AccessKeyConnection(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOAddHostCertificatePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAddHostCertificatePayload(ctx context.Context, sel ast.SelectionSet, v *AddHostCertificatePayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._AddHostCertificatePayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOAdoptInstancePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAdoptInstancePayload(ctx context.Context, sel ast.SelectionSet, v *AdoptInstancePayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -85468,6 +100837,20 @@ func (ec *executionContext) marshalOAppStatus2ᚕgithubᚗcomᚋmusterᚑcloud�
 	return ret
 }
 
+func (ec *executionContext) marshalOAppliedProject2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppliedProject(ctx context.Context, sel ast.SelectionSet, v *model.AppliedProject) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._AppliedProject(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOApplyProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐApplyProjectPayload(ctx context.Context, sel ast.SelectionSet, v *ApplyProjectPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ApplyProjectPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOAssignments2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAssignments(ctx context.Context, sel ast.SelectionSet, v *model.Assignments) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -85497,6 +100880,13 @@ func (ec *executionContext) unmarshalOAuditFilter2ᚖgithubᚗcomᚋmusterᚑclo
 	return &res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) marshalOBackUpProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐBackUpProjectPayload(ctx context.Context, sel ast.SelectionSet, v *BackUpProjectPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._BackUpProjectPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOBackUpVolumePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐBackUpVolumePayload(ctx context.Context, sel ast.SelectionSet, v *BackUpVolumePayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -85516,6 +100906,23 @@ func (ec *executionContext) marshalOBackupPolicy2ᚖgithubᚗcomᚋmusterᚑclou
 		return graphql.Null
 	}
 	return ec._BackupPolicy(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalOBindInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBindᚄ(ctx context.Context, v any) ([]model.Bind, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.Bind, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNBindInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐBind(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
 }
 
 func (ec *executionContext) unmarshalOBoolean2bool(ctx context.Context, v any) (bool, error) {
@@ -85571,6 +100978,13 @@ func (ec *executionContext) marshalOBytes2ᚕbyte(ctx context.Context, sel ast.S
 	_ = ctx
 	res := scalar.MarshalBytes(v)
 	return res
+}
+
+func (ec *executionContext) marshalOCancelProjectMovePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelProjectMovePayload(ctx context.Context, sel ast.SelectionSet, v *CancelProjectMovePayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._CancelProjectMovePayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOCancelVolumeJobPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelVolumeJobPayload(ctx context.Context, sel ast.SelectionSet, v *CancelVolumeJobPayload) graphql.Marshaler {
@@ -85765,6 +101179,13 @@ func (ec *executionContext) marshalOCreateSignInPayload2ᚖgithubᚗcomᚋmuster
 	return ec._CreateSignInPayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOCreateVolumePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCreateVolumePayload(ctx context.Context, sel ast.SelectionSet, v *CreateVolumePayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._CreateVolumePayload(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx context.Context, v any) (*model.Cursor, error) {
 	if v == nil {
 		return nil, nil
@@ -85781,6 +101202,23 @@ func (ec *executionContext) marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmu
 	_ = ctx
 	res := scalar.MarshalCursor(*v)
 	return res
+}
+
+func (ec *executionContext) unmarshalODependencyInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependencyᚄ(ctx context.Context, v any) ([]model.Dependency, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.Dependency, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNDependencyInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDependency(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
 }
 
 func (ec *executionContext) marshalODeployAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐDeployAppPayload(ctx context.Context, sel ast.SelectionSet, v *DeployAppPayload) graphql.Marshaler {
@@ -85931,6 +101369,13 @@ func (ec *executionContext) unmarshalOFileMountInput2ᚕgithubᚗcomᚋmusterᚑ
 	return res, nil
 }
 
+func (ec *executionContext) marshalOFillCheck2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFillCheck(ctx context.Context, sel ast.SelectionSet, v *model.FillCheck) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._FillCheck(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOForgetNodePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐForgetNodePayload(ctx context.Context, sel ast.SelectionSet, v *ForgetNodePayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -85958,6 +101403,77 @@ func (ec *executionContext) marshalOHeartbeatPayload2ᚖgithubᚗcomᚋmusterᚑ
 		return graphql.Null
 	}
 	return ec._HeartbeatPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOHost2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHost(ctx context.Context, sel ast.SelectionSet, v *model.Host) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Host(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOHostCertificate2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificate(ctx context.Context, sel ast.SelectionSet, v *model.HostCertificate) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._HostCertificate(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOHostCertificateConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostCertificateConnection(ctx context.Context, sel ast.SelectionSet, v *model.HostCertificateConnection) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._HostCertificateConnection(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOHostChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEvent(ctx context.Context, sel ast.SelectionSet, v *model.Event) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._HostChange(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOHostConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostConnection(ctx context.Context, sel ast.SelectionSet, v *model.HostConnection) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._HostConnection(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalOHostInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostInputᚄ(ctx context.Context, v any) ([]model.HostInput, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.HostInput, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNHostInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostInput(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
+func (ec *executionContext) unmarshalOHostProtocol2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostProtocol(ctx context.Context, v any) (*model.HostProtocol, error) {
+	if v == nil {
+		return nil, nil
+	}
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.HostProtocol(tmp)
+	return &res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalOHostProtocol2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐHostProtocol(ctx context.Context, sel ast.SelectionSet, v *model.HostProtocol) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	_ = sel
+	_ = ctx
+	res := graphql.MarshalString(string(*v))
+	return res
 }
 
 func (ec *executionContext) unmarshalOID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx context.Context, v any) (model.ServiceID, error) {
@@ -86105,6 +101621,13 @@ func (ec *executionContext) marshalOImageTag2ᚖgithubᚗcomᚋmusterᚑcloudᚋ
 		return graphql.Null
 	}
 	return ec._ImageTag(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOIngress2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐIngress(ctx context.Context, sel ast.SelectionSet, v *model.Ingress) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Ingress(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOInstance2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐInstance(ctx context.Context, sel ast.SelectionSet, v *model.Instance) graphql.Marshaler {
@@ -86442,6 +101965,13 @@ func (ec *executionContext) marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmuster�
 	return res
 }
 
+func (ec *executionContext) marshalOMember2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMember(ctx context.Context, sel ast.SelectionSet, v *model.Member) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Member(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalOMoment2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMoment(ctx context.Context, v any) (*model.Moment, error) {
 	if v == nil {
 		return nil, nil
@@ -86467,6 +101997,13 @@ func (ec *executionContext) marshalOMove2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋm
 	}
 
 	return ret
+}
+
+func (ec *executionContext) marshalOMoveProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐMoveProjectPayload(ctx context.Context, sel ast.SelectionSet, v *MoveProjectPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._MoveProjectPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalONode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNode(ctx context.Context, sel ast.SelectionSet, v *model.Node) graphql.Marshaler {
@@ -86710,6 +102247,27 @@ func (ec *executionContext) marshalOProjectConnection2ᚖgithubᚗcomᚋmuster�
 	return ec._ProjectConnection(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOProjectMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectMove(ctx context.Context, sel ast.SelectionSet, v *model.ProjectMove) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ProjectMove(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOProjectMoveChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEvent(ctx context.Context, sel ast.SelectionSet, v *model.Event) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ProjectMoveChange(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOProjectPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐProjectPlan(ctx context.Context, sel ast.SelectionSet, v *model.ProjectPlan) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ProjectPlan(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOPruneImagesPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPruneImagesPayload(ctx context.Context, sel ast.SelectionSet, v *PruneImagesPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -86751,6 +102309,13 @@ func (ec *executionContext) marshalORecoverAppPayload2ᚖgithubᚗcomᚋmuster�
 		return graphql.Null
 	}
 	return ec._RecoverAppPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalORecoverProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRecoverProjectPayload(ctx context.Context, sel ast.SelectionSet, v *RecoverProjectPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RecoverProjectPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalORefusal2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRefusalᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Refusal) graphql.Marshaler {
@@ -86886,6 +102451,13 @@ func (ec *executionContext) marshalORemoveAppPayload2ᚖgithubᚗcomᚋmusterᚑ
 	return ec._RemoveAppPayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalORemoveHostCertificatePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveHostCertificatePayload(ctx context.Context, sel ast.SelectionSet, v *RemoveHostCertificatePayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RemoveHostCertificatePayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalORemoveImagePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveImagePayload(ctx context.Context, sel ast.SelectionSet, v *RemoveImagePayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -86898,6 +102470,13 @@ func (ec *executionContext) marshalORemoveNodePayload2ᚖgithubᚗcomᚋmuster�
 		return graphql.Null
 	}
 	return ec._RemoveNodePayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalORemoveProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveProjectPayload(ctx context.Context, sel ast.SelectionSet, v *RemoveProjectPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RemoveProjectPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalORemoveServerPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveServerPayload(ctx context.Context, sel ast.SelectionSet, v *RemoveServerPayload) graphql.Marshaler {
@@ -86928,6 +102507,13 @@ func (ec *executionContext) marshalORenewCertificatePayload2ᚖgithubᚗcomᚋmu
 	return ec._RenewCertificatePayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalORenewHostCertificatePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRenewHostCertificatePayload(ctx context.Context, sel ast.SelectionSet, v *RenewHostCertificatePayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RenewHostCertificatePayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOReplica2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReplica(ctx context.Context, sel ast.SelectionSet, v *model.Replica) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -86942,11 +102528,35 @@ func (ec *executionContext) marshalOReportCheckPayload2ᚖgithubᚗcomᚋmuster�
 	return ec._ReportCheckPayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOReportIngressPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReportIngressPayload(ctx context.Context, sel ast.SelectionSet, v *ReportIngressPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ReportIngressPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOReportInstancesPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReportInstancesPayload(ctx context.Context, sel ast.SelectionSet, v *ReportInstancesPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
 	}
 	return ec._ReportInstancesPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalORequestCountInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestCountInputᚄ(ctx context.Context, v any) ([]model.RequestCountInput, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.RequestCountInput, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNRequestCountInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestCountInput(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
 }
 
 func (ec *executionContext) marshalORestartAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRestartAppPayload(ctx context.Context, sel ast.SelectionSet, v *RestartAppPayload) graphql.Marshaler {
@@ -87052,6 +102662,13 @@ func (ec *executionContext) marshalORollbackAppPayload2ᚖgithubᚗcomᚋmuster�
 	return ec._RollbackAppPayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalORollbackProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRollbackProjectPayload(ctx context.Context, sel ast.SelectionSet, v *RollbackProjectPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RollbackProjectPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalORotateAccessKeyPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRotateAccessKeyPayload(ctx context.Context, sel ast.SelectionSet, v *RotateAccessKeyPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -87090,6 +102707,42 @@ func (ec *executionContext) marshalOScheduleVolumeBackupsPayload2ᚖgithubᚗcom
 		return graphql.Null
 	}
 	return ec._ScheduleVolumeBackupsPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOSecretMount2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMountᚄ(ctx context.Context, sel ast.SelectionSet, v []model.SecretMount) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNSecretMount2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMount(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalOSecretMountInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMountᚄ(ctx context.Context, v any) ([]model.SecretMount, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.SecretMount, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNSecretMountInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMount(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
 }
 
 func (ec *executionContext) marshalOServer2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServerᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Server) graphql.Marshaler {
@@ -87234,6 +102887,13 @@ func (ec *executionContext) marshalOServiceStatus2ᚕgithubᚗcomᚋmusterᚑclo
 	}
 
 	return ret
+}
+
+func (ec *executionContext) marshalOSetConsoleHostPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSetConsoleHostPayload(ctx context.Context, sel ast.SelectionSet, v *SetConsoleHostPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._SetConsoleHostPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOSetVolumeBackupKeyPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSetVolumeBackupKeyPayload(ctx context.Context, sel ast.SelectionSet, v *SetVolumeBackupKeyPayload) graphql.Marshaler {
@@ -87507,6 +103167,42 @@ func (ec *executionContext) unmarshalOVolumeDirectoryInput2ᚕgithubᚗcomᚋmus
 	for i := range vSlice {
 		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
 		res[i], err = ec.unmarshalNVolumeDirectoryInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeDirectory(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
+func (ec *executionContext) marshalOVolumeFill2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeFillᚄ(ctx context.Context, sel ast.SelectionSet, v []model.VolumeFill) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNVolumeFill2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeFill(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalOVolumeFillInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeFillᚄ(ctx context.Context, v any) ([]model.VolumeFill, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.VolumeFill, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNVolumeFillInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeFill(ctx, vSlice[i])
 		if err != nil {
 			return nil, err
 		}

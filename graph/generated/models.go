@@ -16,6 +16,22 @@ type AcceptVolumePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The input of `addHostCertificate`.
+type AddHostCertificateInput struct {
+	// The certificate and then its intermediates, as PEM.
+	Chain string `json:"chain"`
+	// Its private key as PEM, without a passphrase.
+	Key string `json:"key"`
+}
+
+// The result of `addHostCertificate`.
+type AddHostCertificatePayload struct {
+	// The certificate.
+	Certificate *model.HostCertificate `json:"certificate,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The instance to adopt.
 type AdoptInstanceInput struct {
 	// The id or name of the instance.
@@ -44,6 +60,30 @@ type AnswerAgentRequestPayload struct {
 	Wanted bool `json:"wanted"`
 }
 
+// The result of `applyProject`.
+type ApplyProjectPayload struct {
+	// What the request has begun. For a repeated request it has only the versions.
+	Plan *model.ProjectPlan `json:"plan,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `backUpProject`.
+type BackUpProjectInput struct {
+	// The name of the project.
+	Name string `json:"name"`
+}
+
+// The result of `backUpProject`.
+type BackUpProjectPayload struct {
+	// The backups.
+	Jobs []*model.VolumeJob `json:"jobs"`
+	// The data that they leave out.
+	Warnings []*model.Warning `json:"warnings"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The input of `backUpVolume`.
 type BackUpVolumeInput struct {
 	// The name of the volume.
@@ -54,6 +94,20 @@ type BackUpVolumeInput struct {
 type BackUpVolumePayload struct {
 	// The job.
 	Job *model.VolumeJob `json:"job,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `cancelProjectMove`.
+type CancelProjectMoveInput struct {
+	// The name of the project.
+	Name string `json:"name"`
+}
+
+// The result of `cancelProjectMove`.
+type CancelProjectMovePayload struct {
+	// The move.
+	Move *model.ProjectMove `json:"move,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -138,6 +192,14 @@ type CreateSignInPayload struct {
 	ExpiresAt time.Time `json:"expiresAt"`
 	// The path of the console with the same code. Only one of the two paths can be used.
 	ConsolePath string `json:"consolePath"`
+}
+
+// The result of `createVolume`.
+type CreateVolumePayload struct {
+	// The volume.
+	Volume *model.Volume `json:"volume,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
 }
 
 // The result of `deployApp`.
@@ -257,6 +319,14 @@ type LogoutRegistryPayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `moveProject`.
+type MoveProjectPayload struct {
+	// The move.
+	Move *model.ProjectMove `json:"move,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // Write operations.
 type Mutation struct{}
 
@@ -312,6 +382,18 @@ type RecoverAppPayload struct {
 	// The app.
 	App *model.App `json:"app,omitempty"`
 	// The restores for which the replicas wait.
+	Jobs []*model.VolumeJob `json:"jobs"`
+	// The effects that the caller may not expect.
+	Warnings []*model.Warning `json:"warnings"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `recoverProject`.
+type RecoverProjectPayload struct {
+	// The apps that are recovered.
+	Apps []*model.App `json:"apps"`
+	// The restores for which their replicas wait.
 	Jobs []*model.VolumeJob `json:"jobs"`
 	// The effects that the caller may not expect.
 	Warnings []*model.Warning `json:"warnings"`
@@ -375,6 +457,20 @@ type RemoveAppPayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The input of `removeHostCertificate`.
+type RemoveHostCertificateInput struct {
+	// The name of the certificate.
+	Name string `json:"name"`
+}
+
+// The result of `removeHostCertificate`.
+type RemoveHostCertificatePayload struct {
+	// The certificate.
+	Certificate *model.HostCertificate `json:"certificate,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The image to remove.
 type RemoveImageInput struct {
 	// The name of the image.
@@ -404,6 +500,14 @@ type RemoveNodeInput struct {
 type RemoveNodePayload struct {
 	// The last state of the node.
 	Node *model.Node `json:"node,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `removeProject`.
+type RemoveProjectPayload struct {
+	// What the request has begun. For a repeated request it has only the versions.
+	Plan *model.ProjectPlan `json:"plan,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -448,10 +552,30 @@ type RenewCertificateInput struct {
 	Csr string `json:"csr"`
 }
 
+// The input of `renewHostCertificate`.
+type RenewHostCertificateInput struct {
+	// The name of the certificate.
+	Name string `json:"name"`
+}
+
+// The result of `renewHostCertificate`.
+type RenewHostCertificatePayload struct {
+	// The certificate.
+	Certificate *model.HostCertificate `json:"certificate,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The result of `reportCheck`.
 type ReportCheckPayload struct {
 	// The service.
 	Service *model.Service `json:"service,omitempty"`
+}
+
+// The result of `reportIngress`.
+type ReportIngressPayload struct {
+	// The revision of the newest routes. A report commits nothing.
+	Revision int64 `json:"revision"`
 }
 
 // The response to a report.
@@ -582,6 +706,14 @@ type RollbackAppPayload struct {
 	Warnings []*model.Warning `json:"warnings"`
 }
 
+// The result of `rollbackProject`.
+type RollbackProjectPayload struct {
+	// What the request has begun. For a repeated request it has only the versions.
+	Plan *model.ProjectPlan `json:"plan,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The access key to rotate.
 type RotateAccessKeyInput struct {
 	// The id or name of the key.
@@ -653,6 +785,22 @@ type ScheduleVolumeBackupsInput struct {
 type ScheduleVolumeBackupsPayload struct {
 	// The record of the volume; null if it has neither a schedule nor backups.
 	Record *model.VolumeRecord `json:"record,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `setConsoleHost`.
+type SetConsoleHostInput struct {
+	// The name, without a path; empty for none.
+	Name string `json:"name"`
+	// The IP addresses and networks that may send requests; empty for all. Absent: as before.
+	AllowFrom []string `json:"allowFrom,omitempty"`
+}
+
+// The result of `setConsoleHost`.
+type SetConsoleHostPayload struct {
+	// The host; null if there is none now.
+	Host *model.Host `json:"host,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }

@@ -32,6 +32,8 @@ const (
 // fixture is a server whose resolvers are made for tests: it serves the hub over a
 // log in memory.
 type fixture struct {
+	generated.ResolverRoot // nil: the tests use no other resolvers
+
 	t        testing.TB
 	hub      *watch.Hub
 	handler  *transport.Handler
@@ -127,17 +129,9 @@ func (m *memory) PositionAt(_ context.Context, revision int64) (model.Position, 
 
 // The resolvers. What is not set panics when it is asked for, which is a test too.
 
-func (f *fixture) Instance() generated.InstanceResolver         { return nil }
-func (f *fixture) Service() generated.ServiceResolver           { return nil }
-func (f *fixture) Registration() generated.RegistrationResolver { return nil }
-func (f *fixture) AccessKey() generated.AccessKeyResolver       { return nil }
-func (f *fixture) JoinToken() generated.JoinTokenResolver       { return nil }
-func (f *fixture) Volume() generated.VolumeResolver             { return nil }
-func (f *fixture) App() generated.AppResolver                   { return nil }
-func (f *fixture) Image() generated.ImageResolver               { return nil }
-func (f *fixture) Node() generated.NodeResolver                 { return nodes{f: f} }
-func (f *fixture) Query() generated.QueryResolver               { return queries{f: f} }
-func (f *fixture) Mutation() generated.MutationResolver         { return mutations{f: f} }
+func (f *fixture) Node() generated.NodeResolver         { return nodes{f: f} }
+func (f *fixture) Query() generated.QueryResolver       { return queries{f: f} }
+func (f *fixture) Mutation() generated.MutationResolver { return mutations{f: f} }
 func (f *fixture) Subscription() generated.SubscriptionResolver {
 	return subscriptions{f: f}
 }
@@ -318,13 +312,3 @@ func within(t testing.TB, what string, holds func() bool) {
 		}
 	}
 }
-
-func (f *fixture) ClusterHealth() generated.ClusterHealthResolver { return nil }
-func (f *fixture) State() generated.StateResolver                 { return nil }
-func (f *fixture) Why() generated.WhyResolver                     { return nil }
-
-func (f *fixture) Project() generated.ProjectResolver { return nil }
-
-func (f *fixture) HostChange() generated.HostChangeResolver { return nil }
-
-func (f *fixture) ProjectChange() generated.ProjectChangeResolver { return nil }

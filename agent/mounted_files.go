@@ -6,6 +6,7 @@ import (
 	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/mountcache"
+	"github.com/muster-cloud/muster/model"
 )
 
 // fetchMountedFiles is pull for the mounted files of a step.
@@ -40,12 +41,18 @@ func (a *Agent) deleteUnusedMountedFiles(machines []driver.Status) {
 		return
 	}
 	for _, w := range desired.Instances {
-		used = append(used, w.Runtime.MountedFileIDs()...)
+		used = append(used, retainedFiles(w.Runtime)...)
 	}
 	for _, m := range machines {
-		used = append(used, m.Spec.Runtime.MountedFileIDs()...)
+		used = append(used, retainedFiles(m.Spec.Runtime)...)
 	}
 	if err := mountcache.DeleteExcept(host.MountedFilesDir(), used); err != nil {
 		a.o.Logger.Warn("an unused mounted file could not be deleted", "node", a.o.ID, "err", err)
 	}
+}
+
+// retainedFiles returns the ids of the files that a machine needs to start again. Those of fills are in its volumes.
+func retainedFiles(settings model.Runtime) []string {
+	settings.VolumeFills = nil
+	return settings.MountedFileIDs()
 }

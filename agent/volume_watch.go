@@ -23,6 +23,7 @@ type volumeState struct {
 	changes sync.Mutex // held while a directory is created, marked or renamed
 	stuck   sync.Map   // the paths of the directories that do not answer
 	sizes   sync.Map   // the volumeSize by name
+	fills   sync.Map   // by name, the semaphore that is held during a fill
 	uses    volumeUses
 }
 

@@ -166,6 +166,9 @@ func (d *Driver) discardLocked(m machine, r record) (trash []string, err error) 
 		return nil, err
 	}
 	others := slices.DeleteFunc(all, func(s driver.Status) bool { return s.Spec.Machine == m.name })
+	if err := d.releaseMemoryVolumes(others); err != nil {
+		return nil, err
+	}
 	if len(others) == 0 {
 		d.net.StopIfUnused()
 		if err := d.network.Clear(); err != nil {

@@ -103,6 +103,9 @@ func (d *Driver) start(ctx context.Context, m machine, lock *os.File) (*os.File,
 	if err != nil {
 		return nil, err
 	}
+	if err := d.mountMemoryVolumes(r.Spec); err != nil {
+		return nil, err
+	}
 	if err := d.seedVolumes(ctx, r); err != nil {
 		return nil, err
 	}
@@ -125,7 +128,7 @@ func (d *Driver) start(ctx context.Context, m machine, lock *os.File) (*os.File,
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	ready, told, err := os.Pipe()
+	ready, told, err := d.openReadyPipe(r)
 	if err != nil {
 		return nil, err
 	}

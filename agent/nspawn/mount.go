@@ -14,7 +14,7 @@ import (
 const runtimeDir = "/run/systemd/nspawn"
 
 // mount mounts the machine's root, an overlay on the image, in the supervisor's own mount namespace.
-func (m machine) mount(r record) error {
+func (m machine) mount(r record, agent *os.File) error {
 	// As slaves, mounts that the host removes disappear here too, and mounts made here are not visible outside.
 	if err := unix.Mount("", "/", "", unix.MS_SLAVE|unix.MS_REC, ""); err != nil {
 		return fmt.Errorf("make the mounts slaves: %w", err)
@@ -25,7 +25,7 @@ func (m machine) mount(r record) error {
 	if err := unix.Mount("muster", runtimeDir, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=0755,size=4m"); err != nil {
 		return fmt.Errorf("mount %s: %w", runtimeDir, err)
 	}
-	if err := errors.Join(r.stage(), r.limit()); err != nil {
+	if err := errors.Join(r.stage(), r.stageSecrets(agent), r.limit()); err != nil {
 		return err
 	}
 	if err := m.stageFiles(r); err != nil {

@@ -34,8 +34,8 @@ func (r record) fileBinds() (binds []bind) {
 	return binds
 }
 
-// allBinds returns the mounts of volumes and of files, in the order in which they are staged.
-func (r record) allBinds() []bind { return slices.Concat(r.Binds, r.fileBinds()) }
+// allBinds returns the mounts of volumes, files and secrets, in the order in which they are staged.
+func (r record) allBinds() []bind { return slices.Concat(r.Binds, r.fileBinds(), r.secretBinds()) }
 
 // stageFiles unpacks and stages the mounted files, after the volumes. Each start gets new copies, so these need not
 // survive a crash.
@@ -116,7 +116,7 @@ func createMountPoint(dir, name string, isDir bool) error {
 // checkFileMounts refuses a file at a directory of the image and the reverse, unless another mount hides that path.
 func (r rootfs) checkFileMounts(launch record) error {
 	points := launch.mountPoints()
-	for _, m := range launch.Spec.Runtime.MountFiles {
+	for _, m := range launch.Spec.Runtime.FilesAndSecrets() {
 		hidden := false
 		for point := range points {
 			hidden = hidden || point != m.Path && model.Within(m.Path, point)

@@ -55,6 +55,7 @@ type Driver struct {
 	space   diskSpace
 	kills   memoryKills
 	pool    memoryPool
+	secrets sync.Map // by machine, the values for its next launch
 
 	mu       sync.Mutex             // held while machines, disks or volumes are added or removed
 	swept    bool                   // leftovers of crashes were removed

@@ -154,7 +154,7 @@ func (s *supervisor) supervise(verb string) (err error) {
 
 // run starts systemd-nspawn and waits until it has ended.
 func (s *supervisor) run() error {
-	if err := s.mount(s.record); err != nil {
+	if err := s.mount(s.record, s.ready); err != nil {
 		return err
 	}
 	if err := rootfs(s.path("root")).complete(s.record); err != nil {

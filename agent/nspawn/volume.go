@@ -206,8 +206,11 @@ func (d *Driver) binds(spec driver.Spec) ([]bind, error) {
 		b := bind{Root: filepath.Join(state, "volumes"), At: v.Path, ReadOnly: v.ReadOnly}
 		b.Rel = filepath.Join(v.Name, v.Subpath)
 		b.Private = v.Name != ""
+		if v.Tmpfs != "" {
+			b.Root = filepath.Join(state, memoryVolumesDir)
+		}
 		if v.Name == "" {
-			if b.Root, b.Rel, err = d.allowed(v.HostPath); err != nil {
+			if b, err = d.hostBind(state, v); err != nil {
 				return nil, err
 			}
 		}

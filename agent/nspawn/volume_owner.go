@@ -27,7 +27,7 @@ type volumeGrant struct {
 
 // volumeGrants returns the grants for a process that starts in a machine.
 func (d *Driver) volumeGrants(r record, ref driver.ProcessRef) ([]volumeGrant, error) {
-	writable := func(v model.VolumeMount) bool { return v.Name != "" && !v.ReadOnly }
+	writable := func(v model.VolumeMount) bool { return v.Name != "" && !v.ReadOnly && v.Tmpfs == "" }
 	if !slices.ContainsFunc(r.Spec.Volumes, writable) || len(r.Binds) != len(r.Spec.Volumes) {
 		return nil, nil
 	}

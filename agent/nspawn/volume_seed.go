@@ -56,6 +56,9 @@ func (d *Driver) seedVolume(ctx context.Context, v model.VolumeMount, b bind, im
 			return fmt.Errorf("the subpath %s of the volume %s: %w", v.Subpath, v.Name, err)
 		}
 	}
+	if v.NoCopy {
+		return nil
+	}
 	if err := b.seed(ctx, image); err != nil {
 		return fmt.Errorf("copy %s of the image to the volume %s: %w", v.Path, v.Name, seedError(err, v.Path))
 	}

@@ -19,8 +19,15 @@ const (
 )
 
 // Answer returns the reply to a query with one question, or nil if the name does not belong to the cluster. asker is
-// nil for a client outside of the cluster.
+// nil for a client outside of the cluster. For an internal asker, other names do not exist.
 func Answer(d *directory.Directory, asker *directory.Member, query *dns.Msg) *dns.Msg {
+	if reply := answerLocally(d, asker, query); reply != nil || !asker.IsInternal() {
+		return reply
+	}
+	return Reply(query, false, nil)
+}
+
+func answerLocally(d *directory.Directory, asker *directory.Member, query *dns.Msg) *dns.Msg {
 	q := query.Question[0]
 	if q.Qclass != dns.ClassINET {
 		return nil

@@ -31,7 +31,7 @@ type Server interface {
 	OpenUpload(ctx context.Context, id string) (io.ReadCloser, error)
 }
 
-var errLost = errors.New("the server has no intact copy: deploy it again with --mount-file")
+var errLost = errors.New("the server has no intact copy: deploy it again with --mount-file or muster up")
 
 // Fetch returns when dir has an intact file for each mount. While the server is unavailable, it retries until ctx ends.
 // It is safe for concurrent use.

@@ -27,7 +27,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 	return kit.NewGroup("volume", "Volumes: directories on nodes that outlive instances",
 		volumeListCommand(cli), volumeRemoveCommand(cli), volumeBackupCommand(cli), volumeRestoreCommand(cli),
 		volumeListBackupsCommand(cli), volumeVerifyCommand(cli), volumeJobsCommand(cli), volumeCancelCommand(cli),
-		volumeAcceptCommand(cli), volumeKeyCommand(cli))
+		volumeAcceptCommand(cli), volumeCreateCommand(cli), volumeKeyCommand(cli))
 }
 
 func volumeListCommand(cli *kit.CLI) *cobra.Command {
@@ -50,6 +50,26 @@ func volumeListCommand(cli *kit.CLI) *cobra.Command {
 	}
 	c.Flags().StringVar(&node, "node", "", "only volumes on this `NODE`, by id or uid")
 	return c
+}
+
+const volumeCreateLong = `Create an empty volume, such as one that a Compose file calls external. It gets its
+node when it is first used. If the volume exists, nothing changes.`
+
+func volumeCreateCommand(cli *kit.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create an empty volume",
+		Long:  volumeCreateLong,
+		Args:  kit.ExactArgs(1, "the name of the new volume"),
+		RunE: func(c *cobra.Command, args []string) error {
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
+			v, err := api.CreateVolume(c.Context(), args[0])
+			return finishVolume(cli, v, err)
+		},
+	}
 }
 
 const volumeRemoveLong = `Remove a volume and delete its files. This is refused while an instance or an app uses
@@ -127,7 +147,7 @@ func printVolumes(cli *kit.CLI, w io.Writer, volumes []*client.Volume) {
 	t := &output.Table{Paint: cli.Painter(), Whole: []int{0}}
 	t.AddRow("NAME", "NODE", "STATE", "INSTANCES", "OWNER", "OTHER APPS", "SIZE", "LAST BACKUP")
 	for _, v := range volumes {
-		node := "(gone)"
+		node := "(none yet)"
 		if v.Node != nil {
 			node = string(v.Node.ID)
 		}

@@ -157,6 +157,8 @@ type MountedFiles interface {
 	ID(ctx context.Context, checksum string) (string, error)
 	// Retain protects a file from garbage collection while its user is created. NOT_FOUND: it is not stored.
 	Retain(id string) error
+	// ReadFile returns the content of a mount that is a single file.
+	ReadFile(id string) ([]byte, error)
 }
 
 // Uploads stores the files that were uploaded for services.

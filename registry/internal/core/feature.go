@@ -19,6 +19,9 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 	if model.NeedsExtendedMounts(i.Volumes) {
 		features = append(features, model.FeatureExtendedMounts)
 	}
+	if slices.ContainsFunc(i.Volumes, model.VolumeMount.NeedsMountOptions) {
+		features = append(features, model.FeatureMountOptions)
+	}
 	if i.Lease > 0 {
 		features = append(features, model.FeatureLeases)
 	}

@@ -120,6 +120,7 @@ func WriteNode(v View, w *Writes, n *model.Node, reason string) {
 		}
 		w.Then(func(v View, w *Writes) error {
 			ChangeRecord(v, w, name, "its node has reported it", func(o *model.VolumeRecord) {
+				o.Declared = false
 				for i := range UsersOf(v, n.UID, name) {
 					if a := AppOf(v, i); a != nil && !IsAbandoned(v, i) && IsOnNode(v, n, name) {
 						o.Owner = cmp.Or(o.Owner, OwnerOf(v, name), core.AppPath(a))

@@ -59,13 +59,13 @@ func ReviewChange(v View, before, a *model.App, release *model.Release) *Review 
 	if before != nil {
 		former := v.Release(a.ID, cmp.Or(before.TargetRelease, before.LatestRelease))
 		c.before = replicaMounts(before, former)
-		c.filesBefore = former.Spec.Runtime.MountFiles
+		c.filesBefore = former.Spec.Runtime.FilesAndSecrets()
 	}
 	for _, m := range c.after {
 		c.reviewMount(m)
 		c.warnOfHiding(m)
 	}
-	for _, m := range release.Spec.Runtime.MountFiles {
+	for _, m := range release.Spec.Runtime.FilesAndSecrets() {
 		c.warnOfHidingFile(m)
 	}
 	for _, path := range release.TemporaryVolumes {

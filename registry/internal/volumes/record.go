@@ -67,7 +67,7 @@ func ChangeRecord(v View, w *Writes, name, reason string, change func(*model.Vol
 	change(next)
 	switch {
 	case reflect.DeepEqual(before, next):
-	case next.Home != "" || next.App != "" || next.Every > 0,
+	case next.Home != "" || next.App != "" || next.Every > 0 || next.Declared,
 		len(next.Backups)+len(next.Kept)+len(next.Superseded) > 0:
 		w.VolumeRecord(next, reason)
 	case before != blank:
@@ -82,6 +82,7 @@ func forgetVolume(v View, w *Writes, n *model.Node, name string) {
 			if o.Name == name && (o.Home == "" || o.Home == n.UID) {
 				o.Home, o.Every, o.Failure, o.App = "", 0, "", ""
 				o.VolumeID, o.Owner = "", ""
+				o.Declared = false
 			}
 			if k := slices.Index(o.Kept, model.KeptVolume{Name: name, Node: n.ID}); k >= 0 {
 				o.Kept = slices.Delete(slices.Clone(o.Kept), k, k+1)

@@ -60,6 +60,11 @@ func (r *Area) Volumes(scope state.Scope, nodeID *string, page model.PageInput) 
 			all = slices.AppendSeq(all, volumesOf(v, n))
 		}
 	}
+	for o := range v.VolumeRecords() {
+		if uid == "" && isUnplaced(v, o) {
+			all = append(all, unplacedVolume(o.Name))
+		}
+	}
 	slices.SortFunc(all, func(a, b *model.Volume) int { return strings.Compare(volumeKey(a), volumeKey(b)) })
 	past := state.Where(slices.Values(all), func(o *model.Volume) bool { return volumeKey(o) > after })
 	volumes, info := core.TakePage(past, limit, after, volumeKey)
@@ -85,6 +90,9 @@ func NodesWithVolumes(v View) iter.Seq[*model.Node] {
 
 // VolumeUsers returns the instances that use a volume, including stopped ones, in order of their number.
 func (r *Area) VolumeUsers(o *model.Volume) []*model.Instance {
+	if o.NodeUID == "" {
+		return []*model.Instance{}
+	}
 	return slices.AppendSeq([]*model.Instance{}, UsersOf(r.View(), o.NodeUID, o.Name))
 }
 
@@ -107,8 +115,12 @@ func (r *Area) RemoveVolume(ctx context.Context, in model.RemoveVolumeInput) (*m
 		return nil, 0, err
 	}
 	var out *model.Volume
-	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+	revision, err := r.Mutate(ctx, func(v View, w *Writes) (err error) {
 		v.Scope = state.ScopeOf(ctx)
+		if in.NodeID == nil && isUnplaced(v, v.VolumeRecord(in.Name)) {
+			out, err = removeUnplaced(v, w, &in)
+			return err
+		}
 		n, err := nodeOfVolume(v, in.Name, in.NodeID)
 		if err != nil {
 			return err

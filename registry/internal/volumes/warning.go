@@ -113,7 +113,7 @@ func (c *Review) warnOfLeaving(old replicaMount) {
 	} else if ok {
 		now = "in the new, empty volume " + m.Name
 	}
-	if hasFileAt(c.release.Spec.Runtime.MountFiles, old.Path) {
+	if hasFileAt(c.release.Spec.Runtime.FilesAndSecrets(), old.Path) {
 		now = "a mounted file of the release"
 	}
 	fate := "is left behind with its data"
@@ -169,7 +169,7 @@ func (c *Review) warnOfHidingFile(m model.FileMount) {
 
 // warnOfUnmountedFiles warns when a deployment lists only some of the files. An empty list is deliberate.
 func (c *Review) warnOfUnmountedFiles() {
-	files := c.release.Spec.Runtime.MountFiles
+	files := c.release.Spec.Runtime.FilesAndSecrets()
 	var paths []string
 	for _, m := range c.filesBefore {
 		if len(files) > 0 && !hasFileAt(files, m.Path) {

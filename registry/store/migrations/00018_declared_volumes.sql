@@ -1,3 +1,3 @@
 -- +goose Up
 
-ALTER TABLE volume_records ADD COLUMN declared numeric NOT NULL DEFAULT false;
+ALTER TABLE volume_records ADD COLUMN declared boolean NOT NULL DEFAULT 0;

@@ -31,6 +31,8 @@ type filter struct {
 	nodes   *ruleset.Set // the addresses of all bridges
 	refused *ruleset.Set // sender . receiver . port, added by the kernel
 	groups  map[string]group
+
+	internal *ruleset.Set // instances on this node that must not connect to the outside
 }
 
 // group is a group of senders, with the instances of this node that accept it.
@@ -50,7 +52,8 @@ func newFilter() filter {
 			Timeout:    keepRefusals,
 			Size:       maxRefusals,
 		}),
-		groups: map[string]group{},
+		groups:   map[string]group{},
+		internal: newSet("internal", nftables.TypeIPAddr),
 	}
 }
 
@@ -117,9 +120,10 @@ func newGroup(d *directory.Directory, name string) group {
 	return g
 }
 
-// addTo adds the sets and chains of the filter to a table. The chains are empty while no project is closed.
+// addTo adds the sets and chains of the filter to a table. The chains are empty while nothing is filtered.
 func (f *filter) addTo(table *ruleset.Table, s site) {
-	var forward, direct, admit rules
+	var direct, admit rules
+	forward := f.addEgress(table, s)
 	if s.Cluster().Filtered {
 		f.updateSite(s)
 		table.Sets = append(table.Sets, f.known, f.closed, f.open, f.nodes, f.refused)

@@ -50,7 +50,9 @@ func (p *Plan) Directory() *directory.Directory { return &p.directory }
 func (p *Plan) HasApps() bool { return len(p.translation.targets) > 0 }
 
 // IsEmpty reports whether there is nothing to translate or to filter.
-func (p *Plan) IsEmpty() bool { return !p.HasApps() && !p.directory.Cluster().Filtered }
+func (p *Plan) IsEmpty() bool {
+	return !p.HasApps() && !p.directory.Cluster().Filtered && !p.hasInternal()
+}
 
 // Targets returns the addresses to which the address of an app leads.
 func (p *Plan) Targets(app netip.Addr) []netip.Addr { return p.translation.targets[app] }

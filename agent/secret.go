@@ -1,0 +1,53 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/delay"
+	"github.com/muster-cloud/muster/model"
+)
+
+// secretSource is the ability of a Registry to provide the values of secrets.
+type secretSource interface {
+	AssignedSecret(ctx context.Context, uid model.NodeUID, incarnation int64, id string) ([]byte, error)
+}
+
+// fetchSecrets is pull for the secrets of a step. The driver has them until discardSecrets.
+func (a *Agent) fetchSecrets(ctx context.Context, s step) bool {
+	host, mounts := a.o.Driver.(driver.Secrets)
+	server, serves := a.o.Registry.(secretSource)
+	if !mounts || !serves || s.wanted == nil || len(s.wanted.Runtime.Secrets) == 0 {
+		return true
+	}
+	return a.downloadFor(ctx, s, "fetching its secrets", func(ctx context.Context) (err error) {
+		values := map[string][]byte{}
+		for _, m := range s.wanted.Runtime.Secrets {
+			if values[m.ID], err = a.fetchSecret(ctx, server, m.ID); err != nil {
+				return fmt.Errorf("fetch the secret %s: %w", m.Path, err)
+			}
+		}
+		host.SetSecrets(s.machine, values)
+		return nil
+	})
+}
+
+// fetchSecret retries until the server answers, or ctx ends.
+func (a *Agent) fetchSecret(ctx context.Context, server secretSource, id string) ([]byte, error) {
+	retry := delay.Backoff{First: 250 * time.Millisecond, Max: 5 * time.Second}
+	for {
+		is, _ := a.identity()
+		value, err := server.AssignedSecret(ctx, is.UID, is.Incarnation, id)
+		if err == nil || model.CodeOf(err) == model.NotFound || !delay.Sleep(ctx, retry.Next()) {
+			return value, err
+		}
+	}
+}
+
+func (a *Agent) discardSecrets(s step) {
+	if host, ok := a.o.Driver.(driver.Secrets); ok {
+		host.SetSecrets(s.machine, nil)
+	}
+}

@@ -1,0 +1,48 @@
+package directory
+
+import (
+	"slices"
+	"strings"
+)
+
+const (
+	// InternalGroup has the instances that must not connect to addresses outside of the cluster.
+	InternalGroup = "(internal)"
+	// externalPrefix begins the name of a network that all projects share. Its group has no project.
+	externalPrefix = "external:"
+)
+
+// IsInternal reports whether the instance is in InternalGroup. m may be nil.
+func (m *Member) IsInternal() bool { return m != nil && slices.Contains(m.Groups, InternalGroup) }
+
+func isExternalNetwork(group string) bool { return strings.HasPrefix(group, ":") }
+
+// indexNeighbour indexes the names of an app in each of its external networks, whose group stands for the project.
+func (d *Directory) indexNeighbour(a *App, present bool) {
+	for _, group := range a.Networks {
+		if !isExternalNetwork(group) {
+			continue
+		}
+		for _, name := range append([]string{a.Name}, a.Aliases...) {
+			d.appsByName.set(fullName{group, name}, a, present)
+		}
+	}
+}
+
+// neighbour returns the oldest app with a name in an external network of the asker, or nil. The names of the asker's
+// own project come first, and those below another project mean only that project.
+func (d *Directory) neighbour(asker *Member, n fullName) (best *App) {
+	if asker == nil || n.project != asker.Project || len(d.membersByName[n]) > 0 {
+		return nil
+	}
+	for _, group := range asker.Groups {
+		if !isExternalNetwork(group) {
+			continue
+		}
+		a := d.appsByName.best(fullName{group, n.name}, preferOlderApp)
+		if a != nil && (best == nil || preferOlderApp(a, best) > 0) {
+			best = a
+		}
+	}
+	return best
+}

@@ -1,0 +1,68 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// IdentifyStoredMounts applies IdentifyMountedFiles to the mounted files and to the parts of the fills of settings.
+func (r *Area) IdentifyStoredMounts(ctx context.Context, app *model.App, settings *model.Runtime) (err error) {
+	if settings.MountFiles, err = r.IdentifyMountedFiles(ctx, app, settings.MountFiles); err != nil {
+		return err
+	}
+	settings.VolumeFills = slices.Clone(settings.VolumeFills)
+	for i, f := range settings.VolumeFills {
+		parts, err := r.IdentifyMountedFiles(ctx, app, f.Parts())
+		if model.CodeOf(err) == model.Invalid {
+			return model.InvalidField(model.VolumeFillField(i)+".ids",
+				"they are not from a release of the same app; upload the parts, and give their checksums")
+		} else if err != nil {
+			return err
+		}
+		f = model.VolumeFill{Volume: f.Volume}
+		for _, part := range parts {
+			f.IDs = append(f.IDs, part.ID)
+		}
+		settings.VolumeFills[i] = f
+	}
+	return nil
+}
+
+// FillManifest returns the manifest of the newest fill of a volume among the targets of apps. It returns nil if there
+// is none or a part is lost, so that the caller sends everything.
+func (r *Area) FillManifest(ctx context.Context, volume string) ([]byte, error) {
+	if err := cmp.Or(core.RequireWholeCluster(ctx), model.CheckName("volume", volume)); err != nil {
+		return nil, err
+	}
+	f := newestFill(r.View(), volume)
+	if f == nil || r.MountedFiles == nil {
+		return nil, nil
+	}
+	if err := r.RetainMountedFiles(f.Parts()); model.CodeOf(err) == model.NotFound {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return r.MountedFiles.ReadFile(f.IDs[0])
+}
+
+func newestFill(v View, volume string) (found *model.VolumeFill) {
+	var newest *model.Release
+	for a := range v.Apps() {
+		release := v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
+		if release == nil || newest != nil && !release.CreatedAt.After(newest.CreatedAt) {
+			continue
+		}
+		for _, f := range release.Spec.Runtime.VolumeFills {
+			if f.Volume == volume {
+				newest = release
+				found = &f
+			}
+		}
+	}
+	return found
+}

@@ -1,0 +1,31 @@
+package registry
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// This file forwards to the areas with the content of mounts, which document details and errors.
+
+// CreateVolume creates an empty volume, unless it exists.
+func (r *Registry) CreateVolume(ctx context.Context, in model.CreateVolumeInput) (*model.Volume, int64, error) {
+	return r.volumes.CreateVolume(ctx, in)
+}
+
+// FillManifest returns the manifest with which an app fills a volume, or nil.
+func (r *Registry) FillManifest(ctx context.Context, volume string) ([]byte, error) {
+	return r.catalog.FillManifest(ctx, volume)
+}
+
+// FillConflicts returns the paths of the files that a fill would leave out.
+func (r *Registry) FillConflicts(ctx context.Context, check model.FillCheck) ([]string, error) {
+	return r.agentcalls.FillConflicts(ctx, check)
+}
+
+// AssignedSecret returns the value of a secret that an instance on the calling node mounts.
+func (r *Registry) AssignedSecret(
+	ctx context.Context, uid model.NodeUID, incarnation int64, id string,
+) ([]byte, error) {
+	return r.catalog.AssignedSecret(ctx, uid, incarnation, id)
+}

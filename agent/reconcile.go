@@ -213,8 +213,10 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 		a.passDue.raise()
 		a.reportDue.raise()
 	}()
+	defer a.discardSecrets(s)
 	// Before taking a slot, so that other steps need not wait.
-	if !a.pull(ctx, s) || !a.fetchMountedFiles(ctx, s) || !a.awaitVolumes(ctx, s) {
+	if !a.pull(ctx, s) || !a.fetchMountedFiles(ctx, s) || !a.fetchSecrets(ctx, s) ||
+		!a.awaitVolumes(ctx, s) || !a.fillVolumes(ctx, s) {
 		return
 	}
 	select {

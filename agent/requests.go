@@ -121,6 +121,8 @@ func (a *Agent) answerTo(ctx context.Context, logs driver.Logs, request model.Ag
 		return a.answerExec(ctx, *request.Exec)
 	case request.AppLog != nil:
 		return a.answerAppLog(ctx, *request.AppLog)
+	case request.Fill != nil:
+		return a.answerFill(*request.Fill)
 	case request.Probe != nil:
 		return a.answerProbe(ctx, *request.Probe)
 	case request.Log == nil:

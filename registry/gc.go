@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -35,6 +36,7 @@ func (r *Registry) expireObjects(ctx context.Context) {
 		r.nodesync.ClearRestored(v, w, now)
 		r.fleet.CollectGarbage(v, w, now)
 		r.access.CollectGarbage(v, w, now)
+		catalog.DeleteUnusedSecrets(v, w)
 		return nil
 	})
 	r.core.CommitIfChanged(ctx, func(v View, w *Writes) error { // the first commit may change the same instance

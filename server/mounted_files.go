@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"io"
 	"net/http"
 
 	"github.com/muster-cloud/muster/internal/upload"
@@ -28,6 +29,19 @@ func (f mountedFiles) ID(ctx context.Context, checksum string) (string, error) {
 }
 
 func (f mountedFiles) Retain(id string) error { return f.uploads.RetainMount(id) }
+
+func (f mountedFiles) ReadFile(id string) ([]byte, error) {
+	stored, err := f.uploads.Open(id)
+	if err != nil {
+		return nil, err
+	}
+	defer stored.Close()
+	content, err := upload.FileIn(stored)
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(content)
+}
 
 // storeMountedFile serves PUT /mounted-files. The checksum gives access to the content, so the audit log gets the id.
 func (t *term) storeMountedFile(r *http.Request, control *http.ResponseController) (u model.Upload, err error) {

@@ -100,6 +100,7 @@ func (d *Directory) indexApp(a *App, present bool) {
 		return
 	}
 	d.appsByProject.set(a.Project, a, present)
+	d.indexNeighbour(a, present)
 	d.appsByName.set(fullName{a.Project, a.Name}, a, present)
 	for _, alias := range a.Aliases {
 		d.appsByName.set(fullName{a.Project, alias}, a, present)

@@ -147,6 +147,9 @@ func (d *Directory) visibleApp(asker *Member, n fullName) (best *App) {
 			best = a
 		}
 	}
+	if best == nil {
+		return d.neighbour(asker, n)
+	}
 	return best
 }
 
@@ -161,7 +164,12 @@ func sees(asker *Member, project string, groups []string) bool {
 }
 
 // NetworkGroup returns the group of a project's network. The groups of projects and apps are PROJECT and PROJECT/APP.
-func NetworkGroup(project, network string) string { return project + ":" + network }
+func NetworkGroup(project, network string) string {
+	if name, shared := strings.CutPrefix(network, externalPrefix); shared {
+		return ":" + name
+	}
+	return project + ":" + network
+}
 
 // IsNetwork reports whether a group is a network.
 func IsNetwork(group string) bool { return strings.Contains(group, ":") }

@@ -74,6 +74,9 @@ func DeployCommand(cli *kit.CLI) *cobra.Command {
 
 // deployApp prints the plan of a deployment, or carries it out.
 func deployApp(ctx context.Context, cli *kit.CLI, api *client.Client, d *appFlags, in model.DeployAppInput) error {
+	if err := spec.ReadSecrets(&d.origin, d.service.File, in.Runtime.Secrets); err != nil {
+		return err
+	}
 	mounts, err := spec.ReadLocalMounts(cli, &d.origin, d.service.File, in.Runtime.MountFiles)
 	if err != nil {
 		return err

@@ -61,6 +61,9 @@ func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := spec.ReadSecrets(&d.Origin, d.File, input.Runtime.Secrets); err != nil {
+				return err
+			}
 			mounts, err := spec.ReadLocalMounts(cli, &d.Origin, d.File, input.Runtime.MountFiles)
 			if err != nil {
 				return err

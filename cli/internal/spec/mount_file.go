@@ -67,11 +67,7 @@ func ReadLocalMounts(cli *kit.CLI, origin *InputOrigin, file string, mounts []mo
 		if m.source == "" {
 			continue
 		}
-		if home, err := os.UserHomeDir(); err == nil && strings.HasPrefix(m.source, "~/") {
-			m.source = home + m.source[1:]
-		} else if inFile && !filepath.IsAbs(m.source) {
-			m.source = filepath.Dir(file) + "/" + m.source // not cleaned: .. may follow a link
-		}
+		m.source = resolveSource(m.source, file, inFile)
 		if err := m.computeChecksum(); err != nil && inFile {
 			return nil, exit.UsageError("%w", origin.File.Errorf(model.FileMountField(i),
 				"cannot read its source, which is relative to this file: %v", err))
@@ -85,6 +81,16 @@ func ReadLocalMounts(cli *kit.CLI, origin *InputOrigin, file string, mounts []mo
 		all = append(all, m)
 	}
 	return all, nil
+}
+
+func resolveSource(source, file string, inFile bool) string {
+	if home, err := os.UserHomeDir(); err == nil && strings.HasPrefix(source, "~/") {
+		return home + source[1:]
+	}
+	if inFile && !filepath.IsAbs(source) {
+		return filepath.Dir(file) + "/" + source // not cleaned: .. may follow a link
+	}
+	return source
 }
 
 func (m *localMount) computeChecksum() (err error) {

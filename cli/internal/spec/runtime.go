@@ -34,6 +34,14 @@ func lifeSettings() []runtimeSetting {
 			syntax:  syntaxOf("stringArray", parseFileMount, model.FileMount.String),
 		},
 		{
+			field: "secrets",
+			flag:  "secret-file",
+			usage: "local file to mount from memory, as `SOURCE[:/PATH]`, by default below /run/secrets; " +
+				"with a path also :uid=N,gid=N,mode=0400; repeatable",
+			example: "./password:/run/secrets/password",
+			syntax:  syntaxOf("stringArray", parseSecretMount, model.SecretMount.String),
+		},
+		{
 			field:   "init",
 			flag:    "init",
 			usage:   "run the program below muster-init; false makes it process 1 (default with s6-overlay)",
@@ -145,6 +153,13 @@ func nameSettings() []runtimeSetting {
 			usage:   "`NETWORK` of the project to join, in place of its network default; repeatable",
 			example: "backend",
 			syntax:  textSyntax("stringArray"),
+		},
+		{
+			field:   "internal",
+			flag:    "internal",
+			usage:   "refuse connections from the instance to addresses outside of the cluster",
+			example: "true",
+			syntax:  boolSyntax(),
 		},
 		{
 			field:   "hostname",

@@ -18,6 +18,9 @@ func TestRuntime_EachFieldHasAFlagAndAKey(t *testing.T) {
 		if name == "ports" { // it shares --publish with a field outside of Runtime
 			continue
 		}
+		if name == "volumeFills" { // `muster up` derives it from the binds of a Compose file
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			example := spec.RuntimeExamples()[name]
 			flag, _ := spec.FlagOfField("runtime." + name)

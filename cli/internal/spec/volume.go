@@ -10,7 +10,7 @@ import (
 )
 
 // ParseMounts parses NAME:/path and /host/path:/path, optionally followed by a colon and a list of the options ro, rw,
-// shared and subpath=PATH.
+// shared, nocopy, create and subpath=PATH.
 func ParseMounts(list []string) ([]model.VolumeMount, error) {
 	var mounts []model.VolumeMount
 	for _, entry := range list {
@@ -46,6 +46,10 @@ func applyMountOptions(m *model.VolumeMount, options string) bool {
 			hasMode = true
 		case key == "shared" && !hasValue:
 			m.Shared = true
+		case key == "nocopy" && !hasValue:
+			m.NoCopy = true
+		case key == "create" && !hasValue:
+			m.CreateHostPath = true
 		// With a colon, subpath=logs:ro would be a writable mount of another directory.
 		case (key == "subpath" || key == "volume-subpath") && value != "" && m.Subpath == "" &&
 			!strings.Contains(value, ":"):

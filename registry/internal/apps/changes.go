@@ -70,6 +70,7 @@ func releaseChanges(before, after *model.Release) []model.FieldChange {
 	}
 	changes := differences(was, releaseSettings(after))
 	for i, c := range changes {
+		describeContent(&changes[i], before.Spec.Runtime, after.Spec.Runtime)
 		switch {
 		case c.Field == "ports": // a single port is stored outside of the list
 			changes[i].From = core.JoinFunc(before.Spec.Ports(), "; ", model.PortMapping.String)

@@ -41,7 +41,7 @@ func (r *Area) DeployApp(ctx context.Context, in model.DeployAppInput) (*Deploym
 	}
 	noFile := r.identifyMountedFiles(ctx, &in)
 	if noFile == nil {
-		noFile = r.catalog.RetainMountedFiles(in.Runtime.MountFiles)
+		noFile = r.catalog.RetainMountedFiles(in.Runtime.StoredMounts())
 	}
 	d, err := r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
 		if noFile != nil { // only here, because a repeated requestId needs no file
@@ -65,8 +65,7 @@ func (r *Area) checkDeployment(ctx context.Context, in *model.DeployAppInput) er
 // identifyMountedFiles replaces the checksums of an input's mounted files by ids.
 func (r *Area) identifyMountedFiles(ctx context.Context, in *model.DeployAppInput) (err error) {
 	app := r.View().AppAt(model.AppPath(in.Project, in.Name))
-	in.Runtime.MountFiles, err = r.catalog.IdentifyMountedFiles(ctx, app, in.Runtime.MountFiles)
-	return err
+	return r.catalog.IdentifyStoredMounts(ctx, app, &in.Runtime)
 }
 
 // provideFiles pulls the image that a deployment names if the cluster lacks it, and retains its upload.
@@ -139,6 +138,10 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 	}
 	if a.Address == "" {
 		a.Address = r.network.AppAddresses(v).Take(a.ID)
+	}
+	in, err := sealSecrets(v, w, before, in)
+	if err != nil {
+		return nil, err
 	}
 	release, err := r.merge(v, a, base, in)
 	if err != nil {

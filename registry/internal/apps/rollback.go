@@ -27,7 +27,7 @@ func (r *Area) RollbackApp(ctx context.Context, in model.RollbackAppInput) (*Dep
 	if a := r.App(state.ScopeOf(ctx), in.ID); a != nil {
 		if release := r.View().Release(a.ID, rollbackTarget(a, in.Release)); release != nil {
 			noUpload = cmp.Or(r.catalog.RetainUpload(release.Spec.DeployURL),
-				r.catalog.RetainMountedFiles(release.Spec.Runtime.MountFiles))
+				r.catalog.RetainMountedFiles(release.Spec.Runtime.StoredMounts()))
 		}
 	}
 	input := []any{rollbackTag, in}

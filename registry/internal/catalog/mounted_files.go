@@ -49,7 +49,7 @@ func (r *Area) RetainMountedFiles(mounts []model.FileMount) error {
 }
 
 func mountsFile(release *model.Release, id string) bool {
-	return slices.ContainsFunc(release.Spec.Runtime.MountFiles, func(m model.FileMount) bool { return m.ID == id })
+	return slices.ContainsFunc(release.Spec.Runtime.StoredMounts(), func(m model.FileMount) bool { return m.ID == id })
 }
 
 // allReleases yields every release to which an app can be rolled back.
@@ -69,7 +69,7 @@ func allReleases(v View) iter.Seq[*model.Release] {
 func describeMountedFiles(v View, releases iter.Seq[*model.Release]) map[string]string {
 	texts := map[string]string{}
 	add := func(settings model.Runtime, user string) {
-		for _, m := range settings.MountFiles {
+		for _, m := range settings.StoredMounts() {
 			texts[m.ID] = "the mounted file " + m.Path + " of " + user
 		}
 	}

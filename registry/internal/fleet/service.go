@@ -33,10 +33,10 @@ func (r *Area) DeployService(ctx context.Context, in model.DeployServiceInput) (
 		}
 	}
 	requested := in
-	if in.Runtime.MountFiles, err = r.catalog.IdentifyMountedFiles(ctx, nil, in.Runtime.MountFiles); err != nil {
+	if err := r.catalog.IdentifyStoredMounts(ctx, nil, &in.Runtime); err != nil {
 		return nil, 0, err
 	}
-	noUpload := cmp.Or(r.catalog.RetainUpload(in.DeployURL), r.catalog.RetainMountedFiles(in.Runtime.MountFiles))
+	noUpload := cmp.Or(r.catalog.RetainUpload(in.DeployURL), r.catalog.RetainMountedFiles(in.Runtime.StoredMounts()))
 	return r.createService(ctx, in.RequestID, requested, func(v View, w *Writes) (*model.Service, error) {
 		if noUpload != nil { // only here, because a repeated requestId needs no upload
 			return nil, noUpload
@@ -69,6 +69,9 @@ func (r *Area) deployWithInstance(v View, w *Writes, in *model.DeployServiceInpu
 		err = cmp.Or(catalog.CheckImage(v, &launch), err) // a mistyped image explains the missing settings
 	}
 	if err != nil {
+		return nil, err
+	}
+	if complete.Runtime.Secrets, err = catalog.SealSecrets(v, w, nil, in.Runtime.Secrets); err != nil {
 		return nil, err
 	}
 	s := r.NewService(v, &complete)

@@ -69,6 +69,9 @@ func memberRecord(v View, i *model.Instance) *directory.Member {
 	}
 	networks := networkGroups(project, projects.NetworksOf(settings))
 	m.Groups = append(m.Groups, networks...)
+	if settings.Internal != nil && *settings.Internal {
+		m.Groups = append(m.Groups, directory.InternalGroup)
+	}
 	if p := core.Projects.Get(v, project); p != nil && p.Closed {
 		m.Closed = true
 		m.Accepts = slices.Concat(networks, p.Allowed)

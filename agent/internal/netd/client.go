@@ -10,16 +10,13 @@ import (
 	"slices"
 	"sync"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/internal/companion"
 	"github.com/muster-cloud/muster/internal/directory"
 	"github.com/muster-cloud/muster/model"
 )
-
-// checkInterval is the time between two requests for the status, and between two attempts to start net.
-const checkInterval = 2 * time.Second
 
 // Options configure a Client. All fields are required.
 type Options struct {
@@ -40,13 +37,11 @@ type Client struct {
 	o Options
 
 	mu       sync.Mutex
-	link     *link                // nil: not connected
-	pidfd    *os.File             // of the connected net; nil: it is in another PID namespace
+	net      companion.Handle
 	unused   bool                 // the node is known to have no instances
 	names    *directory.Directory // nil: none has arrived, and net keeps its own
 	kept     map[string]*os.File  // a nil file is to be closed in net
 	refused  map[string]refusal   // by machine
-	children []*os.Process        // to be reaped
 	failure  error                // why net does not run
 	problems []model.NodeConditionInput
 }
@@ -59,50 +54,40 @@ type refusal struct {
 
 // NewClient returns a client. It starts nothing.
 func NewClient(o Options) *Client {
-	return &Client{o: o, kept: map[string]*os.File{}, refused: map[string]refusal{}}
+	net := companion.Handle{
+		Name:    "net",
+		Dir:     o.Dir,
+		Program: o.Program,
+		Start:   o.Start,
+		Logger:  o.Logger,
+	}
+	return &Client{o: o, net: net, kept: map[string]*os.File{}, refused: map[string]refusal{}}
 }
 
 // Run replaces a net that has ended, is stuck or is outdated, until ctx ends. net then continues if it has instances.
 func (c *Client) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		c.check(ctx)
-		c.awaitEnd(ctx)
+		c.net.AwaitEnd(ctx)
 	}
 	c.StopIfUnused()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.disconnect()
-	closeFiles(slices.Collect(maps.Values(c.kept)))
+	c.net.Disconnect()
+	companion.CloseFiles(slices.Collect(maps.Values(c.kept)))
 	clear(c.kept)
 }
 
 func (c *Client) check(ctx context.Context) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.reapChildren()
+	c.net.ReapChildren()
 	status, _ := c.call(request{Status: true}) // a failure disconnects
 	c.problems = status.Problems
 	for _, r := range slices.Collect(maps.Values(c.refused)) {
 		c.sendInstance(r.Instance)
 	}
 	c.ensureRunning(ctx)
-}
-
-// awaitEnd returns when net or ctx ends, or after checkInterval.
-func (c *Client) awaitEnd(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, checkInterval)
-	defer cancel()
-	watch, err := dial(c.o.Dir)
-	if err != nil {
-		<-ctx.Done()
-		return
-	}
-	defer watch.Close()
-	defer context.AfterFunc(ctx, func() { _ = watch.CloseRead() })()
-	_, _ = watch.Read(make([]byte, 1)) // net sends nothing unasked
-	if ctx.Err() == nil {
-		time.Sleep(2 * pollInterval) // for its other sockets to close
-	}
 }
 
 // Attach makes net serve an instance, and starts net if necessary. Options.Instances has to list the instance already.
@@ -146,7 +131,7 @@ func (c *Client) Update(u *directory.Update) {
 // Keep makes net hold a copy of a file, in place of the one with that name; nil: none. The caller still owns f.
 func (c *Client) Keep(name string, f *os.File) error {
 	if f != nil {
-		fd, err := descriptor(f)
+		fd, err := companion.Descriptor(f)
 		if err == nil {
 			fd, err = unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
 		}

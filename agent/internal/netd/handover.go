@@ -2,61 +2,40 @@ package netd
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net"
 	"os"
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/muster-cloud/muster/agent/internal/companion"
 	"github.com/muster-cloud/muster/internal/directory"
 )
 
 // takeOver gets the state from a running net, or else from the journal, and listens in its place.
 func (p *process) takeOver(ctx context.Context) (*net.UnixListener, error) {
-	// Of two that start together, the second succeeds the first.
-	if err := unix.Flock(int(p.dir.Fd()), unix.LOCK_EX); err != nil {
-		return nil, fmt.Errorf("lock %s: %w", p.dir.Name(), err)
-	}
-	defer func() { _ = unix.Flock(int(p.dir.Fd()), unix.LOCK_UN) }()
-	temporary := pathIn(p.dir, socketFile+".new")
-	_ = os.Remove(temporary) // left by a crash
-	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: temporary})
-	if err != nil {
-		return nil, fmt.Errorf("create a socket in %s: %w", p.dir.Name(), err)
-	}
-	listener.SetUnlinkOnClose(false)
-	predecessor, _ := dial(p.dir.Name()) // nil: none runs
-	if predecessor == nil {
-		p.restoreJournal(ctx)
-	} else {
-		defer predecessor.Close()
-		err = p.receiveState(ctx, predecessor)
-	}
-	if err == nil {
-		err = os.Rename(temporary, pathIn(p.dir, socketFile))
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("take over from the previous net: %w", err), listener.Close())
-	}
+	listener, predecessor, err := companion.TakeOver(p.dir, func(predecessor *companion.Link) error {
+		if predecessor == nil {
+			p.restoreJournal(ctx)
+			return nil
+		}
+		return p.receiveState(ctx, predecessor)
+	})
 	if predecessor != nil {
-		_ = predecessor.send(response{}) // for Done; it may have ended already
+		_ = predecessor.Close()
 	}
-	return listener, nil
+	return listener, err
 }
 
 // receiveState applies the requests of a predecessor, and responds to all but Done.
-func (p *process) receiveState(ctx context.Context, predecessor *link) error {
+func (p *process) receiveState(ctx context.Context, predecessor *companion.Link) error {
 	var message any = request{HandOver: true}
 	for {
-		_ = predecessor.SetDeadline(time.Now().Add(callTimeout))
-		if err := predecessor.send(message); err != nil {
+		_ = predecessor.SetDeadline(time.Now().Add(companion.CallTimeout))
+		if err := predecessor.Send(message); err != nil {
 			return err
 		}
 		var r request
-		files, err := predecessor.receive(&r)
+		files, err := predecessor.Receive(&r)
 		if err != nil || r.Done {
 			return err
 		}
@@ -68,14 +47,14 @@ func (p *process) receiveState(ctx context.Context, predecessor *link) error {
 }
 
 // handOver sends the state to a successor and ends this process. If the successor fails, this process continues.
-func (p *process) handOver(ctx context.Context, successor *link) {
+func (p *process) handOver(ctx context.Context, successor *companion.Link) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if ctx.Err() != nil {
 		return
 	}
 	for _, r := range append(p.snapshot(), request{Done: true}) {
-		if _, err := successor.call(r); err != nil {
+		if err := successor.Call(r, new(response), r.files...); err != nil {
 			p.log.Warn("a new net did not take over; this one continues", "err", err)
 			return
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/miekg/dns"
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/internal/companion"
 	"github.com/muster-cloud/muster/internal/directory"
 	"github.com/muster-cloud/muster/internal/nameserver"
 	"github.com/muster-cloud/muster/internal/thread"
@@ -35,7 +36,7 @@ func (p *process) attach(ctx context.Context, instance Instance, files []*os.Fil
 	if len(files) == 0 {
 		return errors.New("the network namespace is missing")
 	}
-	defer closeFiles(files[1:])
+	defer companion.CloseFiles(files[1:])
 	a := &attachment{Instance: instance, namespace: files[0]}
 	previous := p.attached[a.Machine]
 	if previous != nil && isSameFile(previous.namespace, a.namespace) {

@@ -2,15 +2,14 @@ package netd
 
 import (
 	"context"
-	"errors"
 	"log/slog"
-	"net"
 	"net/netip"
 	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/internal/companion"
 	"github.com/muster-cloud/muster/internal/directory"
 )
 
@@ -50,8 +49,8 @@ func Run(ctx context.Context, path string, log *slog.Logger) error {
 		log:        log,
 		attached:   map[string]*attachment{},
 		kept:       map[string]*os.File{},
-		journal:    journal{path: pathIn(dir, "journal")},
-		awaitUntil: time.Now().Add(callTimeout),
+		journal:    journal{path: companion.PathIn(dir, "journal")},
+		awaitUntil: time.Now().Add(companion.CallTimeout),
 	}
 	p.resolvers.Store(new([]netip.AddrPort))
 	ctx, p.end = context.WithCancel(ctx)
@@ -61,7 +60,7 @@ func Run(ctx context.Context, path string, log *slog.Logger) error {
 		return err
 	}
 	defer listener.Close()
-	p.workers.Go(func() { p.acceptClients(ctx, listener) })
+	p.workers.Go(func() { companion.ServeLinks(ctx, listener, os.Geteuid(), p.serveClient) })
 	for tick := time.Tick(sweepInterval); ; {
 		select {
 		case <-ctx.Done():
@@ -97,22 +96,8 @@ func (p *process) sweep(ctx context.Context) {
 func (p *process) quitIfUnused() {
 	if len(p.attached) == 0 {
 		_ = os.Remove(p.journal.path) // the next net copes with both files
-		_ = os.Remove(pathIn(p.dir, socketFile))
+		_ = os.Remove(companion.PathIn(p.dir, companion.SocketFile))
 		p.end()
-	}
-}
-
-func (p *process) acceptClients(ctx context.Context, listener *net.UnixListener) {
-	for {
-		conn, err := listener.AcceptUnix()
-		if errors.Is(err, net.ErrClosed) {
-			return
-		}
-		if err != nil { // such as a lack of descriptors
-			time.Sleep(sweepInterval)
-			continue
-		}
-		p.workers.Go(func() { p.serveClient(ctx, &link{conn}) })
 	}
 }
 
@@ -123,17 +108,12 @@ func (p *process) countClients(change int) {
 	p.awaitUntil = time.Time{}
 }
 
-func (p *process) serveClient(ctx context.Context, l *link) {
-	defer l.Close()
-	if peer, err := l.peer(); err != nil || int(peer.Uid) != os.Geteuid() {
-		return
-	}
-	defer context.AfterFunc(ctx, func() { _ = l.CloseRead() })()
+func (p *process) serveClient(ctx context.Context, l *companion.Link) {
 	p.countClients(1)
 	defer p.countClients(-1)
 	for {
 		var r request
-		files, err := l.receive(&r)
+		files, err := l.Receive(&r)
 		if err != nil {
 			return
 		}
@@ -142,7 +122,7 @@ func (p *process) serveClient(ctx context.Context, l *link) {
 			return
 		}
 		answer, ok := p.handleRequest(ctx, r, files)
-		if !ok || l.send(answer) != nil {
+		if !ok || l.Send(answer) != nil {
 			return
 		}
 	}
@@ -153,7 +133,7 @@ func (p *process) handleRequest(ctx context.Context, r request, files []*os.File
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if ctx.Err() != nil {
-		closeFiles(files)
+		companion.CloseFiles(files)
 		return response{}, false
 	}
 	if r.Status || r.Quit {
@@ -190,6 +170,6 @@ func (p *process) apply(ctx context.Context, r request, files []*os.File) error 
 			files = files[1:]
 		}
 	}
-	closeFiles(files)
+	companion.CloseFiles(files)
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/muster-cloud/muster/agent/internal/companion"
 	"github.com/muster-cloud/muster/internal/nameserver"
 	"github.com/muster-cloud/muster/model"
 )
@@ -14,7 +15,7 @@ const maxProblems = 8
 
 func (p *process) status() response {
 	answer := response{
-		Program:  identifyProgram("/proc/thread-self/exe"),
+		Program:  companion.IdentifyProgram("/proc/thread-self/exe"),
 		Machines: slices.Sorted(maps.Keys(p.attached)),
 	}
 	for _, machine := range answer.Machines {

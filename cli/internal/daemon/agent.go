@@ -58,6 +58,7 @@ type agentFlags struct {
 	nodeRoutes, masquerade                        bool
 	publishAt                                     string   // default address of node ports; empty: all addresses
 	hostPaths                                     []string // paths on this machine that instances may mount
+	ingress                                       ingressFlags
 	join                                          string
 	dropped                                       model.CapabilitySet
 	// receives a value when the server to join does not answer
@@ -132,6 +133,7 @@ func nodeFlags(f *pflag.FlagSet, flags *agentFlags) {
 		"memory for instances, such as 8G; a number alone means MiB; 0: 90 % of this machine's")
 	f.StringToStringVar(&flags.labels, "label", nil, "labels `KEY=VALUE` of this node, separated by commas")
 	launcherFlags(f, flags)
+	flags.ingress.declare(f)
 	f.Var(capabilitiesValue{&flags.dropped}, "drop-capability",
 		"Linux capability that no instance started from now on gets, a `NAME` such as SYS_ADMIN; may be repeated")
 	f.StringSliceVar(&flags.hostPaths, "allow-host-path", nil,
@@ -209,6 +211,9 @@ func (f *agentFlags) examine(ctx context.Context, log *slog.Logger) (err error) 
 	if f.hostPaths, err = cleanHostPaths(f.hostPaths); err != nil {
 		return err
 	}
+	if err := f.ingress.parse(); err != nil {
+		return err
+	}
 	return f.machines(log).Check(ctx)
 }
 
@@ -227,7 +232,8 @@ func (f *agentFlags) run(ctx context.Context, api *client.Client, log *slog.Logg
 			Role: model.NodeRole(strings.ToUpper(f.role)), Labels: f.labels, Version: buildversion.Current(),
 			Ready: ready, Logger: log, StartOfflineAfter: f.offlineAfter,
 			OtherServer: f.otherServer, Grace: f.grace, Reached: failpoint.FromEnvironment(),
-			Deploy: deploy.Options{Fetch: f.artifacts(log), Ports: nodePorts{publisher, f.publishAt}},
+			Deploy:  deploy.Options{Fetch: f.artifacts(log), Ports: nodePorts{publisher, f.publishAt}},
+			Ingress: f.ingress.options(f.publishAt),
 		}
 		if f.locator != nil {
 			o.Locate = f.locator.locate

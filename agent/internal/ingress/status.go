@@ -1,0 +1,44 @@
+package ingress
+
+import (
+	"fmt"
+
+	"github.com/muster-cloud/muster/agent/internal/proxy"
+	"github.com/muster-cloud/muster/internal/applog"
+	"github.com/muster-cloud/muster/internal/routing"
+	"github.com/muster-cloud/muster/model"
+)
+
+// Status describes the ingress, and its requests since the previous Status.
+type Status struct {
+	Table       *routing.Table // in use; nil: the ingress does not run although it should
+	Problem     string         // why it does not listen for HTTPS
+	Unreachable []string       // replicas, as ADDRESS:PORT
+	Conditions  []model.NodeConditionInput
+	Requests    []model.RequestCountInput
+}
+
+// setFailure sets the condition, and returns its message.
+func (s *Status) setFailure(what string, cause error) string {
+	message := what + ": " + model.Printable(cause.Error(), 300)
+	s.Conditions = []model.NodeConditionInput{{Code: model.IngressFailed, Message: message, Notice: true}}
+	return message
+}
+
+// storeRecords appends to the access logs, and returns the counts.
+func (c *Client) storeRecords(records []*proxy.Record) (counts []model.RequestCountInput) {
+	for _, r := range records {
+		if r.Unlogged > 0 {
+			r.Log = fmt.Appendf(r.Log, "%d more requests were not logged: the buffer was full\n", r.Unlogged)
+		}
+		log := c.host.Logs.NewWriter(applog.Source{Key: r.LogKey, Replica: "ingress"}, model.Stdout)
+		_, _ = log.Write(r.Log) // a full disk has its own condition
+		counts = append(counts, model.RequestCountInput{
+			App:       model.AppID(r.App),
+			Statuses:  r.Statuses[:],
+			Latencies: r.Latencies,
+			Seconds:   r.Seconds,
+		})
+	}
+	return counts
+}

@@ -1,0 +1,79 @@
+package proxy
+
+import (
+	"cmp"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+func contains(networks []netip.Prefix, addr netip.Addr) bool {
+	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(addr) })
+}
+
+// parseAddress parses an IP address with or without a port. The result is invalid for other text.
+func parseAddress(text string) netip.Addr {
+	at, err := netip.ParseAddrPort(text)
+	addr := at.Addr()
+	if err != nil {
+		addr, _ = netip.ParseAddr(text)
+	}
+	return addr.Unmap().WithZone("")
+}
+
+// identifyClient returns the nearest address on the way of a request that is not a trusted proxy, and whether that
+// client has used HTTPS.
+func identifyClient(r *http.Request, trusted []netip.Prefix) (client netip.Addr, secure bool) {
+	client = parseAddress(r.RemoteAddr)
+	secure = r.TLS != nil
+	if !contains(trusted, client) {
+		return client, secure
+	}
+	if scheme, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Proto"), ","); scheme != "" {
+		secure = strings.EqualFold(scheme, "https") || strings.EqualFold(scheme, "wss")
+	}
+	for _, hop := range slices.Backward(strings.Split(strings.Join(r.Header["X-Forwarded-For"], ","), ",")) {
+		addr := parseAddress(strings.TrimSpace(hop))
+		if !addr.IsValid() || !contains(trusted, client) {
+			break
+		}
+		client = addr
+	}
+	return client, secure
+}
+
+// isForwardingHeader reports whether apps expect a header to come from a proxy. Many read _ in its name as -.
+func isForwardingHeader(name string) bool {
+	if strings.Contains(name, "_") {
+		name = http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-"))
+	}
+	switch name {
+	case "Forwarded", "X-Real-Ip", "X-Client-Ip", "Client-Ip", "True-Client-Ip", "Cf-Connecting-Ip", "X-Original-Url",
+		"X-Rewrite-Url", "Proxy":
+		return true
+	}
+	return strings.HasPrefix(name, "X-Forwarded")
+}
+
+// setForwardingHeaders tells the app about the client, and removes what an untrusted peer claims.
+func (x *exchange) setForwardingHeaders(h http.Header, trusted []netip.Prefix) {
+	isTrusted := len(trusted) > 0 && contains(trusted, parseAddress(x.request.RemoteAddr))
+	for name := range h {
+		if isForwardingHeader(name) && (!isTrusted || strings.Contains(name, "_")) {
+			delete(h, name)
+		}
+	}
+	scheme, defaultPort := "http", "80"
+	if x.secure {
+		scheme, defaultPort = "https", "443"
+	}
+	_, port, _ := net.SplitHostPort(x.request.Host)
+	client := x.client.String()
+	h["X-Forwarded-For"] = []string{client}
+	h["X-Real-Ip"] = []string{client}
+	h["X-Forwarded-Host"] = []string{x.request.Host}
+	h["X-Forwarded-Proto"] = []string{scheme}
+	h["X-Forwarded-Port"] = []string{cmp.Or(port, defaultPort)}
+}

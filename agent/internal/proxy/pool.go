@@ -1,0 +1,194 @@
+package proxy
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// holdTime limits the wait of a request, and the time for which an outage makes requests wait.
+	holdTime      = time.Minute
+	maxHeldPerApp = 1000
+	maxHeld       = 4000
+	holdPoll      = 100 * time.Millisecond
+	// maxSends keeps a request that crashes replicas from reaching all of them.
+	maxSends = 3
+	// streamGrace is the time for which streams to the last replica of an app continue after its withdrawal. Its node
+	// waits for them, and so would its replacement and all held requests.
+	streamGrace = 5 * time.Second
+)
+
+var (
+	errNoReplica = errors.New("no replica accepts connections")
+	errTooMany   = errors.New("too many requests wait for a replica")
+	errStopped   = errors.New("the app is stopped")
+)
+
+// upstream is the protocol of a pool's backends.
+type upstream struct {
+	http2 bool
+	tls   *tls.Config // nil: none
+}
+
+// pool balances requests over the backends at one port of an app.
+type pool struct {
+	upstream upstream
+	allHeld  *atomic.Int32
+
+	backends atomic.Pointer[[]*backend]
+	stopped  atomic.Bool
+	turn     atomic.Uint32
+	held     atomic.Int32
+	outage   atomic.Pointer[time.Time] // when a request first found no backend; nil: one has answered since
+}
+
+func newPool(u upstream, allHeld *atomic.Int32) *pool {
+	p := &pool{upstream: u, allHeld: allHeld}
+	p.backends.Store(new([]*backend))
+	return p
+}
+
+// setBackends replaces the backends, given as names by address. Requests to withdrawn ones continue.
+func (p *pool) setBackends(names map[string]string) {
+	var next []*backend
+	added := maps.Clone(names)
+	for _, b := range *p.backends.Load() {
+		if names[b.address] == b.name {
+			next = append(next, b)
+			delete(added, b.address)
+			continue
+		}
+		b.closeIdleConns()
+		if len(names) == 0 {
+			time.AfterFunc(streamGrace, b.endStreams)
+		}
+	}
+	for address, name := range added {
+		next = append(next, newBackend(name, address, p.upstream))
+		p.outage.Store(nil)
+	}
+	p.backends.Store(&next)
+}
+
+// pickBackend returns the backend with the fewest unanswered requests, or nil. Those in tried are the last choice.
+func (p *pool) pickBackend(tried []*backend) (best *backend) {
+	all := *p.backends.Load()
+	first := p.turn.Add(1)
+	for i := range uint32(len(all)) {
+		switch b := all[(first+i)%uint32(len(all))]; {
+		case b.leftOut.Load():
+			b.scheduleProbe(probePause)
+		case best == nil, slices.Contains(tried, best),
+			b.pending.Load() < best.pending.Load() && !slices.Contains(tried, b):
+			best = b
+		}
+	}
+	return best
+}
+
+// awaitBackend holds a request until there is a backend.
+func (p *pool) awaitBackend(ctx context.Context, began time.Time) (*backend, error) {
+	own := p.held.Add(1)
+	defer p.held.Add(-1)
+	all := p.allHeld.Add(1)
+	defer p.allHeld.Add(-1)
+	if own > maxHeldPerApp || all > maxHeld {
+		return nil, errTooMany
+	}
+	p.outage.CompareAndSwap(nil, new(time.Now()))
+	for tick := time.Tick(holdPoll); !p.stopped.Load(); {
+		if b := p.pickBackend(nil); b != nil {
+			return b, nil
+		}
+		// One more look lets the first request after an outage see the result of its own probe.
+		outage := p.outage.Load()
+		isOver := outage != nil && time.Since(*outage) >= holdTime && time.Since(began) > probePause+holdPoll
+		if isOver || time.Since(began) >= holdTime {
+			return nil, errNoReplica
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-tick:
+		}
+	}
+	return nil, errStopped
+}
+
+// findBackend returns a backend of the request's route, and its pool. It holds the request if there is none.
+func (x *exchange) findBackend(tried []*backend) (*backend, *pool, error) {
+	for p := x.table.poolOf(x.route); ; {
+		if b := p.pickBackend(tried); b != nil {
+			return b, p, nil
+		}
+		b, err := p.awaitBackend(x.request.Context(), x.began)
+		if !errors.Is(err, errStopped) {
+			return b, p, err
+		}
+		// The pool also stops when the route gets another port, protocol or server.
+		t := x.proxy.table.Load()
+		now := t.findRoute(x.host, x.request.URL.Path)
+		if now == nil || now.App != x.route.App || t.poolOf(now) == nil || t.poolOf(now) == p {
+			return nil, nil, err
+		}
+		p = t.poolOf(now)
+	}
+}
+
+// RoundTrip sends the request to a backend of its route, and to another one if that is safe.
+func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
+	var tried []*backend
+	for {
+		b, p, err := x.findBackend(tried)
+		x.backend = b
+		if err != nil {
+			return nil, err
+		}
+		attempt := *r // a transport may still read the previous one
+		attempt.URL = new(*r.URL)
+		attempt.URL.Scheme = x.backend.scheme
+		attempt.URL.Host = x.backend.address
+		if r.Body != nil {
+			attempt.Body = io.NopCloser(r.Body)
+		}
+		response, err := x.backend.sendRequest(&attempt)
+		switch {
+		case err == nil:
+			p.outage.Store(nil)
+			return response, nil
+		case r.Context().Err() != nil, time.Since(x.began) > holdTime, x.body.touched.Load():
+			return nil, err
+		case errors.Is(err, errUnreachable):
+		case isRepeatable(r) && len(tried)+1 < maxSends:
+			tried = append(tried, x.backend)
+		default:
+			return nil, err
+		}
+	}
+}
+
+func isRepeatable(r *http.Request) bool {
+	return r.Body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions)
+}
+
+// buffers is the pool of buffers for copying responses.
+type buffers struct{ pool sync.Pool }
+
+type buffer = [32 << 10]byte
+
+func (b *buffers) Get() []byte {
+	if found, ok := b.pool.Get().(*buffer); ok {
+		return found[:]
+	}
+	return new(buffer)[:]
+}
+
+func (b *buffers) Put(used []byte) { b.pool.Put((*buffer)(used)) }

@@ -1,0 +1,99 @@
+package proxy
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+)
+
+const (
+	// maxLogBytes bounds the lines between two calls of TakeRecords. One app may use half of what the others leave.
+	maxLogBytes = 8 << 20
+	maxLogField = 512
+)
+
+// Record has the requests to one app.
+type Record struct {
+	App      string   `json:"app"`
+	Statuses [5]int64 `json:"statuses"` // 1xx to 5xx
+	// Latencies has a count for each bound, and one for longer times. Seconds is their sum.
+	Latencies []int64 `json:"latencies"`
+	Seconds   float64 `json:"seconds"`
+	LogKey    string  `json:"logKey"`
+	Log       []byte  `json:"log"`      // a line for each request
+	Unlogged  int     `json:"unlogged"` // requests for whose line there was no room
+}
+
+type recorder struct {
+	bounds []float64
+
+	mu       sync.Mutex
+	records  map[string]*Record
+	logBytes int
+}
+
+// TakeRecords returns the requests that have ended since the last call.
+func (p *Proxy) TakeRecords() []*Record {
+	r := &p.recorder
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all := slices.Collect(maps.Values(r.records))
+	r.records = nil
+	r.logBytes = 0
+	return all
+}
+
+func (r *recorder) recordRequest(x *exchange) {
+	if x.route == nil || x.route.App == "" {
+		return
+	}
+	line := x.appendLogLine(make([]byte, 0, 512))
+	bucket, _ := slices.BinarySearch(r.bounds, x.latency.Seconds())
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.records == nil {
+		r.records = map[string]*Record{}
+	}
+	record := r.records[x.route.App]
+	if record == nil {
+		record = &Record{App: x.route.App, LogKey: x.route.LogKey, Latencies: make([]int64, len(r.bounds)+1)}
+		r.records[x.route.App] = record
+	}
+	record.Statuses[min(max(x.status/100, 1), 5)-1]++
+	record.Latencies[bucket]++
+	record.Seconds += x.latency.Seconds()
+	if r.logBytes+len(record.Log)+len(line) > maxLogBytes {
+		record.Unlogged++
+		return
+	}
+	record.Log = append(record.Log, line...)
+	r.logBytes += len(line)
+}
+
+// appendLogLine omits the query, which often contains secrets.
+func (x *exchange) appendLogLine(line []byte) []byte {
+	r := x.request
+	scheme, replica := " http://", "-"
+	if x.secure {
+		scheme = " https://"
+	}
+	if x.backend != nil {
+		replica = x.backend.name
+	}
+	line = x.began.UTC().AppendFormat(line, time.RFC3339)
+	line = x.client.AppendTo(append(line, ' '))
+	line = appendQuoted(line, r.Method+scheme+x.host+r.URL.EscapedPath()+" "+r.Proto)
+	line = fmt.Appendf(line, " %d %d %dms %s", x.status, x.sent, x.latency.Milliseconds(), replica)
+	line = appendQuoted(line, r.UserAgent())
+	if x.failure != nil {
+		line = appendQuoted(line, x.failure.Error())
+	}
+	return append(line, '\n')
+}
+
+func appendQuoted(line []byte, text string) []byte {
+	return strconv.AppendQuoteToASCII(append(line, ' '), text[:min(len(text), maxLogField)])
+}

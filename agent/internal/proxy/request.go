@@ -1,0 +1,118 @@
+package proxy
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/url"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/routing"
+)
+
+var (
+	challengeToken = regexp.MustCompile(`^[A-Za-z0-9_-]{1,256}$`)
+	pathParameters = regexp.MustCompile(`;[^/]*`)
+)
+
+func (p *Proxy) serveRequest(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithCancel(r.Context())
+	x := &exchange{
+		ResponseWriter: w,
+		proxy:          p,
+		table:          p.table.Load(),
+		request:        r.WithContext(ctx),
+		cancel:         cancel,
+		began:          time.Now(),
+		deadlines:      deadlines{writer: w},
+		host:           normalizeHost(r.Host),
+	}
+	defer x.release()
+	if r.ContentLength != 0 {
+		x.request.Body = x.watchBody()
+	}
+	if x.answerChallenge() {
+		return
+	}
+	x.client, x.secure = identifyClient(r, x.table.node.TrustedProxies)
+	clean := cleanPath(r.URL.Path)
+	x.route = x.table.findRoute(x.host, clean)
+	defer p.recorder.recordRequest(x)
+	switch {
+	case x.route == nil:
+		x.writePage(http.StatusNotFound)
+	case r.Method == http.MethodConnect, r.URL.Opaque != "":
+		x.writePage(http.StatusBadRequest)
+	case x.route != x.table.findRoute(x.host, r.URL.Path): // the app might read the path as that of another route
+		x.redirect((&url.URL{Path: clean, RawQuery: r.URL.RawQuery}).String())
+	case len(x.route.AllowFrom) > 0 && !contains(x.route.AllowFrom, x.client):
+		x.writePage(http.StatusForbidden)
+	case !x.secure && !x.route.AllowHTTP:
+		x.redirect("https://" + x.secureHost() + r.URL.RequestURI())
+	case !x.checkLogin():
+	case x.route.RedirectTo != "":
+		x.redirect(x.route.RedirectTo + stripPath(r.URL, x.route.Path).RequestURI())
+	default:
+		x.forward()
+	}
+}
+
+func normalizeHost(host string) string {
+	host, _, _ = strings.Cut(host, ":") // no IPv6 address is the name of a site
+	return strings.ToLower(strings.TrimSuffix(host, "."))
+}
+
+// cleanPath resolves a path as the most lenient app would: some read \ as /, or ignore what follows ; in a segment.
+func cleanPath(text string) string {
+	if strings.ContainsAny(text, `;\`) {
+		text = pathParameters.ReplaceAllString(strings.ReplaceAll(text, `\`, "/"), "")
+	}
+	clean := path.Clean("/" + strings.TrimPrefix(text, "/"))
+	if clean != "/" && strings.HasSuffix(text, "/") {
+		return clean + "/"
+	}
+	return clean
+}
+
+// stripPath returns a URL without a prefix of its path. The rest keeps its encoding.
+func stripPath(u *url.URL, prefix string) *url.URL {
+	rest := *u
+	rest.Path = strings.TrimPrefix(u.Path, prefix)
+	rest.RawPath = strings.TrimPrefix(u.RawPath, prefix)
+	return &rest
+}
+
+// answerChallenge reports whether the request was one of ACME, or a probe of the server.
+func (x *exchange) answerChallenge() bool {
+	token, ok := strings.CutPrefix(x.request.URL.Path, routing.ChallengePath)
+	if !ok {
+		return false
+	}
+	if site := x.table.Site(x.host); site == nil || !site.ACME {
+		return false
+	}
+	if challengeToken.MatchString(token) {
+		x.writeText(http.StatusOK, "text/plain", token+"."+x.table.Thumbprint)
+	} else {
+		x.writePage(http.StatusNotFound)
+	}
+	return true
+}
+
+// secureHost returns the host for a redirect to HTTPS. If a client has come by port 80, a router also forwards 443.
+func (x *exchange) secureHost() string {
+	_, port, _ := net.SplitHostPort(x.request.Host)
+	if own := x.table.node.HTTPSPort; own != 443 && (port != "" && port != "80" || x.table.node.HTTPPort == 80) {
+		return net.JoinHostPort(x.host, strconv.Itoa(own))
+	}
+	return x.host
+}
+
+func (x *exchange) redirect(to string) {
+	x.Header().Set("Location", to)
+	x.WriteHeader(http.StatusPermanentRedirect)
+}

@@ -1,0 +1,25 @@
+package nspawn
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+)
+
+// Callers returns the remote address of each established TCP connection to a listening port of a running machine.
+func (d *Driver) Callers(ctx context.Context, name string) (callers []netip.Addr, err error) {
+	_, p, err := d.runningMachine(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	listeners, err := listenersOf(p.Leader)
+	if err != nil {
+		return nil, err
+	}
+	err = walkSockets(p.Leader, tcpEstablished, func(local, remote netip.AddrPort) {
+		if slices.ContainsFunc(listeners, func(at netip.AddrPort) bool { return at.Port() == local.Port() }) {
+			callers = append(callers, remote.Addr().Unmap())
+		}
+	})
+	return callers, err
+}

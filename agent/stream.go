@@ -1,0 +1,44 @@
+package agent
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// streamReceiver handles one connection of a subscription, until that or ctx ends.
+type streamReceiver func(ctx context.Context, is identity) error
+
+// followStream keeps a subscription open until ctx ends. Each registration has to raise due. It leaves errors that
+// concern the whole agent to the heartbeats.
+func (a *Agent) followStream(ctx context.Context, name string, due signal, receive streamReceiver) {
+	for more := due.wait(ctx); more; {
+		pause := directoryRetry
+		if a.isRegistered() {
+			err := a.receiveStream(ctx, due, receive)
+			a.o.Logger.Debug("the stream of the "+name+" has ended", "node", a.o.ID, "err", err)
+			if model.CodeOf(err) != model.Unavailable { // such as from a server that lacks the subscription
+				pause = a.interval()
+			}
+		}
+		more = sleep(ctx, time.Duration(float64(pause)*(1+a.o.Random())/2), due)
+	}
+}
+
+// receiveStream ends the connection when the node registers again, perhaps from another address.
+func (a *Agent) receiveStream(ctx context.Context, due signal, receive streamReceiver) error {
+	is, _ := a.identity()
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	connected, hangUp := context.WithCancel(ctx)
+	defer hangUp()
+	watching.Go(func() {
+		if due.wait(connected) {
+			hangUp()
+			due.raise()
+		}
+	})
+	return receive(connected, is)
+}

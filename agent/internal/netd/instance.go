@@ -42,7 +42,7 @@ func (p *process) attach(ctx context.Context, instance Instance, files []*os.Fil
 	if previous != nil && isSameFile(previous.namespace, a.namespace) {
 		return a.namespace.Close()
 	}
-	if len(files) >= maxFiles {
+	if len(files) >= 3 { // with the sockets of a predecessor
 		err = a.adoptSockets(files[1], files[2])
 	} else {
 		err = p.openSockets(a)

@@ -68,6 +68,8 @@ type Options struct {
 	// StartOfflineAfter is the time without assignments after a boot, until the agent starts what the node ran. For
 	// that it stores them in StateDir, with the values of variables. Default: it stores and starts nothing.
 	StartOfflineAfter time.Duration
+	// Ingress makes the node answer for the hosts of apps. Default: it does not.
+	Ingress *IngressOptions
 
 	hostname string
 }
@@ -80,6 +82,7 @@ type Agent struct {
 
 	services  *deploy.Manager
 	directory *directoryCopy
+	ingress   *ingressState  // nil: the node has none
 	sessions  sync.WaitGroup // running commands
 
 	portMu sync.Mutex // guards port; taken before mu
@@ -202,6 +205,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	defer func() { _ = a.port.listener.Close() }()
 
 	a.limitTotalMemory(ctx)
+	a.prepareIngress()
 	a.loadDirectory(ctx)
 	whole := ctx
 	group, ctx := errgroup.WithContext(ctx)
@@ -224,6 +228,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.watchNetwork(ctx) })
 	group.Go(func() error { return a.followDirectory(ctx) })
 	group.Go(func() error { return a.retryDirectory(ctx) })
+	group.Go(func() error { return a.runIngress(ctx) })
 	group.Go(func() error { return a.reconcile(ctx) })
 	group.Go(func() error { return a.runVolumeTasks(ctx) })
 	group.Go(func() error { return a.watchVolumes(ctx) })

@@ -74,48 +74,23 @@ func (a *Agent) loadDirectory(ctx context.Context) {
 	}
 }
 
-// followDirectory receives updates until ctx ends. It leaves errors that concern the whole agent to the heartbeats.
+// followDirectory receives updates until ctx ends.
 func (a *Agent) followDirectory(ctx context.Context) error {
 	source, ok := a.o.Registry.(directorySource)
-	if !ok || len(a.directory.consumers) == 0 || !a.directory.due.wait(ctx) {
+	if !ok || len(a.directory.consumers) == 0 {
 		return nil
 	}
-	for {
-		pause := directoryRetry
-		if a.isRegistered() {
-			err := a.receiveDirectory(ctx, source)
-			a.o.Logger.Debug("the stream of the directory has ended", "node", a.o.ID, "err", err)
-			if model.CodeOf(err) != model.Unavailable { // such as from a server that has no directory
-				pause = a.interval()
+	a.followStream(ctx, "directory", a.directory.due, func(connected context.Context, is identity) error {
+		known := a.directory.digest(is.UID)
+		return source.FollowDirectory(connected, is.UID, is.Incarnation, known, func(text []byte) error {
+			u, err := directory.Decode(text)
+			if err == nil {
+				a.updateDirectory(ctx, is.UID, u)
 			}
-		}
-		if !sleep(ctx, time.Duration(float64(pause)*(1+a.o.Random())/2), a.directory.due) {
-			return nil
-		}
-	}
-}
-
-// receiveDirectory handles one connection. It ends it when the node registers again, perhaps from another address.
-func (a *Agent) receiveDirectory(ctx context.Context, source directorySource) error {
-	is, _ := a.identity()
-	var watching sync.WaitGroup
-	defer watching.Wait()
-	connected, hangUp := context.WithCancel(ctx)
-	defer hangUp()
-	watching.Go(func() {
-		if a.directory.due.wait(connected) {
-			hangUp()
-			a.directory.due.raise()
-		}
+			return err
+		})
 	})
-	known := a.directory.digest(is.UID)
-	return source.FollowDirectory(connected, is.UID, is.Incarnation, known, func(text []byte) error {
-		u, err := directory.Decode(text)
-		if err == nil {
-			a.updateDirectory(ctx, is.UID, u)
-		}
-		return err
-	})
+	return nil
 }
 
 func (c *directoryCopy) digest(node model.NodeUID) string {

@@ -93,6 +93,9 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 	a.reportDue.raise()
 	a.attendDue.raise()
 	a.directory.due.raise()
+	if a.ingress != nil {
+		a.ingress.followDue.raise()
+	}
 	a.routeDue.raise()
 	return nil
 }

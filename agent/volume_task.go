@@ -41,6 +41,9 @@ func (a *Agent) features() []string {
 			features = append(features, model.FeatureRestic)
 		}
 	}
+	if s := a.ingress; s != nil {
+		features = append(features, model.IngressFeature(s.settings.HTTPPort, s.settings.HTTPSPort))
+	}
 	if a.movedPort() != 0 {
 		features = append(features, agentport.Moved)
 	}

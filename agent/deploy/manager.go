@@ -70,6 +70,8 @@ type Options struct {
 	Logger  *slog.Logger // default: none
 	// StopGrace is the time between the stop signal and the kill, for services that set none. Default: 10 s.
 	StopGrace time.Duration
+	// HasRequests reports whether an ingress still uses a machine, which delays a removal. Default: never.
+	HasRequests func(ctx context.Context, machine string) bool
 }
 
 // Manager runs the services of a node. Its methods are safe for concurrent use.

@@ -83,6 +83,8 @@ type unit struct {
 	lastPID  int
 	leaving  leaving
 	attended driver.ProcessRef // the process that the supervisor manages; zero: none
+
+	requestsUntil time.Time // the end of awaitRequests; zero: it has not begun
 }
 
 func newUnit(m *Manager, id model.ServiceID) *unit {
@@ -205,6 +207,9 @@ func (u *unit) remove(ctx context.Context, w wanted) time.Duration {
 		return wait
 	}
 	if wait := u.leavePort(w); wait > 0 {
+		return wait
+	}
+	if wait := u.awaitRequests(ctx, w); wait > 0 {
 		return wait
 	}
 	if u.m.supervisor != nil && !w.service.Announced {

@@ -10,6 +10,7 @@
 //	locks/NAME      held by the process in charge of the machine: the launching agent, then the supervisor
 //	disks/NAME/     files that the machine's payloads wrote; kept between generations
 //	net/            files of the process that answers DNS in machines; see package netd
+//	ingress/        files of the process that answers for hosts; see package ingress
 //
 // Records that the disk refuses are kept below /run/muster-agent until it accepts them, so that machines can be stopped
 // and removed on a disk that is read-only or full.

@@ -35,8 +35,8 @@ type launcher interface {
 	prepare(r record) error
 	// start runs a supervisor that outlives the agent. It returns the process if that is a child, else nil.
 	start(ctx context.Context, m machine, r record, to handover) (*os.Process, error)
-	// startNet does the same for the process net, with its directory.
-	startNet(ctx context.Context, dir string) (*os.Process, error)
+	// startCompanion does the same for the process net or ingress, with its directory.
+	startCompanion(ctx context.Context, verb, dir string) (*os.Process, error)
 }
 
 // handover has what a supervisor gets: its verb, the machine's lock, and the pipe on which it reports that the payload

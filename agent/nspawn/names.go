@@ -20,11 +20,14 @@ import (
 func (d *Driver) newNetClient() *netd.Client {
 	dir := filepath.Join(d.opts.StateDir, "net")
 	program, _ := d.opts.self() // Start reports the error
+	start := func(ctx context.Context) (*os.Process, error) {
+		return d.launcher(ctx).startCompanion(ctx, verbNet, dir)
+	}
 	return netd.NewClient(netd.Options{
 		Dir:       dir,
 		Sources:   d.opts.resolverSources(),
 		Program:   program,
-		Start:     func(ctx context.Context) (*os.Process, error) { return d.launcher(ctx).startNet(ctx, dir) },
+		Start:     start,
 		Instances: d.netInstances,
 		Logger:    d.opts.Logger,
 	})

@@ -21,24 +21,29 @@ import (
 // verbNet runs the process net instead of a supervisor.
 const verbNet = "net"
 
-// netGroupVariable has the cgroup that net joins, as JSON. It is not set in a unit.
+// netGroupVariable has the cgroup that net or the ingress joins, as JSON. It is not set in a unit.
 const netGroupVariable = "NET_CGROUP"
 
-// maxNetLog is the size in bytes above which the log of net is emptied at its start.
+// maxNetLog is the size in bytes above which the log of net or the ingress is emptied at its start.
 const maxNetLog = 1 << 20
 
 // runNet handles no signals: net has nothing to save, and systemd does not count SIGTERM as a failure.
 func runNet(dir string) error {
-	var group cgroup.Group
-	if json.Unmarshal([]byte(os.Getenv(netGroupVariable)), &group) == nil {
-		if err := group.Join(os.Getpid()); err != nil {
-			return err
-		}
+	if err := joinCompanionGroup(); err != nil {
+		return err
 	}
 	return netd.Run(context.Background(), dir, slog.New(slog.NewTextHandler(os.Stderr, nil)))
 }
 
-func (l direct) startNet(ctx context.Context, dir string) (*os.Process, error) {
+func joinCompanionGroup() error {
+	var group cgroup.Group
+	if json.Unmarshal([]byte(os.Getenv(netGroupVariable)), &group) != nil {
+		return nil
+	}
+	return group.Join(os.Getpid())
+}
+
+func (l direct) startCompanion(ctx context.Context, verb, dir string) (*os.Process, error) {
 	self, err := l.opts.self()
 	if err != nil {
 		return nil, err
@@ -54,11 +59,11 @@ func (l direct) startNet(ctx context.Context, dir string) (*os.Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(self, "shim", verbNet, dir)
+	cmd := exec.Command(self, "shim", verb, dir)
 	cmd.Dir = "/"
 	cmd.Env = append(l.opts.environ(), netGroupVariable+"="+string(group))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	// Names have to work on a disk that accepts no log.
+	// The process has to work on a disk that accepts no log.
 	if log, err := os.OpenFile(filepath.Join(dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600); err == nil {
 		defer log.Close()
 		if info, err := log.Stat(); err == nil && info.Size() > maxNetLog {
@@ -70,19 +75,21 @@ func (l direct) startNet(ctx context.Context, dir string) (*os.Process, error) {
 	return cmd.Process, err
 }
 
-// startNet gives each net a unit with a new name, because two run during a hand-over.
-func (l units) startNet(ctx context.Context, dir string) (*os.Process, error) {
+// startCompanion gives each process a unit with a new name, because two run during a hand-over.
+func (l units) startCompanion(ctx context.Context, verb, dir string) (*os.Process, error) {
 	self, err := l.opts.self()
 	if err != nil {
 		return nil, err
 	}
-	name := fmt.Sprintf("%s-net-%08x.service", l.opts.CgroupPrefix, rand.Uint32())
+	name := fmt.Sprintf("%s-%s-%08x.service", l.opts.CgroupPrefix, verb, rand.Uint32())
+	purpose := map[string]string{verbNet: "DNS for the instances", verbIngress: "the ingress"}[verb]
 	properties := []systemd.Property{
-		systemd.PropDescription("muster, DNS for the instances of this node"),
-		systemd.PropExecStart([]string{self, "shim", verbNet, strings.ReplaceAll(dir, "$", "$$")}, false),
+		systemd.PropDescription("muster, " + purpose + " of this node"),
+		systemd.PropExecStart([]string{self, "shim", verb, strings.ReplaceAll(dir, "$", "$$")}, false),
 		systemd.PropBefore(l.opts.CgroupPrefix + ".slice"), // at a shutdown, it stops after the instances
 		property("Environment", l.opts.environ()),
-		property("SyslogIdentifier", "muster-net"),
+		property("SyslogIdentifier", "muster-"+verb),
+		property("NoNewPrivileges", true),
 		property("Restart", "on-failure"),
 		property("CollectMode", "inactive-or-failed"),
 		property("OOMScoreAdjust", int32(-900)),

@@ -43,21 +43,28 @@ func (d *Driver) Listeners(ctx context.Context, name string) ([]netip.AddrPort, 
 	return slices.DeleteFunc(all, isNet), err
 }
 
-// listenersOf reads the tables of TCP sockets in the network of a process. In the format of proc(5), the second field
-// is the local address, and the fourth is the state, where 0A means listening.
+// The states of sockets, as the kernel writes them.
+const tcpEstablished, tcpListening = "01", "0A"
+
 func listenersOf(leader process) (all []netip.AddrPort, err error) {
+	err = walkSockets(leader, tcpListening, func(local, _ netip.AddrPort) { all = append(all, local) })
+	return all, err
+}
+
+// walkSockets visits the TCP sockets with a state in the network of a process. proc(5) describes their tables.
+func walkSockets(leader process, state string, visit func(local, remote netip.AddrPort)) error {
 	for _, family := range []string{"tcp", "tcp6"} {
 		table, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", leader.PID, family))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // no IPv6, or the machine has ended
-			return nil, err
+			return err
 		}
 		for line := range strings.Lines(string(table)) {
-			if fields := strings.Fields(line); len(fields) > 3 && fields[3] == "0A" {
-				all = append(all, parseSocketAddress(fields[1]))
+			if fields := strings.Fields(line); len(fields) > 3 && fields[3] == state {
+				visit(parseSocketAddress(fields[1]), parseSocketAddress(fields[2]))
 			}
 		}
 	}
-	return all, nil
+	return nil
 }
 
 // parseSocketAddress parses ADDRESS:PORT as the kernel writes it: in hex digits, the address as native 32-bit words.

@@ -50,7 +50,9 @@ type supervisor struct {
 // the exit status. Standard input has to be the lock file, and standard output a pipe to the agent. reached is called
 // after each step of a machine's supervisor, unless it is nil.
 func Shim(args []string, reached failpoint.Hook) int {
-	verbs := []string{verbRun, verbUnit, verbAdopt, verbService, verbServiceAdopt, verbExec, verbInstall, verbNet}
+	verbs := []string{
+		verbRun, verbUnit, verbAdopt, verbService, verbServiceAdopt, verbExec, verbInstall, verbNet, verbIngress,
+	}
 	if len(args) != 2 || !slices.Contains(verbs, args[0]) {
 		fmt.Fprintln(os.Stderr, "shim is for the agent's own use")
 		return 2
@@ -72,6 +74,8 @@ func shim(verb, dir string, reached failpoint.Hook) error {
 		return execute(dir)
 	case verbNet:
 		return runNet(dir)
+	case verbIngress:
+		return runIngress(dir)
 	case verbInstall:
 		return unpackInside()
 	}

@@ -14,6 +14,8 @@ type App struct {
 	Address  netip.Addr `json:"address,omitzero"`
 	Aliases  []string   `json:"aliases,omitempty"`
 	Networks []string   `json:"networks,omitempty"`
+	// Hosted reports that the app has a host, so the ingress of any node may send requests to its replicas.
+	Hosted bool `json:"hosted,omitempty"`
 }
 
 // Member is the record of an instance, from its placement until its termination.

@@ -211,6 +211,7 @@ func (t *quickstart) runAgent(ctx context.Context, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
+	t.flags.agent.ingress.adaptToDev(t.flags.ephemeral)
 	return portInUse(t.flags.agent.run(ctx, api, log), t.flags.agent.address(), "--agent-listen")
 }
 

@@ -12,19 +12,30 @@ import (
 
 // runtimeExamples has values for the fields of model.Runtime that do not accept those of fillValue.
 var runtimeExamples = model.Runtime{
-	MountFiles: []model.FileMount{{Path: "/etc/app.conf", ID: fileID(1), Writable: true, UID: new(0), Mode: "0440"}},
-	Init:       new(false),
-	Tmpfs:      []string{"/tmp:size=64m"},
-	Devices:    []string{"/dev/net/tun"},
-	CapDrop:    []string{"ALL"},
-	GroupAdd:   []string{"video"},
-	Ulimits:    []string{"nofile=1024:4096"},
-	Sysctls:    []string{"net.core.somaxconn=1024"},
-	ExtraHosts: []string{"db:10.0.0.5"},
-	DNS:        []string{"10.0.0.53"},
-	DNSSearch:  []string{"example.org"},
-	DNSOptions: []string{"ndots:2"},
-	Ports:      []model.PortMapping{{Port: 53, Target: 5353, Count: 2, Protocol: model.UDP, Address: "127.0.0.1"}},
+	MountFiles:  []model.FileMount{{Path: "/etc/app.conf", ID: fileID(1), Writable: true, UID: new(0), Mode: "0440"}},
+	Secrets:     []model.SecretMount{{Path: "/run/secrets/key", UID: new(70), Mode: "0400"}},
+	VolumeFills: []model.VolumeFill{{Volume: "data", IDs: []string{fileID(2)}}},
+	Init:        new(false),
+	Tmpfs:       []string{"/tmp:size=64m"},
+	Devices:     []string{"/dev/net/tun"},
+	CapDrop:     []string{"ALL"},
+	GroupAdd:    []string{"video"},
+	Ulimits:     []string{"nofile=1024:4096"},
+	Sysctls:     []string{"net.core.somaxconn=1024"},
+	ExtraHosts:  []string{"db:10.0.0.5"},
+	DNS:         []string{"10.0.0.53"},
+	DNSSearch:   []string{"example.org"},
+	DNSOptions:  []string{"ndots:2"},
+	Ports:       []model.PortMapping{{Port: 53, Target: 5353, Count: 2, Protocol: model.UDP, Address: "127.0.0.1"}},
+}
+
+// withoutSecretIDs returns settings without the random ids that the server adds.
+func withoutSecretIDs(r model.Runtime) model.Runtime {
+	r.Secrets = slices.Clone(r.Secrets)
+	for i := range r.Secrets {
+		r.Secrets[i].ID = ""
+	}
+	return r
 }
 
 // fillValue sets a value, and everything in it, to something other than zero.
@@ -75,13 +86,13 @@ func TestRuntime_EachFieldRollsOut(t *testing.T) {
 		in := model.DeployAppInput{AppSettings: model.AppSettings{Runtime: runtime}}
 		d := f.deployApp(in)
 		same(t, "the release", before+1, d.Release.Number)
-		same(t, "its replicas", runtime, d.Release.Replica(1).Runtime)
+		same(t, "its replicas", runtime, withoutSecretIDs(d.Release.Replica(1).Runtime))
 		if len(d.Changes) != 1 || d.Changes[0].Field != name || d.Changes[0].From != "" || d.Changes[0].To == "" {
 			t.Errorf("the changes are %+v", d.Changes)
 		}
 		same(t, "the release after the same input", before+1, f.deployApp(in).Release.Number)
 		other := f.deployApp(model.DeployAppInput{Env: model.Map{"A": name}})
-		same(t, "after another change", runtime, other.Release.Spec.Runtime)
+		same(t, "after another change", runtime, withoutSecretIDs(other.Release.Spec.Runtime))
 		reset := f.deployApp(model.DeployAppInput{Reset: []string{name}})
 		same(t, "after a reset", model.Runtime{}, reset.Release.Spec.Runtime)
 	})
@@ -121,8 +132,8 @@ func TestRuntime_EachFieldReachesTheAgent(t *testing.T) {
 		a.runServices(t, w)
 		check := func(when string) {
 			a.reports(t, w)
-			same(t, "the service "+when, runtime, a.assigned(t, w, "web").Runtime)
-			same(t, "the instance "+when, runtime, a.desired.Instances[0].Runtime)
+			same(t, "the service "+when, runtime, withoutSecretIDs(a.assigned(t, w, "web").Runtime))
+			same(t, "the instance "+when, runtime, withoutSecretIDs(a.desired.Instances[0].Runtime))
 		}
 		check("at first")
 		w.stop()

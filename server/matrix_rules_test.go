@@ -101,6 +101,9 @@ func queries() map[string]rule {
 		"auditLog":               only(admin, plain(`auditLog { pageInfo { hasNextPage } }`)),
 		"assignments":            ofAgents(`assignments(uid: %q, incarnation: 1) { epoch }`),
 		"peers":                  ofAgents(`peers(uid: %q, incarnation: 1) { tag }`),
+		"assignedSecret":         none(admin+node, about(`assignedSecret(uid: %q, incarnation: 1, secret: "none")`, "own uid")),
+		"fillManifest":           only(admin+operator, plain(`fillManifest(volume: "none")`)),
+		"fillConflicts":          only(admin+operator, plain(`fillConflicts(input: {volume: "none", files: []})`)),
 		"peerChanges":            ofAgents(`peerChanges(uid: %q, incarnation: 1, since: "") { tag }`),
 	}
 }
@@ -185,6 +188,7 @@ func mutations() map[string]rule {
 		"pruneImages":           only(admin+operator, plain(`pruneImages(input: {plan: true}) { revision }`)),
 		"removeImage":           none(admin+operator, plain(`removeImage(input: {name: "none"}) { revision }`)),
 		"removeVolume":          operating(plain(`removeVolume(input: {name: "on-a1"}) { revision }`), plain(`removeVolume(input: {name: "on-b1"}) { revision }`)),
+		"createVolume":          only(admin+operator, plain(`createVolume(input: {name: "created"}) { revision }`)),
 		"acceptVolume":          none(admin+operator, plain(`acceptVolume(input: {name: "none"}) { revision }`)),
 		"backUpVolume":          none(admin+operator, plain(`backUpVolume(input: {name: "none"}) { revision }`)),
 		"restoreVolume":         only(admin+operator, plain(`restoreVolume(input: {name: "none"}) { revision }`)),

@@ -39,6 +39,7 @@ func rules() []rule {
 		newRule(ci, "an installed package", e2e+`\.TestPackages_Native`, "root"),
 		newRule(all, "upgrades from the first release and of three servers", e2e+`\.TestUpgrade_.*`, "root"),
 		newRule(all, "a change among 10,000 replicas", e2e+`\.TestDirectory_AmongManyReplicas`, "root"),
+		newRule(all, "the larger Compose stacks", e2e+`\.TestStack_(WordPress|APIWithWorker)`, "root"),
 		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, "root"),
 		newRule(ci, "backups of volumes in S3", e2e+`\.TestOCI_VolumeBackupsInS3`, "root", "weed"),
 		newRule(ci, "end-to-end scenarios", e2e+`\..*`, "root"),

@@ -57,7 +57,7 @@ func (a *Agent) backUp(ctx context.Context, t *volumeTask) error {
 			c.parent = list.Backups[0].ID // restic's own choice depends on the path, and on the clock
 		}
 	}
-	err := a.runCommand(ctx, backupCommand{Setting: "beforeBackup", Service: t.Service, Words: t.Policy.Before})
+	err := a.runBeforeBackup(ctx, t)
 	if err == nil {
 		err = a.copyVolumes(ctx, t, copies)
 	}

@@ -38,12 +38,17 @@ type backupCommand struct {
 	// Replica, the name of the service, and Volume identify its successors. Earlier versions did not store them.
 	Replica string `json:"replica,omitempty"`
 	Volume  string `json:"volume,omitempty"`
+	// Joint reports that other replicas may owe commands for the same volume.
+	Joint bool `json:"joint,omitempty"`
 }
 
 func (c backupCommand) absent() bool { return c.Service == "" || len(c.Words) == 0 }
 
 // owedPath returns the file of a command. The next backup of the volume replaces it.
 func (a *Agent) owedPath(c backupCommand) string {
+	if c.Joint {
+		c.Volume += "@" + c.Replica
+	}
 	return filepath.Join(a.o.StateDir, strings.TrimSuffix(owedPrefix+"."+c.Volume, ".")+".json")
 }
 
@@ -73,16 +78,51 @@ func (a *Agent) assignedServices(yield func(*model.Assignment, *model.ServiceAss
 	}
 }
 
-// oweAfterBackup records the command after a backup. The caller must call after, which runs it even if the task was
-// cancelled. Later calls of after only return the same result.
+// hooks returns the commands around a backup, for each replica that has some.
+func (t *volumeTask) hooks() []model.BackupHook {
+	if len(t.Hooks) > 0 || len(t.Volumes) == 0 {
+		return t.Hooks
+	}
+	return []model.BackupHook{
+		{Service: t.Service, Volume: t.Volumes[0].Name, Before: t.Policy.Before, After: t.Policy.After},
+	}
+}
+
+func (a *Agent) runBeforeBackup(ctx context.Context, t *volumeTask) error {
+	for _, hook := range t.hooks() {
+		c := backupCommand{Setting: "beforeBackup", Service: hook.Service, Words: hook.Before}
+		if err := a.runCommand(ctx, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// oweAfterBackup is oweCommand for all hooks of a backup. They run in reverse order, also if one fails.
 func (a *Agent) oweAfterBackup(ctx context.Context, t *volumeTask) (after func() error) {
-	owed := backupCommand{Setting: "afterBackup", Service: t.Service, Words: t.Policy.After}
-	if owed.absent() || len(t.Volumes) == 0 {
+	var commands []func() error
+	for _, hook := range slices.Backward(t.hooks()) {
+		commands = append(commands, a.oweCommand(ctx, t, hook))
+	}
+	return func() (err error) {
+		for _, run := range commands {
+			err = cmp.Or(err, run())
+		}
+		return err
+	}
+}
+
+// oweCommand records the command after a backup. The caller must call after, which runs it even if the task was
+// cancelled. Later calls of after only return the same result.
+func (a *Agent) oweCommand(ctx context.Context, t *volumeTask, hook model.BackupHook) (after func() error) {
+	owed := backupCommand{Setting: "afterBackup", Service: hook.Service, Words: hook.After}
+	if owed.absent() {
 		return func() error { return nil }
 	}
-	owed.Volume = t.Volumes[0].Name
+	owed.Volume = hook.Volume
+	owed.Joint = len(t.Hooks) > 0
 	for _, s := range a.assignedServices {
-		if s.ID == t.Service {
+		if s.ID == hook.Service {
 			owed.Replica = s.Name
 		}
 	}

@@ -20,6 +20,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+var errNoVolumeTasks = errors.New("this node cannot back up or restore volumes")
+
 // volumeHost is a driver that can run volume tasks.
 type volumeHost interface {
 	driver.Volumes
@@ -36,7 +38,7 @@ type taskID struct {
 func (a *Agent) features() []string {
 	features := model.Features()
 	if _, ok := a.o.Driver.(volumeHost); ok {
-		features = append(features, model.FeatureVolumeIDs)
+		features = append(features, model.FeatureVolumeIDs, model.FeatureProjectData)
 		if restic.Installed() {
 			features = append(features, model.FeatureRestic)
 		}
@@ -56,6 +58,7 @@ func (a *Agent) runVolumeTasks(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
 	begun, backups := map[taskID]context.CancelFunc{}, make(chan struct{}, 1)
+	copies := &volumeCopies{}
 	backups <- struct{}{}
 	work.Go(func() { a.finishInterruptedBackups(ctx, backups) })
 	for a.tasksDue.wait(ctx) {
@@ -69,12 +72,13 @@ func (a *Agent) runVolumeTasks(ctx context.Context) error {
 			}
 		}
 		a.mu.Unlock()
+		copies.forgetRemoved()
 		for _, t := range tasks {
 			id := taskID{t.Job, t.Kind}
 			if begun[id] != nil {
 				continue
 			}
-			task := &volumeTask{VolumeTask: t, fetched: fetched, agentEnds: ctx.Done()}
+			task := &volumeTask{VolumeTask: t, fetched: fetched, agentEnds: ctx.Done(), copies: copies}
 			ctx, cancel := context.WithCancel(ctx)
 			begun[id] = cancel
 			work.Go(func() { a.runVolumeTask(ctx, task, backups) })
@@ -91,6 +95,7 @@ type volumeTask struct {
 	host      volumeHost
 	dir       string // of the volumes
 	session   *restic.Session
+	copies    *volumeCopies
 	result    model.VolumeTaskResult
 }
 
@@ -128,9 +133,8 @@ func (a *Agent) noteResult(ctx context.Context, t *volumeTask) {
 
 func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
 	var able bool
-	transport, connected := a.o.Registry.(restic.Transport)
-	if t.host, able = a.o.Driver.(volumeHost); !able || !connected && t.Kind != model.RenameTask {
-		return errors.New("this node cannot back up or restore volumes")
+	if t.host, able = a.o.Driver.(volumeHost); !able {
+		return errNoVolumeTasks
 	}
 	if err := t.checkNames(); err != nil {
 		return err
@@ -138,8 +142,15 @@ func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
 	if t.dir, err = t.host.VolumesDir(); err != nil {
 		return err
 	}
-	if t.Kind == model.RenameTask {
+	switch t.Kind {
+	case model.RenameTask:
 		return a.renameVolumes(ctx, t)
+	case model.SendTask, model.ReceiveTask, model.ReceiveRestTask:
+		return a.doMoveTask(ctx, t)
+	}
+	transport, connected := a.o.Registry.(restic.Transport)
+	if !connected {
+		return errNoVolumeTasks
 	}
 	if t.session, err = restic.Open(transport, t.Job, t.Key); err != nil {
 		return err

@@ -151,9 +151,9 @@ func TestUpdate_SendsOnlyChangedBlocks(t *testing.T) {
 		restarts bool
 		compared int
 	}{
-		"old files are skipped":                      {time.Hour, false, 1},
-		"files of the last tick are compared":        {0, false, 3},
-		"after a restart, all files are compared":    {time.Hour, true, 3},
+		"old files are skipped":                   {time.Hour, false, 1},
+		"files of the last tick are compared":     {0, false, 3},
+		"after a restart, all files are compared": {time.Hour, true, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			began := time.Now()

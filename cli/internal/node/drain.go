@@ -20,7 +20,8 @@ import (
 
 const drainLong = `Cordon a node, and move the replicas of apps to other nodes: each ends after its
 replacement is healthy and published. Other instances, and replicas that cannot move, run
-until they end, or are stopped at the deadline.`
+until they end, or are stopped at the deadline. muster project move moves replicas with
+their volumes.`
 
 func nodeDrainCommand(cli *kit.CLI) *cobra.Command {
 	var in model.DrainNodeInput
@@ -67,6 +68,7 @@ func drainNode(ctx context.Context, cli *kit.CLI, in model.DrainNodeInput, w kit
 			cli.Notify("%s cannot move: %s", m.Name, output.OneLine(m.Reason))
 		}
 	}
+	offerProjectMoves(cli, string(n.ID), moves)
 	if w.Wanted {
 		if n, err = awaitDrained(ctx, cli, api, n, w.Timeout); err != nil {
 			return err
@@ -84,6 +86,7 @@ func planDrain(ctx context.Context, cli *kit.CLI, id string, hasDeadline bool) e
 	if err != nil {
 		return err
 	}
+	defer offerProjectMoves(cli, id, moves) // below the table
 	return cli.PrintResult(moves, func(w io.Writer) {
 		if len(moves) == 0 {
 			_, _ = fmt.Fprintf(w, "no instance runs on %s\n", output.OneLine(id))
@@ -99,6 +102,22 @@ func planDrain(ctx context.Context, cli *kit.CLI, id string, hasDeadline bool) e
 			_, _ = fmt.Fprintln(w, "whatever stays, or has not moved by the deadline, is stopped then")
 		}
 	})
+}
+
+// offerProjectMoves prints a command for each project whose volumes keep replicas on a node.
+func offerProjectMoves(cli *kit.CLI, node string, moves []model.Move) {
+	offered := map[string]bool{}
+	for _, m := range moves {
+		project, _, found := strings.Cut(m.App, "/")
+		if !found {
+			project = model.DefaultProject
+		}
+		if strings.HasPrefix(m.Reason, "its volume ") && !offered[project] {
+			offered[project] = true
+			cli.Notify("to move the volumes too, with a short outage, run muster project move %s --from %s --to NODE",
+				output.OneLine(project), output.OneLine(node))
+		}
+	}
 }
 
 const nodeRemoveLong = `Remove a node from the cluster; its instances become LOST. If the node is HEALTHY, the

@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // Short names for the parameters of mutations.
@@ -20,15 +21,17 @@ type (
 type Area struct {
 	*core.Core
 	heartbeats *heartbeats.Area
+	volumes    *volumes.Area
 	fleet      *fleet.Area
 	apps       *apps.Area
 
 	volumeKey   volumeKeyCache
 	withVolumes controller.Queue[model.AppID]
 	rescan      rescan // only for Run
+	relays      relays
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core, h *heartbeats.Area, f *fleet.Area, a *apps.Area) *Area {
-	return &Area{Core: c, heartbeats: h, fleet: f, apps: a}
+func New(c *core.Core, h *heartbeats.Area, f *fleet.Area, a *apps.Area, v *volumes.Area) *Area {
+	return &Area{Core: c, heartbeats: h, fleet: f, apps: a, volumes: v}
 }

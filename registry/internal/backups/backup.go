@@ -22,13 +22,29 @@ func (r *Area) BackUpVolume(ctx context.Context, name string) (*model.VolumeJob,
 	})
 }
 
-// backUp enqueues the backup of the volumes of a set. It skips volumes that were never created.
-func (r *Area) backUp(v View, w *Writes, set volumes.Set) (*model.VolumeJob, error) {
+// backUp enqueues the backup of the volumes of a set, or of the group around it.
+func (r *Area) backUp(v View, w *Writes, set volumes.Set) (j *model.VolumeJob, err error) {
+	if g := groupAround(v, set); g != nil {
+		j, err = r.planJointBackup(v, g)
+	} else {
+		j, err = r.planBackup(v, set)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.enqueueBackup(v, w, j), nil
+}
+
+// planBackup returns the job for the volumes of a set. It skips volumes that were never created.
+func (r *Area) planBackup(v View, set volumes.Set) (*model.VolumeJob, error) {
 	if err := r.checkTarget(); err != nil {
 		return nil, err
 	}
 	var j *model.VolumeJob
 	for _, name := range set.BackedUp {
+		if m := volumes.MoveOf(v, name); m != nil && m.Holds() {
+			return nil, volumes.BeingMoved("the volume "+name, m)
+		}
 		nodes := volumes.HoldingNodes(v, name)
 		switch where := volumes.WhereLost(v, name); {
 		case volumes.RestoreOf(v, name) != nil:
@@ -53,12 +69,16 @@ func (r *Area) backUp(v View, w *Writes, set volumes.Set) (*model.VolumeJob, err
 	if set.App != nil {
 		j.AppID, j.Replica = set.App.ID, set.Number
 	}
+	return j, nil
+}
+
+func (r *Area) enqueueBackup(v View, w *Writes, j *model.VolumeJob) *model.VolumeJob {
 	for _, o := range j.Volumes {
 		volumes.ChangeRecord(v, w, o.Name, "a backup has begun", func(o *model.VolumeRecord) {
 			o.AttemptedAt = &j.CreatedAt
 		})
 	}
-	return r.enqueue(v, w, j), nil
+	return r.enqueue(v, w, j)
 }
 
 // lacksRestic returns why a node cannot use the repositories, or "".

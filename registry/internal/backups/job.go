@@ -86,9 +86,13 @@ func (r *Area) orderJob(
 // newJob returns a job without volumes. offset is the number of jobs that the mutation has written before it.
 func (r *Area) newJob(v View, kind model.VolumeJobKind, n *model.Node, offset int) *model.VolumeJob {
 	return &model.VolumeJob{
-		ID: model.VolumeJobIDOf(v.Meta().Sequences[model.VolumeJobSequence] + 1 + int64(offset)), Kind: kind,
+		ID: nextJobID(v, offset), Kind: kind,
 		NodeUID: n.UID, Node: n.ID, CreatedAt: state.Stamp(r.Opts.Now()),
 	}
+}
+
+func nextJobID(v View, offset int) string {
+	return model.VolumeJobIDOf(v.Meta().Sequences[model.VolumeJobSequence] + 1 + int64(offset))
 }
 
 // enqueue writes a new job. If an equal one waits already, it returns that one instead.
@@ -123,7 +127,9 @@ func blockedBy(v View, j *model.VolumeJob) *model.VolumeJob {
 	return nil
 }
 
-func usesRepositories(j *model.VolumeJob) bool { return j.Task != "" && j.Task != model.RenameTask }
+func usesRepositories(j *model.VolumeJob) bool {
+	return j.Task == model.BackupTask || j.Task == model.FetchTask || j.Task == model.ListTask
+}
 
 // startJob assigns the first task of a job, which must be a copy.
 func (r *Area) startJob(v View, w *Writes, j *model.VolumeJob) {
@@ -133,6 +139,10 @@ func (r *Area) startJob(v View, w *Writes, j *model.VolumeJob) {
 		j.Task, j.StatusReason, j.Service = model.BackupTask, "backing up", hookService(v, j)
 	case model.ScanJob:
 		j.Task, j.StatusReason = model.ListTask, "reading the list of backups"
+	case model.SendJob:
+		j.Task, j.StatusReason = model.SendTask, "sending the volumes of a project that moves"
+	case model.ReceiveJob:
+		j.Task, j.StatusReason = model.ReceiveTask, "copying while the apps run"
 	case model.SetAsideJob:
 		j.Task, j.StatusReason = model.RenameTask, "renaming, when the node answers and no instance uses the volume"
 	default:
@@ -175,11 +185,16 @@ func (r *Area) Assign(v View, n *model.Node, to *model.Assignments) {
 		if tasks, t.Retain = append(tasks, t), []string{}; usesRepositories(j) {
 			t.Key = r.volumeKey.get()
 		}
+		if j.Task == model.ReceiveTask {
+			t.Images = imagesOfMove(v, j)
+		}
 		if j.Task != model.BackupTask {
 			continue
 		}
 		t.Policy, t.Service = model.BackupSettings{}.Policy(), j.Service
-		if a := v.App(j.AppID); a != nil {
+		if j.Volumes[0].Joint {
+			assignJointBackup(v, j, t)
+		} else if a := v.App(j.AppID); a != nil {
 			t.Policy = a.Backup.Policy()
 		}
 		for _, o := range j.Volumes {
@@ -218,7 +233,10 @@ func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesIn
 				r.startChecks(v, w, j)
 			case j.Kind == model.RestoreJob && j.Task == model.FetchTask:
 				r.install(v, w, j)
-			case j.Kind == model.RestoreJob:
+			case j.Kind == model.ReceiveJob && j.Task != model.RenameTask:
+				j.Task, j.StatusReason = "", "it waits for the next step of its move"
+				w.VolumeJob(j, j.StatusReason)
+			case j.Kind == model.RestoreJob, j.Kind == model.ReceiveJob:
 				r.endJob(v, w, j, adoptRestored(v, w, j))
 			default:
 				r.endJob(v, w, j, "")

@@ -28,7 +28,10 @@ func (r *Area) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recov
 	var err error
 	_, out.Revision, err = r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (_ *model.VolumeJob, err error) {
 		a, err := apps.ChangeableApp(v, in.ID)
-		if err != nil {
+		if err := cmp.Or(err, volumes.CheckNotMoving(v, a)); err != nil {
+			return nil, err
+		}
+		if linked, err := r.recoverLinked(v, w, a, &in, out); linked {
 			return nil, err
 		}
 		groups := lostVolumes(v, a, !in.Empty)
@@ -39,13 +42,7 @@ func (r *Area) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recov
 		if out.Jobs, err = r.recoverVolumes(v, w, groups, &in); err != nil {
 			return nil, err
 		}
-		for _, s := range replicas {
-			s = s.Clone()
-			s.Replica = new(*s.Replica)
-			s.Replica.Abandoned = true
-			w.Service(s, "its app is recovered elsewhere")
-			r.fleet.BeginRemoval(v, w, s.Clone(), "its app is recovered elsewhere")
-		}
+		r.abandonReplicas(v, w, replicas)
 		out.Warnings = returnWarnings(v, replicas)
 		out.App = a.Clone()
 		r.apps.WriteChangedApp(w, out.App, "a recovery was requested")
@@ -55,6 +52,16 @@ func (r *Area) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recov
 		return nil, err
 	}
 	return out, nil
+}
+
+func (r *Area) abandonReplicas(v View, w *Writes, replicas []*model.Service) {
+	for _, s := range replicas {
+		s = s.Clone()
+		s.Replica = new(*s.Replica)
+		s.Replica.Abandoned = true
+		w.Service(s, "its app is recovered elsewhere")
+		r.fleet.BeginRemoval(v, w, s.Clone(), "its app is recovered elsewhere")
+	}
 }
 
 // returnWarnings returns a warning for each silent node that would start one of these replicas after a boot.
@@ -92,20 +99,7 @@ func nothingLost(v View, a *model.App) error {
 func lostVolumes(v View, a *model.App, together bool) (groups []volumes.Set) {
 	for _, whole := range volumes.SetsOf(v, a) {
 		set := whole
-		set.BackedUp = slices.DeleteFunc(slices.Clone(set.BackedUp), func(name string) bool {
-			if j := volumes.RestoreOf(v, name); j != nil {
-				n := v.NodeByUID(j.NodeUID)
-				return n != nil && n.Status == model.Healthy
-			}
-			return volumes.WhereLost(v, name) == ""
-		})
-		for _, name := range set.BackedUp {
-			for _, other := range backedUpWith(v, whole, name, "") {
-				if together && !slices.Contains(set.BackedUp, other.Name) {
-					set.BackedUp = append(set.BackedUp, other.Name)
-				}
-			}
-		}
+		set.BackedUp = lostNames(v, whole, together)
 		switch shares := len(volumes.NamesOf(set.Release.Spec.Volumes)) > 0; {
 		case len(set.BackedUp) == 0:
 		case shares && len(groups) > 0:
@@ -115,6 +109,25 @@ func lostVolumes(v View, a *model.App, together bool) (groups []volumes.Set) {
 		}
 	}
 	return groups
+}
+
+// lostNames returns the volumes of a set that lostVolumes describes.
+func lostNames(v View, whole volumes.Set, together bool) []string {
+	names := slices.DeleteFunc(slices.Clone(whole.BackedUp), func(name string) bool {
+		if j := volumes.RestoreOf(v, name); j != nil {
+			n := v.NodeByUID(j.NodeUID)
+			return n != nil && n.Status == model.Healthy
+		}
+		return volumes.WhereLost(v, name) == ""
+	})
+	for _, name := range names {
+		for _, other := range backedUpWith(v, whole, name, "") {
+			if together && !slices.Contains(names, other.Name) {
+				names = append(names, other.Name)
+			}
+		}
+	}
+	return names
 }
 
 // lostReplicas returns the replicas on silent nodes that belong to the app, or mount its lost volumes.
@@ -145,7 +158,7 @@ func (r *Area) recoverVolumes(
 		return jobs, nil
 	}
 	if in.Empty {
-		next := model.VolumeJobIDOf(v.Meta().Sequences[model.VolumeJobSequence] + 1)
+		next := nextJobID(v, 0)
 		for _, set := range groups {
 			for _, name := range set.BackedUp {
 				r.replaceCopies(v, w, model.JobVolume{As: name, KeptAs: r.keptName(name, next)}, "")

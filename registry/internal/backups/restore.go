@@ -3,6 +3,8 @@ package backups
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 
@@ -114,6 +116,9 @@ func (r *Area) prepareRestore(v View, j *model.VolumeJob) error {
 	for k := range j.Volumes {
 		o := &j.Volumes[k]
 		o.Temporary, o.KeptAs = volumes.TemporaryName(v, j, k), r.keptName(o.As, j.ID)
+		if m := volumes.MoveOf(v, o.As); m != nil {
+			return volumes.BeingMoved("the volume "+o.As, m)
+		}
 		if volumes.IsSetAside(v, j.NodeUID, o.As) {
 			return model.Errorf(model.Conflict, "node %s has yet to rename its old volume %s: see muster volume "+
 				"jobs, or choose another node", j.Node, o.As)
@@ -145,6 +150,9 @@ func (r *Area) supersede(v View, w *Writes, id, by string) error {
 // keptName returns the name for a volume that a restore replaces, such as db.kept-20260102-7.
 func (r *Area) keptName(name, job string) string {
 	suffix := ".kept-" + r.Opts.Now().UTC().Format("20060102") + strings.TrimPrefix(job, "job")
+	if len(name)+len(suffix) > model.MaxNameBytes { // the volumes of one job may differ only at their ends
+		suffix = fmt.Sprintf("-%08x%s", crc32.ChecksumIEEE([]byte(name)), suffix)
+	}
 	return name[:min(len(name), model.MaxNameBytes-len(suffix))] + suffix
 }
 

@@ -20,9 +20,9 @@ const (
 	verifyRetry = time.Hour
 )
 
-// Run advances jobs, records where the volumes of apps are, and starts scheduled jobs, until ctx ends.
+// Run advances jobs and moves, records where the volumes of apps are, and starts scheduled jobs, until ctx ends.
 func (r *Area) Run(ctx context.Context) error {
-	return controller.Loop{Pass: r.reconcileVolumes}.Run(ctx)
+	return core.RunAll(ctx, controller.Loop{Pass: r.reconcileVolumes}.Run, r.runMoves)
 }
 
 func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {

@@ -1,0 +1,139 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/volumecopy"
+	"github.com/muster-cloud/muster/internal/mailbox"
+	"github.com/muster-cloud/muster/internal/volumedir"
+	"github.com/muster-cloud/muster/model"
+)
+
+// While the apps run, a copy is repeated until a pass is short, because little can change during a short pass.
+const (
+	mostPasses = 3
+	shortPass  = 2 * time.Second
+)
+
+// copyRelay is an optional ability of a Registry: it passes messages between the jobs of a move.
+type copyRelay interface {
+	RelayVolumeCopy(ctx context.Context, job string, message []byte) ([]byte, error)
+}
+
+// volumeCopies keeps each *volumecopy.Copy by its directory from one task to the next, which then skips unchanged files.
+type volumeCopies struct{ byDir sync.Map }
+
+// take returns the copy in a directory, for the caller alone.
+func (c *volumeCopies) take(volume, dir string) *volumecopy.Copy {
+	if kept, ok := c.byDir.LoadAndDelete(dir); ok && kept.(*volumecopy.Copy).Volume == volume {
+		return kept.(*volumecopy.Copy)
+	}
+	return &volumecopy.Copy{Volume: volume, Dir: dir}
+}
+
+func (c *volumeCopies) forgetRemoved() {
+	for dir := range c.byDir.Range {
+		if _, err := os.Lstat(dir.(string)); err != nil {
+			c.byDir.Delete(dir)
+		}
+	}
+}
+
+func (a *Agent) doMoveTask(ctx context.Context, t *volumeTask) error {
+	relay, ok := a.o.Registry.(copyRelay)
+	if !ok {
+		return errors.New("this node cannot copy volumes")
+	}
+	post := func(ctx context.Context, message []byte) ([]byte, error) {
+		return relay.RelayVolumeCopy(ctx, t.Job, message)
+	}
+	if t.Kind == model.SendTask {
+		locate := func(ctx context.Context, name string, unused bool) (string, error) {
+			return a.locateOriginal(ctx, t, name, unused)
+		}
+		return mailbox.Serve(ctx, post, (&volumecopy.Source{Locate: locate, Now: time.Now}).Answer)
+	}
+	if err := a.pullAhead(ctx, t.Images); err != nil {
+		return err
+	}
+	caller := mailbox.NewCaller(post)
+	for range mostPasses {
+		began := time.Now()
+		for _, o := range t.Volumes {
+			if err := a.receiveVolume(ctx, t, o, caller); err != nil {
+				return fmt.Errorf("the volume %s: %w", o.Name, err)
+			}
+		}
+		if t.Kind == model.ReceiveRestTask || time.Since(began) < shortPass {
+			break
+		}
+	}
+	return nil
+}
+
+// locateOriginal returns the directory of a volume that a task sends. With unused, no machine may run with it.
+func (a *Agent) locateOriginal(ctx context.Context, t *volumeTask, name string, unused bool) (string, error) {
+	k := slices.IndexFunc(t.Volumes, func(o model.JobVolume) bool { return o.Name == name })
+	if k < 0 {
+		return "", fmt.Errorf("%s does not send a volume %.80q", t.Job, name)
+	}
+	if unused {
+		writers, err := a.writers(ctx, t)
+		if err != nil {
+			return "", err
+		}
+		if len(writers) > 0 {
+			return "", fmt.Errorf("%w: %s", driver.ErrInUse, writers[0])
+		}
+	}
+	path := filepath.Join(t.dir, name)
+	return path, a.checkVolume(path, t.Volumes[k].VolumeID)
+}
+
+// pullAhead downloads images, given as NAME@DIGEST, so that this takes no time while their apps are stopped.
+func (a *Agent) pullAhead(ctx context.Context, images []string) error {
+	for _, image := range images {
+		at := strings.LastIndexByte(image, '@')
+		if at < 0 || a.o.Images == nil || a.o.Images.Has(image[at+1:]) {
+			continue
+		}
+		if err := a.o.Images.Pull(ctx, image[:at], image[at+1:]); err != nil {
+			return fmt.Errorf("download the image %s: %w", image[:at], err)
+		}
+	}
+	return nil
+}
+
+// receiveVolume makes one pass over a volume. Only the complete copy gets an id.
+func (a *Agent) receiveVolume(ctx context.Context, t *volumeTask, o model.JobVolume, caller *mailbox.Caller) error {
+	dir, err := volumePath(t.host, o.Temporary)
+	if err != nil {
+		return err
+	}
+	if err := volumedir.Create(dir); err != nil {
+		return err
+	}
+	c, final := t.copies.take(o.Name, dir), t.Kind == model.ReceiveRestTask
+	c.Call = caller.Call
+	stats, err := c.Update(ctx, final)
+	if err != nil {
+		return err
+	}
+	a.o.Logger.Info("a volume was copied", "job", t.Job, "volume", o.Name, "final", final,
+		"compared", stats.Compared, "received", stats.Received)
+	if !final {
+		t.copies.byDir.Store(dir, c)
+		return nil
+	}
+	_, err = volumedir.Mark(dir, true)
+	return err
+}

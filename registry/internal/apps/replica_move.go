@@ -1,0 +1,106 @@
+package apps
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+	"github.com/muster-cloud/muster/registry/scheduler"
+)
+
+// followMove binds a replica that a move has stopped to its new node, or after a failure to its former one.
+func (p *Placer) followMove(v View, i *model.Instance, ask scheduler.Ask) scheduler.Ask {
+	m := v.MoveOf(p.app)
+	if m == nil || m.Replica(i.Name) == nil || i.PinnedNode != "" {
+		return ask
+	}
+	var n *model.Node
+	switch m.Status {
+	case model.MoveStarting:
+		n = v.NodeByUID(m.Target)
+	case model.MoveReturning:
+		n = v.LiveNode(string(m.Replica(i.Name).From))
+	}
+	if n == nil || n.Status != model.Healthy || n.Drain != nil && n.Drain.Stopping {
+		return ask
+	}
+	for _, homes := range ask.Mounts.Homes {
+		if homes[0].UID != n.UID { // it was recovered elsewhere since
+			return ask
+		}
+	}
+	ask.Pinned = n.UID
+	ask.DespiteCordon = true
+	return ask
+}
+
+// CheckRoom returns NO_CAPACITY unless replicas fit on a node together, if the arriving volumes were there. It judges
+// the committed state, and changes nothing.
+func (r *Area) CheckRoom(n *model.Node, replicas []volumes.Set, arriving []string) error {
+	var refusal error
+	placers := map[model.AppID]*Placer{}
+	err := r.Commits.Try(func(v View, w *Writes) error {
+		for _, set := range replicas {
+			if placers[set.App.ID] == nil {
+				placers[set.App.ID] = r.NewPlacer(v, set.App)
+			}
+			w.Then(func(v View, w *Writes) error {
+				if refusal == nil {
+					refusal = placers[set.App.ID].tryOn(v, w, n, set, arriving)
+				}
+				return refusal
+			})
+		}
+		return nil
+	})
+	return cmp.Or(err, refusal)
+}
+
+// tryOn places a replica on a node in a trial.
+func (p *Placer) tryOn(v View, w *Writes, n *model.Node, set volumes.Set, arriving []string) error {
+	if id := set.Release.Spec.NodeID; id != nil && *id != string(n.ID) && *id != string(n.UID) {
+		return model.Errorf(model.Conflict, "%s may run on %s only: run muster deploy %[1]s --reset node first",
+			core.AppPath(p.app), *id)
+	}
+	if old := p.live[set.Number]; old != nil && old.NodeUID == n.UID {
+		return nil
+	}
+	s, i, err := p.r.NewReplica(v, set.Release, set.Number)
+	if err != nil {
+		return err
+	}
+	unfit := func(reason string) error {
+		return model.Errorf(model.NoCapacity, "%s does not fit on %s", s.Name, reason)
+	}
+	if reason := core.MissingFeature(n, core.PlacementFeatures(v, i, s)); reason != "" {
+		return unfit(string(n.ID) + ": " + reason)
+	}
+	i.Volumes = slices.DeleteFunc(slices.Clone(i.Volumes),
+		func(m model.VolumeMount) bool { return slices.Contains(arriving, m.Name) })
+	need := p.need(v, set.Release, s, i)
+	need.Pinned = n.UID
+	runs := NeedsReplica(p.app, set.Number)
+	if !runs {
+		need.CPUPercent, need.MemoryMB = 0, 0
+	}
+	if verdict := p.r.fleet.ApplyVerdict(v, i, p.choose(v, need, s)); verdict.Node == nil {
+		return unfit(RefusalText(verdict, n))
+	}
+	if err := p.r.fleet.AttachService(v, s, i); err != nil {
+		return unfit(string(n.ID) + ": " + err.Error())
+	}
+	if runs {
+		i.MemReservationMB = need.MemoryMB // the next replica must not count on memory that this one uses
+		w.Assign(i, "planned")
+		w.AssignService(s, "planned")
+	}
+	p.note(set.Number, n.UID)
+	return nil
+}
+
+// NeedsReplica reports whether an app should have a replica with a number now.
+func NeedsReplica(a *model.App, number int) bool {
+	return a.Desired == model.WantRunning && a.TargetRelease > 0 && number <= a.Replicas && !a.HasCompleted()
+}

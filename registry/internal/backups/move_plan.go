@@ -1,0 +1,225 @@
+package backups
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// warnDiskStays is the code of the warning that a moved volume has a disk of its own.
+const warnDiskStays = "VOLUME_DISK_STAYS"
+
+// planMove returns a PLANNED move, or the same one in progress.
+func (r *Area) planMove(v View, in *model.MoveProjectInput) (*state.Move, error) {
+	all, err := projectReplicas(v, in.Name)
+	if err != nil {
+		return nil, err
+	}
+	m, err := r.newMove(v, in)
+	if err != nil {
+		return nil, err
+	}
+	switch other := state.Moves.Get(v, m.Project); {
+	case other == nil || other.EndedAt != nil:
+	case other.Status == model.MoveReturning:
+		return nil, model.Errorf(model.Conflict, "the apps of %s are starting again after a failed move: wait for that",
+			m.Project)
+	case other.Target == m.Target && other.From == m.From:
+		return other, nil
+	case other.Locks():
+		return nil, volumes.BeingMoved(m.Project, other)
+	}
+	for _, name := range slices.Concat(all.volumeNames(), unmountedVolumes(v, m.Project, all)) {
+		if err := r.addVolume(v, m, name); err != nil {
+			return nil, err
+		}
+	}
+	for _, set := range all {
+		if err := addReplica(v, m, set); err != nil {
+			return nil, err
+		}
+	}
+	m.Warnings = append(m.Warnings, movingReplicas(v, m).hostPathWarnings("is not copied",
+		"make sure that "+string(m.To)+" has these files")...)
+	if err := cmp.Or(checkOtherUsers(v, m), r.checkNewNode(v, m)); err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+func (r *Area) newMove(v View, in *model.MoveProjectInput) (*state.Move, error) {
+	target := v.LiveNode(in.To)
+	if target == nil {
+		return nil, core.NodeNotFound(in.To)
+	}
+	m := &state.Move{Target: target.UID, ProjectMove: model.ProjectMove{
+		Project:   strings.ToLower(in.Name),
+		To:        target.ID,
+		Status:    model.MovePlanned,
+		CreatedAt: state.Stamp(r.Opts.Now()),
+	}}
+	if in.From == nil {
+		return m, nil
+	}
+	source := v.LiveNode(*in.From)
+	if source == nil {
+		return nil, core.NodeNotFound(*in.From)
+	}
+	if source.UID == target.UID {
+		return nil, model.InvalidField("from", "%s is also the new node; choose another one", source.ID)
+	}
+	m.From = source.ID
+	return m, nil
+}
+
+// leaves reports whether a move takes things away from a node.
+func leaves(m *state.Move, n *model.Node) bool {
+	return n != nil && n.UID != m.Target && (m.From == "" || m.From == n.ID)
+}
+
+// unmountedVolumes returns the volumes that apps of a project have left behind, and need again after a rollback.
+func unmountedVolumes(v View, project string, all group) (names []string) {
+	for o := range v.VolumeRecords() {
+		owner, _, inProject := strings.Cut(o.Owner, "/")
+		if !inProject && o.Owner != "" {
+			owner = model.DefaultProject
+		}
+		if strings.EqualFold(owner, project) && !all.mountsAny([]string{o.Name}) &&
+			volumes.WhereLost(v, o.Name) == "" && volumes.SetOf(v, o.Name).App == nil {
+			names = append(names, o.Name)
+		}
+	}
+	return names
+}
+
+// cannotCopy returns why a node cannot send or receive volumes, or "".
+func cannotCopy(n *model.Node) string {
+	return core.MissingFeature(n, []string{model.FeatureProjectData, model.FeatureVolumeIDs})
+}
+
+// addVolume adds a volume to a move if it is on a node that is left.
+func (r *Area) addVolume(v View, m *state.Move, name string) error {
+	homes := volumes.HomeNodes(v, &model.Instance{Volumes: []model.VolumeMount{{Name: name}}})[name]
+	moves := slices.ContainsFunc(homes, func(n *model.Node) bool { return leaves(m, n) })
+	switch where := volumes.WhereLost(v, name); {
+	case !moves && m.From != "":
+		return nil
+	case volumes.RestoreOf(v, name) != nil || volumes.MoveOf(v, name) != nil:
+		return model.Errorf(model.Conflict, "the volume %s is being restored or moved: see muster volume jobs", name)
+	case where != "":
+		return model.Errorf(model.Conflict, "the volume %s %s. To continue from backups, run muster project recover %s",
+			name, where, m.Project)
+	case !moves:
+		return nil
+	case len(homes) > 1:
+		return model.Errorf(model.Conflict, "nodes %s and %s both have a volume %s: remove the wrong one",
+			homes[0].ID, homes[1].ID, name)
+	case cannotCopy(homes[0]) != "":
+		return model.Errorf(model.Conflict, "node %s: %s", homes[0].ID, cannotCopy(homes[0]))
+	case homes[0].VolumeIdentity(name).ID == "" || homes[0].Status != model.Healthy:
+		return model.Errorf(model.Conflict, "node %s has not reported the volume %s yet: try again", homes[0].ID, name)
+	case len(m.Volumes) == model.MaxJobVolumes:
+		return model.Errorf(model.Limit, "a move has at most %d volumes: use --from", model.MaxJobVolumes)
+	}
+	n := homes[0]
+	size := r.volumes.VolumeSize(&model.Volume{Name: name, NodeUID: n.UID})
+	m.Volumes = append(m.Volumes, model.MovedVolume{Name: name, From: n.ID, Size: size})
+	if n.VolumeIdentity(name).Mounted {
+		m.Warnings = append(m.Warnings, model.Warning{
+			Code:        warnDiskStays,
+			Message:     fmt.Sprintf("the volume %s has its own disk on %s, and gets none on %s", name, n.ID, m.To),
+			Avoid:       "mount a disk for all volumes on " + string(m.To) + " first",
+			Acknowledge: "unmount the disk on " + string(n.ID) + " after the move; it keeps the original files",
+		})
+	}
+	return nil
+}
+
+// addReplica adds a replica to a move if it or one of its volumes is on a node that is left.
+func addReplica(v View, m *state.Move, set volumes.Set) error {
+	a := set.App
+	_, n := liveReplica(v, a.ID, set.Number)
+	if n == nil && a.Member != nil && len(set.Mounted) == 0 {
+		n = v.NodeByUID(a.Member.Node)
+	}
+	for _, o := range m.Volumes {
+		if slices.Contains(set.Mounted, o.Name) {
+			n = v.LiveNode(string(o.From))
+		}
+	}
+	if !leaves(m, n) {
+		return nil
+	}
+	for _, mount := range hostPaths(set.Release) {
+		if !mount.ReadOnly {
+			return model.Errorf(model.Conflict, "%s writes to the host path %s on %s, which a move does not copy: "+
+				"keep these files in a volume, or mount them read-only", core.AppPath(a), mount.HostPath, n.ID)
+		}
+	}
+	if a.RollsOut() && apps.NeedsReplica(a, set.Number) {
+		return model.Errorf(model.Conflict, "release %d of %s is being rolled out: wait for that, or stop the app",
+			a.TargetRelease, core.AppPath(a))
+	}
+	m.Replicas = append(m.Replicas,
+		model.MovedReplica{AppID: a.ID, Number: set.Number, Name: model.ReplicaName(a.Name, set.Number), From: n.ID})
+	return nil
+}
+
+// movingReplicas returns the replicas of a move, without those of apps that were removed since.
+func movingReplicas(v View, m *state.Move) (all group) {
+	for _, o := range m.Replicas {
+		if a := v.App(o.AppID); a != nil && a.Desired != model.WantTerminated {
+			all = append(all, replicaOf(v, a, o.Number))
+		}
+	}
+	return all
+}
+
+// checkOtherUsers refuses volumes that something outside of the move uses.
+func checkOtherUsers(v View, m *state.Move) error {
+	for a := range v.Apps() {
+		for _, set := range volumes.SetsOf(v, a) {
+			k := slices.IndexFunc(set.Mounted, m.HasVolume)
+			if k >= 0 && !strings.EqualFold(a.Project, m.Project) && a.Desired == model.WantRunning {
+				return model.Errorf(model.Conflict, "%s of another project uses the volume %s too: stop that app "+
+					"first; when it starts again, it follows the volume", core.AppPath(a), set.Mounted[k])
+			}
+		}
+	}
+	for _, o := range m.Volumes {
+		for i := range volumes.UsersOf(v, v.LiveNode(string(o.From)).UID, o.Name) {
+			if core.ReplicaIn(v, i) == nil && i.Desired != model.WantTerminated && !core.EndsWithService(v, i.ID) {
+				return model.Errorf(model.Conflict, "instance %s, which is no replica, uses the volume %s: wait for "+
+					"its end, or run muster instance terminate %[1]s", i.ID, o.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// checkNewNode refuses a node that cannot take the volumes and replicas of a move. Its agent checks the disk.
+func (r *Area) checkNewNode(v View, m *state.Move) error {
+	n := v.NodeByUID(m.Target)
+	if n.Status != model.Healthy {
+		return model.Errorf(model.Conflict, "node %s is %s: choose another one", n.ID, n.Status)
+	}
+	if reason := cannotCopy(n); reason != "" && len(m.Volumes) > 0 {
+		return model.Errorf(model.Conflict, "node %s: %s", n.ID, reason)
+	}
+	var arriving []string
+	for _, o := range m.Volumes {
+		if slices.Contains(n.Volumes, o.Name) || volumes.IsSetAside(v, n.UID, o.Name) {
+			return model.Errorf(model.Conflict, "node %s has a directory volumes/%s already: remove it, unless "+
+				"muster volume jobs shows that it is being renamed", n.ID, o.Name)
+		}
+		arriving = append(arriving, o.Name)
+	}
+	return r.apps.CheckRoom(n, movingReplicas(v, m), arriving)
+}

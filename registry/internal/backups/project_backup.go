@@ -1,0 +1,157 @@
+package backups
+
+import (
+	"context"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// ProjectJobs is the result of BackUpProject and RecoverProject.
+type ProjectJobs struct {
+	Apps     []*model.App // that are recovered
+	Jobs     []*model.VolumeJob
+	Warnings []model.Warning
+	Revision int64
+}
+
+// BackUpProject starts the backups of all volumes of a project, or of none. A node backs its volumes up at one moment,
+// except for groups that allow no pause. CONFLICT: as for BackUpVolume, or there are no volumes.
+func (r *Area) BackUpProject(ctx context.Context, name string) (out *ProjectJobs, err error) {
+	out = &ProjectJobs{}
+	invalid := model.CheckProjectName("name", name)
+	_, out.Revision, err = r.orderJob(ctx, invalid, func(v View, w *Writes) (*model.VolumeJob, error) {
+		all, err := projectReplicas(v, name)
+		if err != nil {
+			return nil, err
+		}
+		jobs, err := r.planProjectBackup(v, all)
+		if err != nil {
+			return nil, err
+		}
+		out.Jobs = jobs
+		out.Warnings = all.hostPathWarnings("is not backed up", "back it up in another way")
+		for k, j := range jobs {
+			w.Then(func(v View, w *Writes) error {
+				j.ID = nextJobID(v, 0)
+				jobs[k] = r.enqueueBackup(v, w, j)
+				return nil
+			})
+		}
+		return nil, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (r *Area) planProjectBackup(v View, all group) (jobs []*model.VolumeJob, err error) {
+	paused := map[model.NodeUID]*model.VolumeJob{}
+	for _, g := range all.linked() {
+		j, err := r.planJointBackup(v, g)
+		if model.CodeOf(err) == model.NotFound { // never created
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		switch other := paused[j.NodeUID]; {
+		case g.policy().Pause == 0:
+			jobs = append(jobs, j)
+		case other != nil && len(other.Volumes)+len(j.Volumes) <= model.MaxJobVolumes:
+			other.Volumes = append(other.Volumes, j.Volumes...)
+		default:
+			paused[j.NodeUID] = j
+			jobs = append(jobs, j)
+		}
+	}
+	if len(jobs) == 0 {
+		return nil, model.Errorf(model.Conflict, "the apps of %s have no volumes, so there is nothing to back up",
+			all[0].App.Project)
+	}
+	return jobs, nil
+}
+
+// planJointBackup returns the job that backs up all volumes of a group.
+func (r *Area) planJointBackup(v View, g group) (*model.VolumeJob, error) {
+	set := g[0]
+	set.BackedUp = g.volumeNames()
+	j, err := r.planBackup(v, set)
+	if err != nil {
+		return nil, err
+	}
+	if len(j.Volumes) > model.MaxJobVolumes {
+		return nil, model.Errorf(model.Limit, "%s is linked to %d volumes, and a backup has at most %d",
+			core.AppPath(set.App), len(j.Volumes), model.MaxJobVolumes)
+	}
+	hasCommands := slices.ContainsFunc(g, func(set volumes.Set) bool {
+		return len(set.Policy(v).Before)+len(set.Policy(v).After) > 0
+	})
+	reason := core.MissingFeature(v.NodeByUID(j.NodeUID), []string{model.FeatureProjectData})
+	if reason != "" && hasCommands {
+		return nil, model.Errorf(model.Conflict, "node %s: %s", j.Node, reason)
+	}
+	for k := range j.Volumes {
+		j.Volumes[k].Joint = true
+	}
+	return j, nil
+}
+
+// policy returns the settings for a joint backup. It retains what any volume needs, and has the shortest pause that an
+// app has set. A pause of 0 counts only if no app has set another.
+func (g group) policy() *model.BackupPolicy {
+	joint := model.BackupSettings{}.Policy()
+	var keep, keepDays int
+	for _, linked := range g.linked() {
+		apps := linked.apps()
+		if slices.ContainsFunc(apps, hasBackupSettings) { // the defaults of the others do not count
+			apps = slices.DeleteFunc(apps, func(a *model.App) bool { return !hasBackupSettings(a) })
+		}
+		for _, a := range apps {
+			keep = max(keep, a.Backup.Policy().Keep)
+			keepDays = max(keepDays, a.Backup.Policy().KeepDays)
+		}
+	}
+	if len(g) > 0 {
+		joint.Keep, joint.KeepDays = keep, keepDays
+	}
+	var shortest time.Duration
+	for _, a := range g.apps() {
+		if pause := a.Backup.BackupPause; pause != nil {
+			if shortest == 0 || *pause > 0 && *pause < shortest {
+				shortest = *pause
+			}
+			joint.Pause = shortest
+		}
+	}
+	return joint
+}
+
+func hasBackupSettings(a *model.App) bool { return !reflect.ValueOf(a.Backup).IsZero() }
+
+// assignJointBackup sets the policy and the commands of a task from all apps that mount its volumes.
+func assignJointBackup(v View, j *model.VolumeJob, t *model.VolumeTask) {
+	var users group
+	for a := range v.Apps() {
+		for _, set := range volumes.SetsOf(v, a) {
+			own := j.Clone()
+			own.AppID = a.ID
+			own.Volumes = slices.DeleteFunc(own.Volumes,
+				func(o model.JobVolume) bool { return !slices.Contains(set.BackedUp, o.Name) })
+			if len(own.Volumes) == 0 {
+				continue
+			}
+			users = append(users, set)
+			if p, s := a.Backup.Policy(), hookService(v, own); s != "" && len(p.Before)+len(p.After) > 0 {
+				t.Hooks = append(t.Hooks,
+					model.BackupHook{Service: s, Volume: own.Volumes[0].Name, Before: p.Before, After: p.After})
+			}
+		}
+	}
+	t.Policy = users.policy()
+	t.Service = ""
+}

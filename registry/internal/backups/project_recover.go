@@ -1,0 +1,237 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// RecoverProject does RecoverApp for all apps of a project, or for none. The volumes go to one node if their replicas
+// fit there, and otherwise group by group.
+func (r *Area) RecoverProject(ctx context.Context, in model.RecoverProjectInput) (*ProjectJobs, error) {
+	var out *ProjectJobs
+	_, revision, err := r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (*model.VolumeJob, error) {
+		all, err := projectReplicas(v, in.Name)
+		if err == nil {
+			out, err = r.recoverReplicas(v, w, all, &in)
+		}
+		return nil, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	out.Revision = revision
+	return out, nil
+}
+
+// loss is replicas that need one node, with those of their volumes that are replaced.
+type loss struct {
+	replicas group
+	names    []string
+}
+
+func (l loss) plus(other loss) loss {
+	return loss{slices.Concat(l.replicas, other.replicas), slices.Concat(l.names, other.names)}
+}
+
+// lossesOf returns the groups with lost volumes, and their sum. Volumes that were backed up with a lost one of their
+// group are restored too.
+func lossesOf(v View, all group) (losses []loss, whole loss) {
+	for _, g := range all.linked() {
+		if names := lostNames(v, volumes.Set{BackedUp: g.volumeNames()}, true); len(names) > 0 {
+			losses = append(losses, loss{g, names})
+			whole = whole.plus(loss{g, names})
+		}
+	}
+	return losses, whole
+}
+
+func (r *Area) recoverReplicas(v View, w *Writes, all group, in *model.RecoverProjectInput) (*ProjectJobs, error) {
+	losses, whole := lossesOf(v, all)
+	var lost []*model.Service
+	for _, a := range all.apps() {
+		if err := volumes.CheckNotMoving(v, a); err != nil {
+			return nil, err
+		}
+		for _, s := range lostReplicas(v, a, []volumes.Set{{BackedUp: whole.names}}) {
+			if !slices.Contains(lost, s) {
+				lost = append(lost, s)
+			}
+		}
+	}
+	if len(losses)+len(lost) == 0 {
+		return nil, model.Errorf(model.Conflict, "no replica or volume of %s is on a node that is UNHEALTHY or gone, "+
+			"so there is nothing to recover. muster volume jobs shows a recovery in progress", in.Name)
+	}
+	jobs, err := r.restoreLosses(v, w, losses, whole, in)
+	if err != nil {
+		return nil, err
+	}
+	r.abandonReplicas(v, w, lost)
+	affected := slices.DeleteFunc(slices.Clone(all), func(set volumes.Set) bool {
+		return !(group{set}).mountsAny(whole.names) &&
+			!slices.ContainsFunc(lost, func(s *model.Service) bool { return s.Replica.AppID == set.App.ID })
+	})
+	out := &ProjectJobs{Jobs: jobs, Warnings: returnWarnings(v, lost)}
+	out.Warnings = append(out.Warnings,
+		affected.hostPathWarnings("is not restored", "provide its files on the new node")...)
+	for _, a := range affected.apps() {
+		a = a.Clone()
+		if a.Member != nil && len(jobs) > 0 {
+			a.EditMember().Node = jobs[0].NodeUID // its volumes take precedence
+		}
+		r.apps.WriteChangedApp(w, a, "a recovery was requested")
+		out.Apps = append(out.Apps, a)
+	}
+	return out, nil
+}
+
+// restoreLosses enqueues one restore for each node, and gives up the volumes that have no backup.
+func (r *Area) restoreLosses(
+	v View, w *Writes, losses []loss, whole loss, in *model.RecoverProjectInput,
+) (jobs []*model.VolumeJob, err error) {
+	chosen, err := chooseProjectBackups(v, whole.names, in)
+	if err != nil {
+		return nil, err
+	}
+	if len(chosen) > 0 {
+		if err := r.checkTarget(); err != nil {
+			return nil, err
+		}
+		nodes, placed, err := r.placeLosses(v, losses, whole, in.NodeID)
+		if err != nil {
+			return nil, err
+		}
+		for _, n := range nodes {
+			j := r.newJob(v, model.RestoreJob, n, len(jobs))
+			j.Volumes = slices.DeleteFunc(slices.Clone(chosen),
+				func(o model.JobVolume) bool { return !slices.Contains(placed[n.UID].names, o.Name) })
+			if len(j.Volumes) > 0 {
+				j.AppID = placed[n.UID].replicas[0].App.ID
+				jobs = append(jobs, j)
+			}
+		}
+	}
+	if err := r.restore(v, w, jobs...); err != nil {
+		return nil, err
+	}
+	for _, name := range whole.names {
+		if len(backupsOf(v, name)) == 0 {
+			r.replaceCopies(v, w, model.JobVolume{As: name, KeptAs: r.keptName(name, nextJobID(v, 0))}, "")
+		}
+	}
+	return jobs, nil
+}
+
+// chooseProjectBackups returns the restores of those volumes that have backups.
+func chooseProjectBackups(v View, names []string, in *model.RecoverProjectInput) ([]model.JobVolume, error) {
+	var moment time.Time
+	var without []string
+	var chosen []model.JobVolume
+	for _, name := range names {
+		for _, b := range backupsOf(v, name) {
+			if b.ID == in.Backup {
+				moment = b.At
+			}
+		}
+		if len(backupsOf(v, name)) == 0 {
+			without = append(without, name)
+		} else {
+			chosen = append(chosen, model.JobVolume{Name: name, As: name, Joint: true})
+		}
+	}
+	switch {
+	case len(without) > 0 && !in.AllowEmpty:
+		return nil, model.Errorf(model.Conflict, "the server knows no backup of %s: wait for the node, search with "+
+			"muster volume list-backups %s --scan, or do without that data with muster project recover %s "+
+			"--allow-empty", strings.Join(without, ", "), without[0], in.Name)
+	case in.Backup == "":
+		return chosen, nil
+	case moment.IsZero():
+		return nil, model.Errorf(model.NotFound, "no lost volume has a backup %s: see muster volume list-backups",
+			in.Backup)
+	}
+	for k, o := range chosen {
+		backups := backupsOf(v, o.Name)
+		at := slices.IndexFunc(backups, func(b model.VolumeBackup) bool { return !b.At.After(moment) })
+		if at < 0 {
+			return nil, model.InvalidField("backup", "all backups of %s are newer than %s; choose a later one",
+				o.Name, in.Backup)
+		}
+		chosen[k].Backup = backups[at].ID
+	}
+	return chosen, nil
+}
+
+// placeLosses returns the nodes that it has considered, and what goes to each.
+func (r *Area) placeLosses(
+	v View, losses []loss, whole loss, id *string,
+) (nodes []*model.Node, placed map[model.NodeUID]loss, err error) {
+	if nodes, err = recoveryNodes(v, whole.names, id); err != nil {
+		return nil, nil, err
+	}
+	placed = map[model.NodeUID]loss{}
+	place := func(l loss) error {
+		var reasons []string
+		for _, n := range nodes {
+			sum := placed[n.UID].plus(l)
+			err := r.apps.CheckRoom(n, sum.replicas, sum.names)
+			if reason := volumes.PendingRename(v, n, l.names); reason != "" {
+				reasons = append(reasons, string(n.ID)+": "+reason)
+			} else if err != nil {
+				reasons = append(reasons, err.Error())
+			} else {
+				placed[n.UID] = sum
+				return nil
+			}
+		}
+		return model.Errorf(model.NoCapacity, "no node fits the apps with the volume %s (%s): add a node, or make room",
+			l.names[0], core.JoinFirst(slices.Compact(reasons), "; "))
+	}
+	if place(whole) != nil {
+		for _, l := range losses {
+			err = cmp.Or(err, place(l))
+		}
+	}
+	return nodes, placed, err
+}
+
+// recoveryNodes returns the node with an id, or else the nodes that can restore volumes, the best first.
+func recoveryNodes(v View, names []string, id *string) ([]*model.Node, error) {
+	blank := nodeWithBlankDisk(v, volumes.Set{BackedUp: names})
+	best, err := resticNode(v, id, func(n *model.Node) bool { return blank != nil && n.UID == blank.UID })
+	if err != nil {
+		return nil, err
+	}
+	nodes := []*model.Node{best}
+	for n := range v.EmptiestNodes() {
+		if id == nil && n.UID != best.UID && n.Status == model.Healthy && lacksRestic(n) == "" {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes, nil
+}
+
+// recoverLinked recovers an app together with the apps that groupAround links it to. It reports whether there are any.
+func (r *Area) recoverLinked(v View, w *Writes, a *model.App, in *model.RecoverAppInput, out *Recovery) (bool, error) {
+	g := groupAround(v, replicaOf(v, a, 1))
+	if losses, _ := lossesOf(v, g); in.Empty || len(losses) == 0 {
+		return false, nil
+	}
+	whole := model.RecoverProjectInput{Name: a.Project, Backup: in.Backup, NodeID: in.NodeID}
+	done, err := r.recoverReplicas(v, w, g, &whole)
+	if err != nil {
+		return true, err
+	}
+	out.App, out.Jobs, out.Warnings = a, done.Jobs, done.Warnings
+	if k := slices.IndexFunc(done.Apps, func(other *model.App) bool { return other.ID == a.ID }); k >= 0 {
+		out.App = done.Apps[k]
+	}
+	return true, nil
+}

@@ -1,0 +1,57 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// Moves has the newest move of each project, by its name in lower case.
+const Moves = Kind[Move](model.KindProjectMove)
+
+// Move is a move of a project with what the server needs to continue it.
+type Move struct {
+	model.ProjectMove
+	Target model.NodeUID `json:"target"`
+	Copies []MoveCopy    `json:"copies"`
+}
+
+// MoveCopy has the ids of the two jobs that copy the volumes of one node.
+type MoveCopy struct {
+	Send    string `json:"send"` // empty: there are no volumes, and the target only downloads images
+	Receive string `json:"receive"`
+}
+
+// CanReturn reports whether the move is in progress, and the original volumes still count.
+func (m *Move) CanReturn() bool {
+	return m.Status == model.MoveCopying || m.Status == model.MoveStopping || m.Status == model.MoveCopyingRest
+}
+
+// Locks reports whether the apps and volumes of the move must not be changed.
+func (m *Move) Locks() bool { return m.CanReturn() || m.Status == model.MoveSwitching }
+
+// Holds reports whether the replicas of the move must not start.
+func (m *Move) Holds() bool { return m.Locks() && m.Status != model.MoveCopying }
+
+// HasVolume reports whether a volume moves.
+func (m *Move) HasVolume(name string) bool {
+	return slices.ContainsFunc(m.Volumes, func(o model.MovedVolume) bool { return o.Name == name })
+}
+
+// Replica returns the replica with a name if it moves, or nil.
+func (m *Move) Replica(name string) *model.MovedReplica {
+	if k := slices.IndexFunc(m.Replicas, func(o model.MovedReplica) bool { return o.Name == name }); k >= 0 {
+		return &m.Replicas[k]
+	}
+	return nil
+}
+
+// MoveOf returns the move that includes a replica of an app, or nil. It may have ended.
+func (v View) MoveOf(a *model.App) *Move {
+	m := Moves.Get(v, strings.ToLower(a.Project))
+	if m == nil || !slices.ContainsFunc(m.Replicas, func(o model.MovedReplica) bool { return o.AppID == a.ID }) {
+		return nil
+	}
+	return m
+}

@@ -70,7 +70,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		AgentCalls: r.agentcalls,
 		Fleet:      r.fleet,
 	})
-	r.backups = backups.New(c, r.heartbeats, r.fleet, r.apps)
+	r.backups = backups.New(c, r.heartbeats, r.fleet, r.apps, r.volumes)
 	r.nodesync = nodesync.New(c, nodesync.Areas{
 		Network:    r.network,
 		Volumes:    r.volumes,
@@ -90,6 +90,9 @@ func (r *Registry) connectAreas(c *core.Core) {
 
 // Projects returns the area with the settings of projects.
 func (r *Registry) Projects() *projects.Area { return r.projects }
+
+// Backups returns the area that backs up, recovers and moves projects.
+func (r *Registry) Backups() *backups.Area { return r.backups }
 
 // Traffic returns the area with the directory of names and addresses.
 func (r *Registry) Traffic() *traffic.Area { return r.traffic }

@@ -30,6 +30,7 @@ func (t *term) routes() []route {
 		{"PUT /mounted-files", model.ForOperator, t.putUpload(t.storeMountedFile)},
 		{"GET /uploads/{sha256}", model.ForNode, t.getUpload()},
 		{"/volume-backups/{job}/{name}/{path...}", model.ForNode, t.volumeBackups()},
+		{"POST /volume-copies/{job}", model.ForNode, t.volumeCopies()},
 		{"GET /backup", model.ForAdmin, t.getBackup()},
 		{"GET /exec/{instance}", model.ForOperator, t.exec(inInstance)},
 		{"GET /exec/services/{service}", model.ForOperator, t.exec(inService)},

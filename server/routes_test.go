@@ -39,6 +39,7 @@ func ways() map[string]way {
 		"PUT /mounted-files":                     {open: admin + operator + scopedOperator, method: "PUT", path: "/mounted-files"},
 		"GET /uploads/{sha256}":                  {open: admin + node, method: "GET", path: "/uploads/none"},
 		"/volume-backups/{job}/{name}/{path...}": {open: admin + node, method: "GET", path: "/volume-backups/job-1/none/config"},
+		"POST /volume-copies/{job}":              {open: admin + node, method: "POST", path: "/volume-copies/job-1"},
 		"GET /backup":                            {open: admin, method: "GET", path: "/backup"},
 		"GET /exec/{instance}":                   {open: admin + operator + scopedOperator, method: "GET", path: "/exec/i-1"},
 		"GET /exec/services/{service}":           {open: admin + operator + scopedOperator, method: "GET", path: "/exec/services/svc-1"},

@@ -29,6 +29,8 @@ type Ask struct {
 	// HasAddress reports that the instance already has an address on its node, because it is started again.
 	HasAddress bool
 	Mounts     Mounts
+	// DespiteCordon admits a cordoned node, such as the one to which a failed move returns a replica.
+	DespiteCordon bool
 	// Refuse returns another reason against a node, or "". It may be nil.
 	Refuse func(*model.Node) string
 }
@@ -155,7 +157,7 @@ func (o Options) unfit(ask Ask, c Candidate) string {
 		return fmt.Sprintf("its role is %s, not %s", n.Role, model.Compute)
 	case n.Status != model.Healthy:
 		return fmt.Sprintf("it is %s", n.Status)
-	case !n.Schedulable:
+	case !n.Schedulable && !ask.DespiteCordon:
 		return "it is cordoned"
 	case !ask.HasAddress && blocked(n) != "": // the disk of an instance that starts again is already there
 		return blocked(n)

@@ -35,6 +35,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 	return kit.NewGroup("project", "Projects: apps that find each other by name, and who may connect to them",
 		listCommand(cli),
 		verbCommand(cli, "show", "Show the names and networks of a project, and who gets in", (*client.Client).Project),
+		backupCommand(cli), recoverCommand(cli), moveCommand(cli),
 		closing,
 		verbCommand(cli, "open", "Accept connections from every instance again", (*client.Client).OpenProject),
 		allowCommand(cli))

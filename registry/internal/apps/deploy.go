@@ -120,6 +120,9 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 		Project: cmp.Or(in.Project, model.DefaultProject), CreatedAt: state.Stamp(r.Opts.Now()),
 		DefaultsVersion: model.CurrentDefaults,
 	}
+	if err := volumes.CheckNotMoving(v, before); err != nil {
+		return nil, err
+	}
 	base := &model.Release{}
 	if before != nil {
 		if a = before.Clone(); a.Desired == model.WantTerminated {

@@ -144,7 +144,7 @@ func (p *Placer) need(v View, release *model.Release, s *model.Service, i *model
 			return refuse(n)
 		}
 	}
-	return ask
+	return p.followMove(v, i, ask)
 }
 
 // refuseInstead returns why a replica of a release would not fit after the end of the old one, or "" if it would.

@@ -119,7 +119,7 @@ func (r *Area) redeploy(
 	request := r.NewRequest(model.PrincipalOf(ctx), requestID, input)
 	return r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
 		before, err := ChangeableApp(v, id)
-		if err != nil {
+		if err := cmp.Or(err, volumes.CheckNotMoving(v, before)); err != nil {
 			return nil, err
 		}
 		a := before.Clone()

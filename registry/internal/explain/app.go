@@ -34,6 +34,7 @@ func (e Explainer) App(a *model.App) *model.Why {
 		}
 	}
 	w.explainVolumes(a)
+	w.explainMove(a)
 	w.adviseOnFormerReplicas(a)
 	w.room(a)
 	if strings.Contains(a.StatusReason, "muster app recover") {

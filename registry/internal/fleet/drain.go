@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // DrainNode cordons a node and waits until its instances end. Apps move their replicas away. At the deadline it stops
@@ -62,6 +63,9 @@ func drainSteps(v View, now time.Time) (due []drainStep) {
 			}
 		}
 		late := n.Drain.Deadline != nil && !now.Before(*n.Drain.Deadline) && !n.Drain.Stopping
+		if len(d.busy) == 0 && volumes.IsNeededByMove(v, n) {
+			continue
+		}
 		if len(d.busy) == 0 || late {
 			due = append(due, d)
 		}

@@ -64,8 +64,9 @@ func NeedOf(v View, i *model.Instance, services ...*model.Service) scheduler.Ask
 	a.Mounts.HostPaths = append(a.Mounts.HostPaths, devicesOf(services)...)
 	features, portTaken := core.PlacementFeatures(v, i, services...), v.PortTaken(services)
 	digest, architectures := catalog.PinnedImage(v, i)
+	moving := volumes.WhyMoving(v, i)
 	a.Refuse = func(n *model.Node) string {
-		reason := cmp.Or(core.MissingFeature(n, features), catalog.WhyUnfit(n, architectures),
+		reason := cmp.Or(moving, core.MissingFeature(n, features), catalog.WhyUnfit(n, architectures),
 			volumes.PendingRename(v, n, a.Mounts.Volumes), volumes.MissingOnNode(v, n, a.Mounts.Volumes))
 		if reason != "" || portTaken == nil {
 			return reason

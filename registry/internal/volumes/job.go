@@ -49,7 +49,8 @@ func PendingRename(v View, n *model.Node, volumes []string) string {
 func JobUsing(v View, uid model.NodeUID, name string) *model.VolumeJob {
 	for j := range v.OpenVolumeJobs() {
 		uses := func(o model.JobVolume) bool {
-			return o.As == name || o.Temporary == name || o.Name == name && j.Kind == model.BackupJob
+			reads := j.Kind == model.BackupJob || j.Kind == model.SendJob
+			return o.As == name || o.Temporary == name || o.Name == name && reads
 		}
 		if j.NodeUID == uid && slices.ContainsFunc(j.Volumes, uses) {
 			return j
@@ -58,23 +59,24 @@ func JobUsing(v View, uid model.NodeUID, name string) *model.VolumeJob {
 	return nil
 }
 
-// RestoreOf returns the job that restores a volume under this name, or nil.
+// RestoreOf returns the job that restores a volume under this name, or puts its moved copy in place, or nil.
 func RestoreOf(v View, name string) *model.VolumeJob {
 	for j := range v.OpenVolumeJobs() {
 		as := func(o model.JobVolume) bool { return o.As == name }
-		if j.Kind == model.RestoreJob && slices.ContainsFunc(j.Volumes, as) {
+		installs := j.Kind == model.RestoreJob || j.Kind == model.ReceiveJob && j.Task == model.RenameTask
+		if installs && slices.ContainsFunc(j.Volumes, as) {
 			return j
 		}
 	}
 	return nil
 }
 
-// IsRecovering reports whether volumes of an app are being restored for it.
+// IsRecovering reports whether volumes of an app are being restored for it, or it is stopped for a move.
 func IsRecovering(v View, a *model.App) bool {
 	for j := range v.OpenVolumeJobs() {
 		if j.Kind == model.RestoreJob && j.AppID == a.ID {
 			return true
 		}
 	}
-	return false
+	return awaitsProjectData(v, a)
 }

@@ -169,6 +169,9 @@ func IsOnNode(v View, n *model.Node, name string) bool {
 
 // WhyAwaited returns why a new replica cannot have one of its volumes on any node, or "".
 func WhyAwaited(v View, a *model.App, i *model.Instance) string {
+	if reason := whyHeld(v, a, i); reason != "" {
+		return reason
+	}
 	for _, name := range NamesOf(i.Volumes) {
 		if j := RestoreOf(v, name); j != nil {
 			return fmt.Sprintf("its volume %s is being restored on %s (%s)", name, j.Node, j.ID)

@@ -17,6 +17,8 @@ type AppliedProject struct {
 	Notes         Map           `json:"notes"`
 	// Volumes has the names of the volumes that the project has created, without those of Binds. It is sorted.
 	Volumes []string `json:"volumes"`
+	// Nodes has the last nodes of removed apps by their names, so that these return to their ports and host paths.
+	Nodes map[string]NodeUID `json:"nodes,omitempty"`
 	// DeletesVolumes reports that the removal in progress includes Volumes.
 	DeletesVolumes bool `json:"deletesVolumes,omitempty"`
 }

@@ -47,7 +47,7 @@ func (r *Area) DeployApp(ctx context.Context, in model.DeployAppInput) (*Deploym
 		if noFile != nil { // only here, because a repeated requestId needs no file
 			return nil, noFile
 		}
-		return r.deployApp(v, w, &in, model.PrincipalOf(ctx).Actor().Name)
+		return r.deployApp(v, w, &in, origin{actor: model.PrincipalOf(ctx).Actor().Name})
 	})
 	if err == nil && earlier == "" {
 		d.Warnings = append(d.Warnings, r.tagWarnings(ctx, &in, d)...)
@@ -113,7 +113,7 @@ func (r *Area) rollOut(
 }
 
 // deployApp merges an input into an app.
-func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor string) (*Deployment, error) {
+func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origin) (*Deployment, error) {
 	before := v.AppAt(model.AppPath(in.Project, in.Name))
 	a := &model.App{
 		ID: model.AppIDOf(v.Meta().Sequences[model.AppSequence] + 1), Name: in.Name, Replicas: 1,
@@ -130,7 +130,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 		}
 		base = v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
 	}
-	if before == nil && in.Image == nil && in.DeployURL == nil && in.Command == nil {
+	if before == nil && from.restores == nil && in.Image == nil && in.DeployURL == nil && in.Command == nil {
 		return nil, model.InvalidField("command", "there is no app %s yet, and nothing says what it should run; "+
 			"give an image, files or a command, or see the list of apps", model.AppPath(in.Project, in.Name))
 	}
@@ -146,7 +146,13 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 	if err != nil {
 		return nil, err
 	}
-	release, err := r.merge(v, a, base, in)
+	if from.project {
+		a.EditMember()
+	}
+	release, err := r.merge(v, a, cmp.Or(from.restores, base), in)
+	if err == nil && !from.project {
+		err = projects.CheckNames(v, a, release)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +160,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 	changes := releaseChanges(base, release)
 	out := &Deployment{App: a, Release: release, Changes: append(appChanges(before, a), changes...)}
 	isNew := !release.SameReplicas(base) || a.TargetRelease == 0
-	release.Prepared = !isNew && base.Prepared
+	release.Prepared = !isNew && base.Prepared || from.restores != nil && from.restores.Prepared
 	review := volumes.ReviewChange(v, before, a, release)
 	if review.Refusal != nil {
 		return nil, review.Refusal
@@ -162,11 +168,20 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 	review.Warnings = append(review.Warnings, release.PortWarnings()...)
 	review.Warnings = append(review.Warnings, a.AddressWarnings()...)
 	out.Volumes, out.Warnings = review.Volumes, review.WarningsExcept(in.Acknowledge)
-	if isNew {
-		r.addRelease(v, w, a, release, actor)
+	if !isNew {
+		r.keepRelease(v, w, before, base, out)
+	} else if current := r.returnToCurrent(v, w, a, release); current != nil {
+		out.Release = current
+	} else {
+		r.addRelease(v, w, a, release, from.actor)
 		r.WriteChangedApp(w, a, fmt.Sprintf("rolling out release %d", release.Number))
-		return out, nil
 	}
+	return out, nil
+}
+
+// keepRelease writes a deployment whose replicas equal those of base.
+func (r *Area) keepRelease(v View, w *Writes, before *model.App, base *model.Release, out *Deployment) {
+	a, release := out.App, out.Release
 	out.Release = base
 	resolves := v.UnresolvedFailure(a) != nil
 	// Settings can differ by a default that is now given, and so outlasts the image.
@@ -177,11 +192,10 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 	}
 	if len(out.Changes) > 0 || a.Address != before.Address || !sameJSON(before.Requested, a.Requested) {
 		r.WriteChangedApp(w, a, "its settings were changed")
-	} else if resolves && a.Status == model.AppRunning {
+	} else if resolves && isSettled(a) {
 		a.StatusReason = ""
 		w.App(a, fmt.Sprintf("release %d was deployed again", base.Number))
 	}
-	return out, nil
 }
 
 // checkFeedName refuses a new app that would share its entries in the discovery feed with another app.
@@ -234,7 +248,8 @@ func (r *Area) merge(
 			requested.Unavailable = nil
 		}
 	}
-	if a.Backup = in.BackupOnto(a.Backup); in.BackupEvery != nil && *in.BackupEvery > 0 && !release.HasVolumes() {
+	if a.Backup = in.BackupOnto(a.Backup); in.BackupEvery != nil && *in.BackupEvery > 0 && !release.HasVolumes() &&
+		a.Member == nil {
 		return nil, model.InvalidField("backupEvery",
 			"the app has no volume to back up; host directories do not count")
 	}
@@ -244,7 +259,7 @@ func (r *Area) merge(
 		a.Replicas = 1
 	}
 	a.Requested, a.Rollout = requested, requested.For(release)
-	return release, cmp.Or(requested.Check(release), projects.CheckNames(v, a, release), r.checkRelease(v, release))
+	return release, cmp.Or(requested.Check(release), r.checkRelease(v, release))
 }
 
 // checkRelease refuses a release whose replicas could never be launched.
@@ -278,7 +293,8 @@ func (r *Area) addRelease(v View, w *Writes, a *model.App, release *model.Releas
 		used[s.Replica.Release] = used[s.Replica.Release] || !s.Gone()
 	}
 	for _, old := range v.Releases(a.ID) {
-		if old.Number <= release.Number-model.KeptReleases && !used[old.Number] {
+		if old.Number <= release.Number-model.KeptReleases && !used[old.Number] &&
+			!core.IsInVersion(v, a.Project, old) {
 			w.ForgetRelease(old, "newer releases are retained instead")
 		}
 	}

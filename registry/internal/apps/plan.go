@@ -19,7 +19,7 @@ func (r *Area) PlanApp(ctx context.Context, in model.DeployAppInput, source mode
 	if err := r.identifyMountedFiles(ctx, &in); err != nil {
 		return nil, err
 	}
-	inspected, err := r.providePlanImage(ctx, in.Image, source)
+	inspected, err := r.ProvidePlanImage(ctx, in.Image, source)
 	if err != nil {
 		return nil, err
 	}
@@ -27,7 +27,7 @@ func (r *Area) PlanApp(ctx context.Context, in model.DeployAppInput, source mode
 	var d *Deployment
 	deploy := func(v View, w *Writes) error {
 		before := v.AppAt(model.AppPath(in.Project, in.Name))
-		d, err = r.deployApp(v, w, &in, "")
+		d, err = r.deployApp(v, w, &in, origin{})
 		if err != nil {
 			return err
 		}
@@ -36,7 +36,9 @@ func (r *Area) PlanApp(ctx context.Context, in model.DeployAppInput, source mode
 			plan.Release = d.Release.Number
 		}
 		plan.Volumes, plan.Warnings = d.Volumes, d.Warnings
-		r.planReplicas(v, w, d, plan)
+		if !d.App.HasCompleted() {
+			r.planReplicas(v, w, d, plan)
+		}
 		return nil
 	}
 	failed := r.Commits.Try(func(_ View, w *Writes) error {
@@ -55,8 +57,8 @@ func (r *Area) PlanApp(ctx context.Context, in model.DeployAppInput, source mode
 	return plan, nil
 }
 
-// providePlanImage pulls or inspects an image as far as a plan needs it. It returns only an inspected one.
-func (r *Area) providePlanImage(ctx context.Context, name *string, source model.PlanImage) (*model.Image, error) {
+// ProvidePlanImage pulls or inspects an image as far as a plan needs it. It returns only an inspected one.
+func (r *Area) ProvidePlanImage(ctx context.Context, name *string, source model.PlanImage) (*model.Image, error) {
 	switch {
 	case name == nil:
 		return nil, nil
@@ -68,7 +70,7 @@ func (r *Area) providePlanImage(ctx context.Context, name *string, source model.
 
 // planReplicas replaces the replicas in the order of a rollout, as if each new one became ready and each old one ended
 // at once.
-func (r *Area) planReplicas(v View, w *Writes, d *Deployment, plan *model.AppPlan) {
+func (r *Area) planReplicas(v View, w *Writes, d *Deployment, plan *model.AppPlan) *Placer {
 	a, have := d.App, map[int][]*model.Service{}
 	highest := a.Replicas
 	for s := range v.ReplicasOf(a.ID) {
@@ -106,6 +108,7 @@ func (r *Area) planReplicas(v View, w *Writes, d *Deployment, plan *model.AppPla
 	for _, number := range append(missing, outdated...) {
 		placer.plan(w, d.Release, number, have[number], &plan.Placements[number-1])
 	}
+	return placer
 }
 
 // plan starts a replica in place of old ones, and records the outcome in out.
@@ -113,6 +116,7 @@ func (p *Placer) plan(w *Writes, release *model.Release, number int, old []*mode
 	r, replaces, settings := p.r, out.Action == model.ReplaceReplica, p.app.Rollout
 	start := func(v View, w *Writes) error {
 		n, refusal := p.start(v, w, release, number)
+		p.postponed = p.postponed || strings.HasPrefix(refusal, notRoom)
 		if out.Reason = strings.TrimPrefix(refusal, notRoom); n == nil {
 			return errors.New(refusal)
 		}

@@ -88,7 +88,7 @@ func (r *Area) reconcileApp(ctx context.Context, id model.AppID) (wait time.Dura
 		if trial.Empty() {
 			wait = min(controller.RetryAfter, cmp.Or(o.due, controller.RetryAfter))
 			ended := a.Status == model.AppStopped || a.Status == model.AppFailed
-			return wait, o.due == 0 && !o.moves() && (a.Status == model.AppRunning || ended)
+			return wait, o.due == 0 && !o.moves() && (isSettled(a) || ended)
 		}
 		if kind == rollout.Fail {
 			output = r.failureOutput(ctx, o)

@@ -28,6 +28,7 @@ type observedApp struct {
 	placer         *Placer                   // nil until it is needed
 	stopFirstHelps bool                      // a replacement without room would fit after the end of its predecessor
 	due            time.Duration             // until the passing of time alone changes the state; 0: never
+	member         observedMember
 }
 
 // observeApp translates the state of the registry into the input of rollout.Next.
@@ -70,6 +71,9 @@ func (r *Area) observeApp(v View, a *model.App) *observedApp {
 				}
 			}
 			o.services[replica.ID], o.state.Have = s, append(o.state.Have, replica)
+		}
+		if a.Member != nil {
+			observeMember(v, o, l)
 		}
 		o.due = l.Next
 	})

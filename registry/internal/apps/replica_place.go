@@ -34,6 +34,8 @@ type Placer struct {
 	refused map[model.NodeUID]string
 	live    map[int]*model.Instance // of the last replica with each number that should run and can
 	failed  []failedStart           // oldest first
+	// postponed reports that a replica of a plan waits for something else than room.
+	postponed bool
 }
 
 // NewPlacer returns a Placer for an app.
@@ -128,6 +130,9 @@ func (p *Placer) need(v View, release *model.Release, s *model.Service, i *model
 	home := v.NodeByUID(p.home[s.Replica.Number])
 	if s.SharedPort() != "" && i.PinnedNode == "" && keepsPort(v, home, i, s) && !p.mayLeaveHome(release, s) {
 		ask.Pinned = home.UID
+	}
+	if i.PinnedNode == "" {
+		ask.Pinned = cmp.Or(p.requiredNode(v, release, s), ask.Pinned)
 	}
 	if number, refuse := s.Replica.Number, ask.Refuse; number > 0 && release.OnePerNode {
 		other := func(n *model.Node) int {
@@ -227,6 +232,9 @@ func (p *Placer) choose(v View, need scheduler.Ask, s *model.Service) scheduler.
 	if need.Pinned != "" {
 		return p.r.fleet.ChooseNode(v, need)
 	}
+	if n := p.chooseBesideProject(v, need); n != nil {
+		return scheduler.Verdict{Node: n}
+	}
 	levels := append(slices.Collect(maps.Values(p.on)), 0, max(p.on[home]-1, 0))
 	slices.Sort(levels)
 	for _, most := range slices.Compact(levels) {
@@ -286,6 +294,9 @@ func RefusalText(verdict scheduler.Verdict, pinned *model.Node) string {
 		if pinned == nil || pinned.ID == refusal.NodeID {
 			texts = append(texts, fmt.Sprintf("%s: %s", refusal.NodeID, refusal.Reason))
 		}
+	}
+	if len(texts) == 0 && pinned != nil {
+		return fmt.Sprintf("%s: it is %s", pinned.ID, pinned.Status)
 	}
 	if len(texts) == 0 {
 		return "no node is registered"

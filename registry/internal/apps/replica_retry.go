@@ -106,5 +106,9 @@ func (r *Area) retireReplica(v View, w *Writes, o *observedApp, s *model.Service
 		s.Replica = new(*s.Replica)
 		s.Replica.StartFailed = true
 	}
+	if skipsDrain(v, o.app, s) {
+		s = s.Clone()
+		s.DrainFor = 0
+	}
 	r.fleet.BeginRemoval(v, w, s, reason)
 }

@@ -99,11 +99,7 @@ func (r *Area) RestartApp(ctx context.Context, in model.RestartAppInput) (*Deplo
 			return nil, model.Errorf(model.Conflict,
 				"release %d of %s is being rolled out: wait for that, or roll it back", a.TargetRelease, a.Name)
 		}
-		release := v.Release(a.ID, a.TargetRelease).Clone()
-		release.RestartOf, a.Desired = release.Number, model.WantRunning
-		r.addRelease(v, w, a, release, model.PrincipalOf(ctx).Actor().Name)
-		r.WriteChangedApp(w, a, fmt.Sprintf("restarting as release %d", release.Number))
-		return release, nil
+		return r.RepeatRelease(v, w, a, model.PrincipalOf(ctx).Actor().Name), nil
 	})
 }
 

@@ -20,13 +20,16 @@ import (
 func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 	if o.app.Desired == model.WantTerminated && len(o.state.Have) == 0 {
 		for _, release := range v.Releases(o.app.ID) {
-			w.ForgetRelease(release, "its app was removed")
+			if !core.IsInVersion(v, o.app.Project, release) {
+				w.ForgetRelease(release, "its app was removed")
+			}
 		}
 		w.ForgetApp(o.app, "its last replica is gone")
 		r.network.FreeAppAddress(w, o.app)
 		return
 	}
 	a := o.app.Clone()
+	o.followFirstReplica(v, a)
 	ready, fresh := map[int]bool{}, map[int]bool{}
 	for _, replica := range o.state.Have {
 		if replica.Ready {
@@ -42,13 +45,15 @@ func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 	if a.Status == model.AppRunning {
 		a.Rollout = a.Requested.For(o.target) // failRollout may have changed it
 	}
-	if latest := v.UnresolvedFailure(a); latest != nil && a.Status == model.AppRunning && !a.RollsOut() {
+	if latest := v.UnresolvedFailure(a); latest != nil && a.Status == model.AppCompleted {
+		a.StatusReason = fmt.Sprintf("release %d has failed", latest.Number)
+	} else if latest != nil && a.Status == model.AppRunning && !a.RollsOut() {
 		a.StatusReason = fmt.Sprintf("release %d has failed, and release %d runs", latest.Number, a.TargetRelease)
 	}
 	a.StatusReason = model.Printable(a.StatusReason, model.MaxReasonBytes)
 	if !reflect.DeepEqual(a, o.app) {
 		done := "all of its replicas are ready"
-		if a.Status == model.AppStopped {
+		if a.Status == model.AppStopped || a.Status == model.AppCompleted {
 			done = "all of its replicas have ended"
 		}
 		w.App(a, cmp.Or(a.StatusReason, done))
@@ -69,12 +74,14 @@ func (o *observedApp) status(v View, updated int) (model.AppStatus, string) {
 	case a.TargetRelease == 0:
 		latest := v.Release(a.ID, a.LatestRelease)
 		return model.AppFailed, fmt.Sprintf("release %d has failed: %s", latest.Number, latest.StatusReason)
+	case a.HasCompleted() && !moves:
+		return model.AppCompleted, ""
 	case a.Paused:
 		return model.AppPaused, fmt.Sprintf("the rollout of release %d is paused with %d of %d replicas updated",
 			a.TargetRelease, updated, a.Replicas)
 	case a.RollsOut() && a.Replicas == 0 && !moves:
 		return model.AppRunning, fmt.Sprintf("release %d is rolled out when the app has replicas", a.TargetRelease)
-	case a.RollsOut(), moves, volumes.IsRecovering(v, a):
+	case a.RollsOut(), moves, o.member.awaits != "", volumes.IsRecovering(v, a):
 		return model.AppDeploying, awaited
 	case updated < a.Replicas:
 		return model.AppDegraded, awaited
@@ -82,6 +89,11 @@ func (o *observedApp) status(v View, updated int) (model.AppStatus, string) {
 		return model.AppRunning, awaited
 	}
 	return model.AppRunning, ""
+}
+
+// isSettled reports whether an app runs as requested, or has completed.
+func isSettled(a *model.App) bool {
+	return a.Status == model.AppRunning || a.Status == model.AppCompleted
 }
 
 // moves reports whether a replica is to be replaced on another node.
@@ -118,6 +130,9 @@ func (o *observedApp) pending() *model.Service {
 func (o *observedApp) awaited(v View) string {
 	describe := func(s *model.Service, what string) string {
 		return fmt.Sprintf("%s of release %d on %s: %s", s.Name, s.Replica.Release, nodeName(v, s), what)
+	}
+	if o.member.awaits != "" {
+		return o.member.awaits
 	}
 	pending := o.pending()
 	if pending != nil && pending.Replica.Release == o.app.TargetRelease {
@@ -172,7 +187,7 @@ func WhyNotReady(v View, s *model.Service) string {
 		return "it is starting"
 	case i.Status != model.Running:
 		return fmt.Sprintf("its instance is %s: %s", i.Status, i.StatusReason)
-	case s.Replica.Number == 0:
+	case s.Replica.Number == 0, s.Status == model.ServiceRunning && isOneShot(v.App(s.Replica.AppID)):
 		return "its command runs"
 	case h.Health == model.HealthUnknown && s.Status == model.ServiceRunning:
 		return "its checks have not passed yet"
@@ -186,6 +201,8 @@ func WhyNotReady(v View, s *model.Service) string {
 	}
 	return cmp.Or(discovery.WhyUnstable(v, s), "it is being published")
 }
+
+func isOneShot(a *model.App) bool { return a != nil && a.Member != nil && a.Member.OneShot }
 
 // afterLoss continues the reason of a replica on a silent node with what happens next.
 func afterLoss(v View, s *model.Service) string {

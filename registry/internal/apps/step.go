@@ -18,6 +18,9 @@ func (r *Area) stepApp(v View, w *Writes, o *observedApp, output string) rollout
 		heartbeats.EndLeases(w, o.expired)
 		return rollout.Fence
 	}
+	if o.app.Member != nil && r.stepMember(v, w, o) {
+		return ""
+	}
 	for {
 		steps := rollout.Next(o.state)
 		if len(steps) == 0 {
@@ -152,6 +155,8 @@ func retiredBecause(v View, o *observedApp, s *model.Service) string {
 		return "its app is being removed"
 	case a.Desired == model.WantStopped:
 		return "its app is being stopped"
+	case a.HasCompleted() && succeeded(s):
+		return "it has completed"
 	case s.Replica.Number == 0:
 		return "its command is no longer needed"
 	case s.Replica.Number > a.Replicas:
@@ -186,11 +191,13 @@ func completeRollout(v View, w *Writes, a *model.App, target *model.Release) str
 }
 
 // failRollout fails the target and aims the app at the current release again. culprit is the replica that has
-// failed; empty: the deadline has passed.
+// failed; empty: the deadline has passed, or a dependency has failed.
 func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 	a, failed := o.app.Clone(), o.target.Clone()
 	failed.Status, failed.Output = model.ReleaseFailed, output
-	if s := o.services[culprit]; s == nil {
+	if o.member.failure != "" {
+		failed.StatusReason = o.member.failure
+	} else if s := o.services[culprit]; s == nil {
 		failed.StatusReason = fmt.Sprintf("no progress within the deadline of %s: %s", a.Rollout.Deadline, o.awaited(v))
 		failed.StatusReason = strings.Replace(failed.StatusReason, stopFirstAdvice(a),
 			". To stop the old replica first, repeat the deployment with --unavailable 1", 1)

@@ -13,6 +13,11 @@ import (
 // PinnedReleases walks the releases whose images and uploads the server retains.
 func PinnedReleases(v View) iter.Seq[*model.Release] {
 	return func(yield func(*model.Release) bool) {
+		for _, release := range formerReleases(v) {
+			if !yield(release) {
+				return
+			}
+		}
 		for a := range v.Apps() {
 			for _, number := range a.PinnedReleases() {
 				if release := v.Release(a.ID, number); release != nil && !yield(release) {

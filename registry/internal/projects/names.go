@@ -45,7 +45,7 @@ func CheckNames(v View, a *model.App, release *model.Release) error {
 	if !isNew && len(aliases) == 0 {
 		return nil
 	}
-	others := appsOf(v, a.Project)
+	others := AppsOf(v, a.Project)
 	if isNew {
 		if err := checkSpelling(a.Project, others); err != nil {
 			return err
@@ -66,6 +66,30 @@ func CheckNames(v View, a *model.App, release *model.Release) error {
 		}
 	}
 	return nil
+}
+
+// CheckTargetNames is CheckNames for an app of a project's version, after all of its apps were written. It ignores the
+// names that the version gives up.
+func CheckTargetNames(v View, a *model.App) error {
+	namesOf := func(a *model.App) []string {
+		release := v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
+		return normalized(append([]string{a.Name}, release.Spec.Runtime.Aliases...))
+	}
+	own := namesOf(a)
+	others := slices.DeleteFunc(AppsOf(v, a.Project), func(other *model.App) bool { return other.ID == a.ID })
+	for _, other := range others {
+		for _, name := range namesOf(other) {
+			if other.Desired != model.WantTerminated && slices.Contains(own, name) {
+				return nameTaken("runtime.aliases", name, other)
+			}
+		}
+	}
+	return nil
+}
+
+// CheckProjectSpelling refuses a name that differs only by case from that of a project with apps.
+func CheckProjectSpelling(v View, project string) error {
+	return checkSpelling(project, AppsOf(v, project))
 }
 
 func nameTaken(field, name string, by *model.App) error {

@@ -24,8 +24,8 @@ func New(c *core.Core) *Area { return &Area{c} }
 
 const edgePrefix = "project:"
 
-// settingsOf returns the stored settings of a project, or those of an open one.
-func settingsOf(v View, name string) *model.Project {
+// SettingsOf returns the stored settings of a project, or those of an open one.
+func SettingsOf(v View, name string) *model.Project {
 	name = strings.ToLower(name)
 	if p := core.Projects.Get(v, name); p != nil {
 		return p
@@ -33,7 +33,8 @@ func settingsOf(v View, name string) *model.Project {
 	return &model.Project{Name: name, Allowed: []string{}}
 }
 
-func appsOf(v View, project string) []*model.App {
+// AppsOf returns the apps of a project, oldest first.
+func AppsOf(v View, project string) []*model.App {
 	within := func(a *model.App) bool { return strings.EqualFold(a.Project, project) }
 	return slices.AppendSeq([]*model.App{}, state.Where(v.Apps(), within))
 }
@@ -59,7 +60,7 @@ func (r *Area) Get(ctx context.Context, name string) *model.Project {
 	if !slices.Contains(projectNames(v), strings.ToLower(name)) {
 		return nil
 	}
-	return settingsOf(v, name)
+	return SettingsOf(v, name)
 }
 
 // List returns a page of the projects, sorted by name.
@@ -78,20 +79,20 @@ func (r *Area) List(ctx context.Context, page model.PageInput) (*model.ProjectCo
 	names, info := core.TakePage(rest, limit, after, func(name string) string { return edgePrefix + name })
 	c := &model.ProjectConnection{Edges: []*model.ProjectEdge{}, PageInfo: info, TotalCount: len(all)}
 	for _, name := range names {
-		edge := &model.ProjectEdge{Cursor: core.EdgeCursor(edgePrefix + name), Node: settingsOf(v, name)}
+		edge := &model.ProjectEdge{Cursor: core.EdgeCursor(edgePrefix + name), Node: SettingsOf(v, name)}
 		c.Edges = append(c.Edges, edge)
 	}
 	return c, nil
 }
 
 // Apps returns the apps of a project, oldest first.
-func (r *Area) Apps(p *model.Project) []*model.App { return appsOf(r.core.View(), p.Name) }
+func (r *Area) Apps(p *model.Project) []*model.App { return AppsOf(r.core.View(), p.Name) }
 
 // Networks returns the networks of a project's apps, sorted by name.
 func (r *Area) Networks(p *model.Project) []*model.ProjectNetwork {
 	v := r.core.View()
 	members := map[string][]string{}
-	for _, a := range appsOf(v, p.Name) {
+	for _, a := range AppsOf(v, p.Name) {
 		_, networks := NamesOf(v, a)
 		for _, name := range networks {
 			members[name] = append(members[name], a.Name)
@@ -134,6 +135,11 @@ func instancesOf(v View, project string) []*model.Instance {
 		own, _ := core.OwnerOf(v, i)
 		return own == project && i.Status != model.Terminated
 	}))
+}
+
+// IsInUse reports whether a project has apps or instances.
+func IsInUse(v View, project string) bool {
+	return len(AppsOf(v, project)) > 0 || len(instancesOf(v, strings.ToLower(project))) > 0
 }
 
 // unfilteredNode returns the node of an instance if its agent has no filter, otherwise nil.

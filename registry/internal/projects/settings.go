@@ -13,15 +13,20 @@ import (
 // Close closes a project, which need not have apps yet. CONFLICT: a node could not protect one of its instances.
 func (r *Area) Close(ctx context.Context, name string) (*model.Project, int64, error) {
 	return r.changeSettings(ctx, name, "closed", func(v View, p *model.Project) error {
-		for _, i := range instancesOf(v, p.Name) {
-			if n := unfilteredNode(v, i); n != nil {
-				return model.Errorf(model.Conflict, "instance %s of %s is on node %s, and %s",
-					i.ID, p.Name, n.ID, core.MissingFeature(n, []string{model.FeatureFilter}))
-			}
-		}
 		p.Closed = true
-		return nil
+		return CheckClosable(v, p.Name)
 	})
+}
+
+// CheckClosable returns CONFLICT if a node could not protect an instance of a project, whose name is in lower case.
+func CheckClosable(v View, project string) error {
+	for _, i := range instancesOf(v, project) {
+		if n := unfilteredNode(v, i); n != nil {
+			return model.Errorf(model.Conflict, "instance %s of %s is on node %s, and %s",
+				i.ID, project, n.ID, core.MissingFeature(n, []string{model.FeatureFilter}))
+		}
+	}
+	return nil
 }
 
 // Open opens a project. NOT_FOUND: it has neither apps nor settings.
@@ -74,12 +79,12 @@ func (r *Area) changeSettings(
 		return nil, 0, err
 	}
 	revision, err = r.core.Mutate(ctx, func(v View, w *state.Writes) error {
-		before := settingsOf(v, name)
+		before := SettingsOf(v, name)
 		p = new(*before)
 		switch err := edit(v, p); {
 		case err != nil, p.Closed == before.Closed && slices.Equal(p.Allowed, before.Allowed):
 			return err
-		case !p.Closed && len(p.Allowed) == 0:
+		case !p.Closed && len(p.Allowed) == 0 && p.Applied == nil:
 			core.Projects.Delete(v, w, p.Name, reason)
 			return nil
 		}

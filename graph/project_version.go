@@ -1,0 +1,60 @@
+package graph
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
+)
+
+func (r *projectResolver) Versions(_ context.Context, p *model.Project) ([]*model.ProjectVersion, error) {
+	return r.registry.Versions().Of(p), nil
+}
+
+func (r *queryResolver) PlanProject(
+	ctx context.Context, input model.ApplyProjectInput, image model.PlanImage,
+) (*model.ProjectPlan, error) {
+	return r.registry.Versions().Plan(ctx, input, image)
+}
+
+func (r *queryResolver) PlanProjectRollback(
+	ctx context.Context, input model.RollbackProjectInput,
+) (*model.ProjectPlan, error) {
+	return r.registry.Versions().PlanRollback(ctx, input)
+}
+
+func (r *queryResolver) PlanProjectRemoval(
+	ctx context.Context, input model.RemoveProjectInput,
+) (*model.ProjectPlan, error) {
+	return r.registry.Versions().PlanRemoval(ctx, input)
+}
+
+func (r *mutationResolver) ApplyProject(
+	ctx context.Context, input model.ApplyProjectInput,
+) (*generated.ApplyProjectPayload, error) {
+	plan, revision, err := r.registry.Versions().Apply(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.ApplyProjectPayload{Plan: plan, Revision: revision}, nil
+}
+
+func (r *mutationResolver) RollbackProject(
+	ctx context.Context, input model.RollbackProjectInput,
+) (*generated.RollbackProjectPayload, error) {
+	plan, revision, err := r.registry.Versions().Rollback(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RollbackProjectPayload{Plan: plan, Revision: revision}, nil
+}
+
+func (r *mutationResolver) RemoveProject(
+	ctx context.Context, input model.RemoveProjectInput,
+) (*generated.RemoveProjectPayload, error) {
+	plan, revision, err := r.registry.Versions().Remove(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RemoveProjectPayload{Plan: plan, Revision: revision}, nil
+}

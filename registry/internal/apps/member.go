@@ -1,0 +1,142 @@
+package apps
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/rollout"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// observedMember is what the rules of an applied project add to the state of an app.
+type observedMember struct {
+	awaits   string // the other app for which it waits, as a reason
+	failure  string // why its dependencies fail its rollout
+	frozen   bool   // it takes no step
+	finished bool   // all replicas of its target have ended with status 0
+}
+
+// observeMember applies the rules of an applied project to an app whose replicas have been observed.
+func observeMember(v View, o *observedApp, l *core.Laps) {
+	switch a := o.app; {
+	case a.Desired == model.WantTerminated:
+		if other := projects.EndingDependent(v, a); other != nil {
+			o.member = observedMember{awaits: "it waits for " + other.Name + " to end", frozen: true}
+		}
+	case a.Desired != model.WantRunning:
+	case a.HasCompleted():
+		o.state.Stopped = true
+	case a.Member.Waits && a.RollsOut():
+		o.observeExits(v)
+		o.holdRollout(projects.UnmetDependencies(v, a), l)
+	default:
+		o.observeExits(v)
+		if o.target != nil && !slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return !r.Ending }) {
+			o.holdStart(projects.UnmetDependencies(v, a), l)
+		}
+	}
+}
+
+// observeExits leaves crashes to the restart policy, and recognises the end of a one-shot.
+func (o *observedApp) observeExits(v View) {
+	ended := map[int]bool{}
+	for k := range o.state.Have {
+		r := &o.state.Have[k]
+		s := o.services[r.ID]
+		if r.Number == 0 || r.Ending {
+			continue
+		}
+		final := s.Status == model.ServiceFailed || s.Status == model.ServiceStopped && !succeeded(s) ||
+			v.AnyInstance(s.InstanceID).Status == model.Failed
+		r.Failed = r.Failed && (final || !o.app.RollsOut() && !succeeded(s))
+		if r.Release != o.app.TargetRelease || r.Number > o.app.Replicas {
+			continue
+		}
+		if succeeded(s) {
+			ended[r.Number] = true
+		}
+		if o.app.Member.OneShot {
+			r.Stable = false
+			r.Move = r.Move && r.Unreachable // a drain lets it finish
+			if s.Status == model.ServiceRunning && s.Restarts == 0 && !r.Unreachable {
+				o.state.Overdue = false // a migration takes as long as it takes
+			}
+		}
+	}
+	o.member.finished = len(ended) > 0 && len(ended) == o.app.Replicas
+}
+
+// isOverdue reports whether an app has waited for its whole deadline for a dependency that makes no progress.
+func (o *observedApp) isOverdue(u projects.Unmet, l *core.Laps) bool {
+	return !u.Advances && l.Elapsed("dependency "+u.App, o.app.ProgressAt, o.app.Rollout.Deadline)
+}
+
+// holdRollout keeps an app on its current release until its dependencies are met.
+func (o *observedApp) holdRollout(unmet []projects.Unmet, l *core.Laps) {
+	var awaited []projects.Unmet
+	for _, u := range unmet {
+		switch {
+		case !u.Failed && !o.isOverdue(u, l):
+			awaited = append(awaited, u)
+		case u.Optional:
+		case u.Failed:
+			o.member.failure = u.Failure()
+		default:
+			o.member.failure = fmt.Sprintf("it has waited for %s, and the deadline of %s has passed",
+				u, o.app.Rollout.Deadline)
+		}
+	}
+	o.state.Paused = true
+	o.await(awaited, o.app.Baseline == 0)
+}
+
+// holdStart lets an app without replicas wait for the dependencies that are starting too.
+func (o *observedApp) holdStart(unmet []projects.Unmet, l *core.Laps) {
+	o.await(slices.DeleteFunc(unmet, func(u projects.Unmet) bool { return !u.Starts || o.isOverdue(u, l) }), true)
+}
+
+func (o *observedApp) await(unmet []projects.Unmet, startsNothing bool) {
+	if len(unmet) == 0 || o.app.Replicas == 0 {
+		return
+	}
+	o.member.awaits = "it waits for " + core.JoinFunc(unmet, " and ", projects.Unmet.String)
+	o.state.Overdue = false
+	for number := range o.app.Replicas + 1 {
+		o.state.NoRoom[number] = startsNothing
+	}
+}
+
+// stepMember writes a step that only the apps of an applied project take. It reports whether no other may follow.
+func (r *Area) stepMember(v View, w *Writes, o *observedApp) bool {
+	a := o.app.Clone()
+	switch m := o.member; {
+	case m.frozen:
+		r.updateApp(v, w, o)
+	case a.Desired != model.WantRunning:
+		return false
+	case m.failure != "":
+		failRollout(v, w, o, "", "")
+	case m.finished:
+		a.EditMember().CompletedRelease = a.TargetRelease
+		w.App(a, "its program has ended with status 0")
+	case a.HasCompleted() && a.RollsOut():
+		w.App(a, completeRollout(v, w, a, o.target))
+	case a.Member.Waits && (m.awaits == "" || !a.RollsOut()):
+		a.EditMember().Waits = false
+		a.ProgressAt = state.Stamp(r.Opts.Now())
+		w.App(a, "it no longer waits for its dependencies")
+	default:
+		return false
+	}
+	return true
+}
+
+// skipsDrain reports whether a replica ends at once, because no other one could take its clients meanwhile.
+func skipsDrain(v View, a *model.App, s *model.Service) bool {
+	alone := a.Replicas <= 1 && a.Rollout.Surge == 0 || a.Desired == model.WantTerminated
+	release := v.Release(a.ID, s.Replica.Release)
+	return a.Member != nil && alone && release != nil && release.Settings.DrainFor == nil
+}

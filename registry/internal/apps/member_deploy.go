@@ -1,0 +1,85 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// origin says where a deployment comes from.
+type origin struct {
+	actor    string
+	project  bool           // it is a part of a project's version
+	restores *model.Release // to which the input is applied, instead of the app's target; may be nil
+}
+
+// PrepareMember checks an input, and replaces the checksums of its files by ids.
+func (r *Area) PrepareMember(ctx context.Context, in *model.DeployAppInput) error {
+	if err := r.checkDeployment(ctx, in); err != nil {
+		return err
+	}
+	return r.identifyMountedFiles(ctx, in)
+}
+
+// ProvideMember pulls the image of a prepared input if the cluster lacks it, and retains its files.
+func (r *Area) ProvideMember(ctx context.Context, in *model.DeployAppInput) error {
+	return cmp.Or(r.catalog.RetainMountedFiles(in.Runtime.StoredMounts()), r.provideFiles(ctx, in))
+}
+
+// RetainRelease protects the files of an earlier release while it is restored. It fails if they or its image are gone.
+func (r *Area) RetainRelease(release *model.Release) error {
+	return cmp.Or(imageGone(r.View(), release), r.catalog.RetainUpload(release.Spec.DeployURL),
+		r.catalog.RetainMountedFiles(release.Spec.Runtime.StoredMounts()))
+}
+
+// DeployMember writes an app of a project's version. restores, unless nil, has the settings that the input lacks. The
+// caller checks the names of all apps afterwards, because an alias may pass from one to another.
+func (r *Area) DeployMember(
+	v View, w *Writes, in *model.DeployAppInput, restores *model.Release, actor string,
+) (*Deployment, error) {
+	return r.deployApp(v, w, in, origin{actor: actor, project: true, restores: restores})
+}
+
+// returnToCurrent ends the rollout of a, if a new release equals its current one. It returns that release, or nil.
+func (r *Area) returnToCurrent(v View, w *Writes, a *model.App, release *model.Release) *model.Release {
+	current := v.Release(a.ID, a.CurrentRelease)
+	if a.Member == nil || current == nil || !current.SameReplicas(release) {
+		return nil
+	}
+	r.setTargetRelease(v, w, a, current.Clone(), fmt.Sprintf("release %d was deployed again", current.Number))
+	r.WriteChangedApp(w, a, fmt.Sprintf("returning to release %d", current.Number))
+	return current
+}
+
+// RepeatRelease rolls out a copy of the target of a, which must be a copy too, and returns the new release.
+func (r *Area) RepeatRelease(v View, w *Writes, a *model.App, actor string) *model.Release {
+	release := v.Release(a.ID, a.TargetRelease).Clone()
+	release.RestartOf = release.Number
+	a.Desired = model.WantRunning
+	r.addRelease(v, w, a, release, actor)
+	r.WriteChangedApp(w, a, fmt.Sprintf("restarting as release %d", release.Number))
+	return release
+}
+
+// PlanRemoval ends the replicas of an app in a trial.
+func (r *Area) PlanRemoval(v View, w *Writes, a *model.App) {
+	r.pretendEnded(w, slices.Collect(state.Where(v.ReplicasOf(a.ID), func(s *model.Service) bool { return !s.Gone() })))
+}
+
+// PlanRollout places the replicas of an app's target in a trial. Once the writes are applied, refusal returns why a
+// replica fits on no node, or "".
+func (r *Area) PlanRollout(v View, w *Writes, a *model.App, plan *model.AppPlan) (refusal func() string) {
+	placer := r.planReplicas(v, w, &Deployment{App: a, Release: v.Release(a.ID, a.TargetRelease)}, plan)
+	return func() string {
+		for _, p := range plan.Placements {
+			if p.Action == model.WaitForRoom && !placer.postponed {
+				return p.Reason
+			}
+		}
+		return ""
+	}
+}

@@ -1,0 +1,59 @@
+package apps
+
+import (
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/scheduler"
+)
+
+// requiredNode returns the node to which its group or its fixed port ties a replica of an applied app, or "".
+func (p *Placer) requiredNode(v View, release *model.Release, s *model.Service) model.NodeUID {
+	a := p.app
+	if a.Member == nil || projects.NodeOfVolumes(v, projects.VolumesOf(v, a)...) != "" {
+		return "" // the scheduler follows the app's own volumes
+	}
+	group := projects.GroupOf(v, a)
+	if uid := group.Node(v); uid != "" || a.Replicas > 1 || s.SharedPort() == "" {
+		return uid
+	}
+	n := v.NodeByUID(a.Member.Node)
+	if n == nil || a.CurrentRelease == 0 && slices.Contains(p.failedNodes(release), n.UID) {
+		return ""
+	}
+	if n.Status != model.Healthy || !n.Schedulable || !n.Labels.Matches(release.Spec.NodeSelector) {
+		return ""
+	}
+	return n.UID
+}
+
+// chooseBesideProject returns the planned node of an applied app, or else one with other apps of its project. It
+// returns nil if none of these fits, or if the app's replicas should spread.
+func (p *Placer) chooseBesideProject(v View, need scheduler.Ask) *model.Node {
+	if p.app.Member == nil {
+		return nil
+	}
+	if group := projects.GroupOf(v, p.app); group.Spreads() {
+		return nil
+	}
+	tried := map[model.NodeUID]bool{"": true}
+	for _, a := range append([]*model.App{p.app}, projects.MembersOf(v, p.app.Project)...) {
+		if uid := a.Member.Node; !tried[uid] {
+			tried[uid] = true
+			if n := scheduler.Choose(need, p.r.fleet.EmptiestNodes(v, uid), p.r.Opts.Scheduler); n != nil {
+				return n
+			}
+		}
+	}
+	return nil
+}
+
+// followFirstReplica sets Member.Node of a, which must be a copy, to the node of its first replica.
+func (o *observedApp) followFirstReplica(v View, a *model.App) {
+	for _, r := range o.state.Have {
+		if a.Member != nil && r.Number == 1 && r.Release == a.TargetRelease && !r.Ending && !r.Move {
+			a.EditMember().Node = v.AnyInstance(o.services[r.ID].InstanceID).NodeUID
+		}
+	}
+}

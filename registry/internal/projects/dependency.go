@@ -1,0 +1,99 @@
+package projects
+
+import (
+	"fmt"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/discovery"
+)
+
+// Unmet is a dependency whose condition does not hold.
+type Unmet struct {
+	model.Dependency
+	// Failed reports that the latest release of the app has failed.
+	Failed bool
+	// Advances reports that the app is being deployed, so that its own deadline applies.
+	Advances bool
+	// Starts reports that the app should run, and none of its replicas has been ready yet.
+	Starts bool
+}
+
+// String returns what is awaited, such as "db to be healthy".
+func (u Unmet) String() string {
+	switch u.Condition {
+	case model.DependencyHealthy:
+		return u.App + " to be healthy"
+	case model.DependencyCompleted:
+		return u.App + " to complete"
+	}
+	return u.App + " to start"
+}
+
+// Failure returns the reason of a release that cannot be rolled out because the dependency has failed.
+func (u Unmet) Failure() string { return fmt.Sprintf("%s%s has failed", DependencyPrefix, u.App) }
+
+// DependencyPrefix begins the reason of a release that has failed only because of another app.
+const DependencyPrefix = "its dependency "
+
+// UnmetDependencies returns what an applied app would have to wait for. Apps without replicas are not awaited.
+func UnmetDependencies(v View, a *model.App) (unmet []Unmet) {
+	for _, d := range a.Member.DependsOn {
+		other := v.AppAt(model.AppPath(a.Project, d.App))
+		if other == nil || other.Replicas == 0 || other.Desired == model.WantTerminated {
+			continue
+		}
+		failed := v.UnresolvedFailure(other) != nil
+		met, served := observeDependency(v, other, d.Condition)
+		if failed || !met {
+			unmet = append(unmet, Unmet{
+				Dependency: d,
+				Failed:     failed,
+				Advances:   other.Status == model.AppDeploying || other.Status == model.AppPaused,
+				Starts:     !met && !served && other.Desired == model.WantRunning && other.TargetRelease > 0,
+			})
+		}
+	}
+	return unmet
+}
+
+// observeDependency reports whether an app meets a condition, and whether one of its replicas has been ready.
+func observeDependency(v View, a *model.App, condition model.DependencyCondition) (met, served bool) {
+	met = a.HasCompleted()
+	for s := range v.ReplicasOf(a.ID) {
+		if s.Gone() || s.Replica.Number == 0 || core.IsEnding(s, v.AnyInstance(s.InstanceID)) {
+			continue
+		}
+		served = served || s.Replica.Serving
+		switch {
+		case s.Replica.Release != a.TargetRelease:
+		case condition == model.DependencyStarted:
+			met = met || s.StartedAt != nil || s.ExitCode != nil
+		case condition == model.DependencyHealthy:
+			met = met || !a.RollsOut() && discovery.WhyUnstable(v, s) == ""
+		}
+	}
+	return met, served
+}
+
+// EndingDependent returns an app that is being removed too and has to end before this one, or nil.
+func EndingDependent(v View, a *model.App) *model.App {
+	after := false // the order has no cycles, which apps of different versions could form
+	for _, other := range InOrder(MembersOf(v, a.Project)) {
+		if after && other.Desired == model.WantTerminated && DependsOn(other, a.Name) && isHeard(v, other) {
+			return other
+		}
+		after = after || other.ID == a.ID
+	}
+	return nil
+}
+
+// isHeard reports whether an app has a replica on a node that answers.
+func isHeard(v View, a *model.App) bool {
+	for s := range v.ReplicasOf(a.ID) {
+		if n := v.NodeByUID(v.AnyInstance(s.InstanceID).NodeUID); !s.Gone() && n != nil && n.Status == model.Healthy {
+			return true
+		}
+	}
+	return false
+}

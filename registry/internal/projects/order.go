@@ -1,0 +1,60 @@
+package projects
+
+import (
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// MembersOf returns the apps that were applied with a project, oldest first.
+func MembersOf(v View, project string) []*model.App {
+	return slices.DeleteFunc(AppsOf(v, project), func(a *model.App) bool { return a.Member == nil })
+}
+
+// InOrder returns the apps of a project, each after its dependencies.
+func InOrder(apps []*model.App) []*model.App {
+	sorted, _ := Sort(apps, func(a *model.App) (string, []model.Dependency) {
+		if a.Member == nil {
+			return a.Name, nil
+		}
+		return a.Name, a.Member.DependsOn
+	})
+	return sorted
+}
+
+// Sort returns items, each after its dependencies, and the names along a cycle if there is one. It ignores
+// dependencies that are not among the items.
+func Sort[T any](items []T, describe func(T) (name string, needs []model.Dependency)) (sorted []T, cycle []string) {
+	unvisited := map[string]T{}
+	for _, item := range items {
+		name, _ := describe(item)
+		unvisited[name] = item
+	}
+	var visit func(name string, path []string)
+	visit = func(name string, path []string) {
+		if k := slices.Index(path, name); k >= 0 {
+			cycle = append(slices.Clone(path[k:]), name)
+		}
+		item, ok := unvisited[name]
+		if !ok {
+			return
+		}
+		delete(unvisited, name)
+		_, needs := describe(item)
+		for _, d := range needs {
+			visit(d.App, append(path, name))
+		}
+		sorted = append(sorted, item)
+	}
+	for _, item := range items {
+		name, _ := describe(item)
+		visit(name, nil)
+	}
+	return sorted, cycle
+}
+
+// DependsOn reports whether an app has a dependency on another app of its project.
+func DependsOn(a *model.App, name string) bool {
+	return a.Member != nil &&
+		slices.ContainsFunc(a.Member.DependsOn, func(d model.Dependency) bool { return d.App == name })
+}

@@ -1,0 +1,125 @@
+package versions
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/controller"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// Short names for the parameters of mutations.
+type (
+	View   = state.View
+	Writes = state.Writes
+)
+
+// Area is this part of the registry. Its methods are safe for concurrent use.
+type Area struct {
+	core      *core.Core
+	uses      Areas
+	unsettled controller.Queue[string] // names of projects, in lower case
+}
+
+// Areas are the other areas that this one calls.
+type Areas struct {
+	Volumes *volumes.Area
+	Catalog *catalog.Area
+	Fleet   *fleet.Area
+	Apps    *apps.Area
+}
+
+// New returns the area. It starts nothing.
+func New(c *core.Core, uses Areas) *Area { return &Area{core: c, uses: uses} }
+
+// Of returns the retained versions of a project, newest first.
+func (r *Area) Of(p *model.Project) []*model.ProjectVersion {
+	return core.VersionsOf(r.core.View(), p.Name)
+}
+
+func newPlan() *model.ProjectPlan {
+	return &model.ProjectPlan{Apps: []model.PlannedApp{}, Volumes: []model.LeftVolume{}, Warnings: []model.Warning{}}
+}
+
+// resultFormat is what a requestId stores of its plan.
+const resultFormat = "version %d after %d (restores: %d, changed: %t)"
+
+// commitOnce commits a change of a project, at most once per requestId. write fills in the plan.
+func (r *Area) commitOnce(
+	ctx context.Context, request *core.Request, write func(View, *Writes, *model.ProjectPlan) error,
+) (p *model.ProjectPlan, revision int64, err error) {
+	revision, err = r.core.Mutate(ctx, func(v View, w *Writes) error {
+		p = newPlan()
+		switch earlier, err := request.EarlierResult(v); {
+		case err != nil:
+			return err
+		case earlier != "":
+			_, err := fmt.Sscanf(earlier, resultFormat, &p.Version, &p.BaseVersion, &p.RollbackOf, &p.Changed)
+			return err
+		}
+		if err := write(v, w, p); err != nil {
+			return err
+		}
+		w.Require(func(_ View, w *Writes) error {
+			request.Record(w, fmt.Sprintf(resultFormat, p.Version, p.BaseVersion, p.RollbackOf, p.Changed))
+			return nil
+		})
+		return nil
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return p, revision, nil
+}
+
+// commitTarget tries the target that prepare returns, and commits it if all of its replicas have a node.
+func (r *Area) commitTarget(
+	ctx context.Context, request *core.Request, prepare func() (*target, error),
+) (*model.ProjectPlan, int64, error) {
+	var tried *model.ProjectPlan
+	t, refusal := prepare()
+	if refusal == nil {
+		tried, refusal = r.tryTarget(t)
+	}
+	plan, revision, err := r.commitOnce(ctx, request, func(v View, w *Writes, plan *model.ProjectPlan) error {
+		if refusal != nil { // only here, because a repeated request has succeeded before
+			return refusal
+		}
+		if err := checkBase(v, t.Name, &tried.BaseVersion); err != nil {
+			return err
+		}
+		return r.newChange(t, plan).write(v, w)
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	for k := range plan.Apps {
+		if k < len(t.members) {
+			plan.Apps[k].Plan.Placements = tried.Apps[k].Plan.Placements
+		}
+	}
+	return plan, revision, nil
+}
+
+// tryTarget writes a target to a copy of the state, and places its replicas there.
+func (r *Area) tryTarget(t *target) (*model.ProjectPlan, error) {
+	c := r.newChange(t, newPlan())
+	err := r.core.Commits.TryRequired(func(_ View, w *Writes) error {
+		for _, image := range t.assumedImages {
+			w.Image(image, "planned")
+		}
+		w.Require(c.write)
+		w.Require(c.placeReplicas)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return c.plan, nil
+}

@@ -1,0 +1,190 @@
+package versions
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"reflect"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+)
+
+// change writes a target, once. The first entries of its plan's Apps belong to the members, in their order.
+type change struct {
+	*Area
+	*target
+	plan    *model.ProjectPlan
+	head    int64 // the revision before the change
+	closes  bool
+	removed []*model.App
+	rolled  map[string]bool // the members whose target release has changed
+}
+
+func (r *Area) newChange(t *target, plan *model.ProjectPlan) *change {
+	return &change{Area: r, target: t, plan: plan, rolled: map[string]bool{}}
+}
+
+func (c *change) app(v View, m *member) *model.App { return v.AppAt(model.AppPath(c.Name, m.App.Name)) }
+
+// memberStep writes a part of the change for one member.
+type memberStep func(View, *Writes, *member, *model.PlannedApp) error
+
+// require runs a step for some members. Each sees the writes before it, and an error discards all of them.
+func (c *change) require(w *Writes, members iter.Seq2[int, *member], step memberStep) {
+	for k, m := range members {
+		w.Require(func(v View, w *Writes) error { return m.qualify(step(v, w, m, &c.plan.Apps[k])) })
+	}
+}
+
+func (c *change) write(v View, w *Writes) error {
+	err := cmp.Or(checkBase(v, c.Name, c.BaseVersion), projects.CheckProjectSpelling(v, c.Name),
+		c.checkConsent(v), c.checkExternalVolumes(v))
+	if err != nil {
+		return err
+	}
+	c.head = v.Head().Revision
+	c.plan.Apps = make([]model.PlannedApp, len(c.members))
+	if err := c.pruneApps(v, w); err != nil {
+		return err
+	}
+	c.require(w, slices.All(c.members), c.deployMember)
+	c.require(w, slices.All(c.members), c.restartMember)
+	c.require(w, slices.Backward(c.members), c.repeatOneShot)
+	c.require(w, slices.All(c.members), c.linkMember)
+	w.Require(c.checkPorts)
+	w.Require(c.chooseNodes)
+	w.Require(c.recordVersion)
+	return nil
+}
+
+// pruneApps removes the applied apps that the target lacks, or lists them as orphans.
+func (c *change) pruneApps(v View, w *Writes) error {
+	for _, a := range projects.InOrder(projects.MembersOf(v, c.Name)) {
+		switch {
+		case c.member(a.Name) != nil, slices.Contains(c.Keep, a.Name), a.Desired == model.WantTerminated:
+		case c.Prune:
+			c.removed = append(c.removed, a)
+		default:
+			c.plan.Apps = append(c.plan.Apps, model.PlannedApp{Name: a.Name, Action: model.ActionOrphan})
+		}
+	}
+	return c.removeApps(v, w, c.removed, c.plan, "it is no longer a part of its project")
+}
+
+func (c *change) deployMember(v View, w *Writes, m *member, out *model.PlannedApp) error {
+	before := c.app(v, m)
+	d, err := c.uses.Apps.DeployMember(v, w, c.withDefaults(v, m, before), m.restores, c.actor)
+	if err != nil {
+		return err
+	}
+	*out = model.PlannedApp{Name: m.App.Name, Action: model.ActionKeep, Plan: &model.AppPlan{
+		Creates:    before == nil,
+		Changes:    append([]model.FieldChange{}, d.Changes...),
+		Placements: []model.Placement{},
+		Volumes:    d.Volumes,
+		Warnings:   d.Warnings,
+	}}
+	c.rolled[out.Name] = before == nil || d.Release.Number > before.LatestRelease
+	if c.rolled[out.Name] {
+		out.Plan.Release = d.Release.Number
+	}
+	switch {
+	case before == nil:
+		out.Action = model.ActionCreate
+	case len(d.Changes) > 0:
+		out.Action = model.ActionUpdate
+	case c.rolled[out.Name]:
+		out.Action = model.ActionRerun
+		out.Reason = "its last release has failed"
+	}
+	return nil
+}
+
+// restartMember replaces the replicas of an unchanged app if a dependency asks for that, or if one has given up.
+func (c *change) restartMember(v View, w *Writes, m *member, out *model.PlannedApp) error {
+	a, reason := c.app(v, m), ""
+	for s := range v.ReplicasOf(a.ID) {
+		if s.Status == model.ServiceFailed && s.Desired == model.WantRunning && !a.RollsOut() {
+			reason = s.Name + " has failed"
+		}
+	}
+	for _, d := range m.DependsOn {
+		if d.Restart && c.rolled[d.App] {
+			reason = "it restarts with " + d.App
+		}
+	}
+	if reason != "" && (c.runsOneShots || !m.ended) {
+		c.repeatRelease(v, w, a, out, reason)
+	}
+	return nil
+}
+
+// repeatOneShot runs a completed app again before a dependent gets a new release.
+func (c *change) repeatOneShot(v View, w *Writes, m *member, out *model.PlannedApp) error {
+	a := c.app(v, m)
+	if !c.runsOneShots || !a.HasCompleted() {
+		return nil
+	}
+	for _, other := range c.members {
+		if other.needs(a.Name) && c.rolled[other.App.Name] {
+			c.repeatRelease(v, w, a, out, "it runs before "+other.App.Name)
+		}
+	}
+	return nil
+}
+
+// repeatRelease gives an app a new release, unless the change has done so.
+func (c *change) repeatRelease(v View, w *Writes, a *model.App, out *model.PlannedApp, reason string) {
+	if c.rolled[a.Name] {
+		return
+	}
+	c.rolled[a.Name] = true
+	out.Plan.Release = c.uses.Apps.RepeatRelease(v, w, a.Clone(), c.actor).Number
+	out.Reason = reason
+	if out.Action == model.ActionKeep {
+		out.Action = model.ActionRerun
+	}
+}
+
+// linkMember writes the dependencies of an app, and lets its rollout wait for them.
+func (c *change) linkMember(v View, w *Writes, m *member, out *model.PlannedApp) error {
+	before := c.app(v, m)
+	a := before.Clone()
+	link := a.EditMember()
+	if !slices.Equal(link.DependsOn, m.DependsOn) {
+		out.Plan.Changes = append(out.Plan.Changes, model.FieldChange{
+			Field: "dependsOn", From: describeDependencies(link.DependsOn), To: describeDependencies(m.DependsOn),
+		})
+		if out.Action != model.ActionCreate {
+			out.Action = model.ActionUpdate
+		}
+		link.DependsOn = m.DependsOn
+	}
+	link.OneShot = c.isOneShot(a.Name)
+	link.Node = cmp.Or(link.Node, runningNode(v, a), appliedOf(v, c.Name).Nodes[a.Name])
+	link.Waits = link.Waits || c.rolled[a.Name] && len(m.DependsOn) > 0
+	if c.rolled[a.Name] && m.ended && !c.runsOneShots {
+		link.CompletedRelease = a.TargetRelease
+		out.Reason = "a rollback does not run it again"
+	}
+	if !reflect.DeepEqual(link, before.Member) {
+		w.App(a, "it was applied with its project")
+	}
+	return projects.CheckTargetNames(v, a)
+}
+
+func describeDependencies(all []model.Dependency) string {
+	return core.JoinFunc(all, "; ", func(d model.Dependency) string {
+		text := fmt.Sprint(d.App, " ", d.Condition)
+		if d.Optional {
+			text += " optional"
+		}
+		if d.Restart {
+			text += " restart"
+		}
+		return text
+	})
+}

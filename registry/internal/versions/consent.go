@@ -1,0 +1,71 @@
+package versions
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+)
+
+// appliedOf returns a copy of the state of an applied project, or the zero value.
+func appliedOf(v View, project string) model.AppliedProject {
+	return *cmp.Or(projects.SettingsOf(v, project).Applied, &model.AppliedProject{})
+}
+
+// checkBase refuses a project that is being removed, or whose version is not the expected one.
+func checkBase(v View, project string, expected *int) error {
+	switch applied := appliedOf(v, project); {
+	case applied.Status == model.ProjectRemoving:
+		return model.Errorf(model.Conflict, "project %s is being removed: try again when muster project show %[1]s "+
+			"no longer says so", project)
+	case expected != nil && *expected != applied.Version:
+		return model.Errorf(model.Conflict, "another request has changed project %s from version %d to %d meanwhile, "+
+			"and this one has changed nothing: see muster project history %[1]s, and try again",
+			project, *expected, applied.Version)
+	}
+	return nil
+}
+
+// checkConsent adds the effects on an existing project to the plan, and refuses those without consent.
+func (c *change) checkConsent(v View) error {
+	p := projects.SettingsOf(v, c.Name)
+	c.plan.TakesOver = c.describeTakeOver(v)
+	c.closes = p.Applied == nil && !p.Closed && (c.Close == nil || *c.Close)
+	if c.closes && projects.IsInUse(v, c.Name) {
+		c.plan.Closes = "project " + p.Name + " is in use and open; once it is closed, other projects can connect " +
+			"only through published ports, or after muster project allow"
+	}
+	switch {
+	case !c.needsConsent:
+	case c.plan.TakesOver != "" && c.rollbackOf > 0:
+		return model.Errorf(model.Conflict, "%s: remove these apps first", c.plan.TakesOver)
+	case c.plan.TakesOver != "" && !c.TakeOver:
+		return model.Errorf(model.Conflict, "%s: consent with takeOver, or choose another project", c.plan.TakesOver)
+	case c.plan.Closes != "" && c.Close == nil:
+		return model.Errorf(model.Conflict, "%s: set close to true or false", c.plan.Closes)
+	case c.closes:
+		return projects.CheckClosable(v, p.Name)
+	}
+	return nil
+}
+
+func (c *change) describeTakeOver(v View) string {
+	var effects, names []string
+	if applied := appliedOf(v, c.Name); applied.Version > 0 && applied.Source != c.Source {
+		effects = append(effects, fmt.Sprintf("project %s was deployed from %s, and its apps and volumes would be "+
+			"taken over", c.Name, cmp.Or(applied.Source, "another source")))
+	}
+	for _, m := range c.members {
+		if a := c.app(v, m); a != nil && a.Member == nil {
+			names = append(names, a.Name)
+		}
+	}
+	if len(names) > 0 {
+		effects = append(effects, fmt.Sprintf("project %s has apps that were deployed one by one, whose settings "+
+			"would be replaced (%s)", c.Name, core.JoinFirst(names, ", ")))
+	}
+	return strings.Join(effects, "; ")
+}

@@ -1,0 +1,104 @@
+package versions
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// withDefaults returns the input of a member with the defaults of applied projects. before is nil for a new app.
+func (c *change) withDefaults(v View, m *member, before *model.App) *model.DeployAppInput {
+	in := new(m.App)
+	if m.restores != nil {
+		return in
+	}
+	if in.Type == nil {
+		in.CPULimit, in.CPUReservation = defaultSize(in.CPULimit, in.CPUReservation, model.DefaultCPUReservation)
+		in.MemLimitMB, in.MemReservationMB = defaultSize(in.MemLimitMB, in.MemReservationMB,
+			model.DefaultMemReservationMB)
+	}
+	single := in.Replicas == nil || *in.Replicas <= 1
+	if in.Surge == nil && in.Unavailable == nil && (single && !hasHost(v, in, before) || c.isOneShot(in.Name)) {
+		in.Surge = new(0)
+	}
+	if before != nil { // a file that does not mention backups must not end them
+		given := model.DeployAppInput{BackupSettings: in.BackupSettings, Reset: in.Reset}
+		in.BackupSettings = given.BackupOnto(before.Backup)
+	}
+	in.Restart = c.restartPolicy(in)
+	in.Checks = c.withImageCheck(v, in)
+	in.Volumes = slices.Clone(in.Volumes)
+	for k := range in.Volumes {
+		mount := &in.Volumes[k]
+		mount.Shared = mount.Shared || !mount.ReadOnly && c.isSharedInside(v, m, mount.Name)
+	}
+	return in
+}
+
+func hasHost(_ View, in *model.DeployAppInput, _ *model.App) bool { return len(in.Hosts) > 0 }
+
+func defaultSize(limit, reservation *int, small int) (*int, *int) {
+	if limit != nil && *limit > 0 {
+		small = min(small, *limit)
+	}
+	return cmp.Or(limit, new(model.NoLimit)), cmp.Or(reservation, &small)
+}
+
+// restartPolicy limits the attempts of a one-shot, so that it can complete, and fails before the deadline.
+func (c *change) restartPolicy(in *model.DeployAppInput) *model.RestartPolicy {
+	switch oneShot := c.isOneShot(in.Name); {
+	case oneShot && in.Restart == nil:
+		return &model.RestartPolicy{When: model.RestartOnFailure}
+	case oneShot && in.Restart.When == model.RestartAlways:
+		c.plan.Warnings = append(c.plan.Warnings, model.Warning{
+			Code:        model.WarnOneShotRestart,
+			Message:     "another app waits for " + in.Name + " to complete, so it is restarted only after a failure",
+			Avoid:       "let the other app wait for its start or its health",
+			Acknowledge: "give " + in.Name + " another restart policy",
+		})
+		policy := *in.Restart
+		policy.When = model.RestartOnFailure
+		return &policy
+	}
+	return cmp.Or(in.Restart, &model.RestartPolicy{When: model.RestartOnFailure, Attempts: -1})
+}
+
+// withImageCheck completes a HEALTHCHECK without a command from the image. It drops the check if the image has none.
+func (c *change) withImageCheck(v View, in *model.DeployAppInput) []model.Check {
+	lacksCommand := func(o model.Check) bool { return o.Kind == model.HealthCheck && len(o.Command) == 0 }
+	k := slices.IndexFunc(in.Checks, lacksCommand)
+	if k < 0 || in.Image == nil {
+		return in.Checks
+	}
+	checks := slices.Clone(in.Checks)
+	image := c.uses.Catalog.FindImage(v, *in.Image)
+	if image == nil || image.OCI == nil || image.OCI.Config.Check == nil {
+		return slices.Delete(checks, k, k+1)
+	}
+	own, ofImage := &checks[k], image.OCI.Config.Check
+	own.Command = ofImage.Command
+	own.Timeout = cmp.Or(own.Timeout, ofImage.Timeout)
+	own.StartPeriod = cmp.Or(own.StartPeriod, ofImage.StartPeriod)
+	return checks
+}
+
+// isSharedInside reports whether another member mounts a volume too, and no other project owns it.
+func (c *change) isSharedInside(v View, m *member, name string) bool {
+	mounts := func(other *member) bool {
+		return other != m && slices.Contains(volumes.NamesOf(other.App.Volumes), name)
+	}
+	return slices.ContainsFunc(c.members, mounts) && otherOwner(v, c.Name, name) == ""
+}
+
+// otherOwner returns the app of another project that owns a volume, or "".
+func otherOwner(v View, project, volume string) string {
+	owner := volumes.OwnerOf(v, volume)
+	if strings.EqualFold(path.Dir(owner), path.Dir(model.AppPath(project, "app"))) {
+		return ""
+	}
+	return owner
+}

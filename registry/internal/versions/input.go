@@ -1,0 +1,166 @@
+package versions
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+)
+
+// target is the state that a request asks for. Trials and commits share it, and do not change it.
+type target struct {
+	model.ApplyProjectInput // members replaces its Apps
+
+	members       []*member // each after its dependencies
+	actor         string
+	rollbackOf    int
+	runsOneShots  bool
+	needsConsent  bool
+	assumedImages []*model.Image // of a plan
+}
+
+// member is an app of a target.
+type member struct {
+	model.ProjectAppInput
+	field    string         // its place in the input; empty in a rollback
+	restores *model.Release // in a rollback
+	ended    bool           // restores has run to its end as a one-shot
+}
+
+// qualify adds the app to an error about its settings.
+func (m *member) qualify(err error) error {
+	known, ok := errors.AsType[*model.Error](err)
+	if !ok {
+		return err
+	}
+	out := *known
+	out.Message = model.Printable(model.Redacted(m.App.Name), model.MaxNameBytes) + ": " + known.Message
+	switch {
+	case m.field == "" || known.Field == "":
+		out.Field = m.field
+	case known.Field == "dependsOn":
+		out.Field = m.field + ".dependsOn"
+	default:
+		out.Field = m.field + ".app." + known.Field
+	}
+	return &out
+}
+
+func (m *member) needs(name string) bool {
+	return slices.ContainsFunc(m.DependsOn, func(d model.Dependency) bool { return d.App == name })
+}
+
+func (t *target) member(name string) *member {
+	if k := slices.IndexFunc(t.members, func(m *member) bool { return m.App.Name == name }); k >= 0 {
+		return t.members[k]
+	}
+	return nil
+}
+
+// isOneShot reports whether an app of the target waits for this one to complete.
+func (t *target) isOneShot(name string) bool {
+	awaits := func(d model.Dependency) bool { return d.App == name && d.Condition == model.DependencyCompleted }
+	return slices.ContainsFunc(t.members, func(m *member) bool { return slices.ContainsFunc(m.DependsOn, awaits) })
+}
+
+// sortMembers puts each member after its dependencies, and returns the names along a cycle if there is one.
+func (t *target) sortMembers() (cycle []string) {
+	t.members, cycle = projects.Sort(t.members,
+		func(m *member) (string, []model.Dependency) { return m.App.Name, m.DependsOn })
+	return cycle
+}
+
+// newTarget checks all of an input but the settings of its apps.
+func newTarget(in model.ApplyProjectInput) (*target, error) {
+	if err := checkInput(&in); err != nil {
+		return nil, err
+	}
+	t := &target{ApplyProjectInput: in, runsOneShots: true}
+	for k, app := range in.Apps {
+		m := &member{ProjectAppInput: app, field: fmt.Sprintf("apps[%d]", k)}
+		if t.member(app.App.Name) != nil {
+			return nil, m.qualify(model.InvalidField("name", "two apps have this name; rename one"))
+		}
+		if cmp.Or(app.App.Project, in.Name) != in.Name {
+			return nil, m.qualify(model.InvalidField("project", "it differs from %s; omit it", in.Name))
+		}
+		m.App.Project = in.Name
+		m.App.Replace = true
+		t.members = append(t.members, m)
+	}
+	for _, m := range t.members {
+		if err := t.resolveDependencies(m); err != nil {
+			return nil, m.qualify(err)
+		}
+	}
+	if cycle := t.sortMembers(); cycle != nil {
+		return nil, t.member(cycle[0]).qualify(model.InvalidField("dependsOn",
+			"the apps wait for each other (%.600s); remove one of these dependencies", strings.Join(cycle, " -> ")))
+	}
+	return t, nil
+}
+
+// resolveDependencies sorts the dependencies of a member, and drops the optional ones that the target lacks.
+func (t *target) resolveDependencies(m *member) error {
+	var present []model.Dependency
+	conditions := []model.DependencyCondition{
+		model.DependencyStarted, model.DependencyHealthy, model.DependencyCompleted,
+	}
+	for _, d := range m.DependsOn {
+		switch {
+		case !slices.Contains(conditions, d.Condition):
+			return model.InvalidField("dependsOn", "%.80q is not STARTED, HEALTHY or COMPLETED", d.Condition)
+		case slices.ContainsFunc(present, func(other model.Dependency) bool { return other.App == d.App }):
+			return model.InvalidField("dependsOn", "it names %.80q twice; keep one", d.App)
+		case t.member(d.App) != nil:
+			present = append(present, d)
+		case !d.Optional:
+			return model.InvalidField("dependsOn",
+				"the project has no app %.80q; add it, or make the dependency optional", d.App)
+		}
+	}
+	slices.SortFunc(present, func(a, b model.Dependency) int { return strings.Compare(a.App, b.App) })
+	m.DependsOn = present
+	return nil
+}
+
+func checkRequest(name, requestID string) error {
+	return cmp.Or(model.CheckProjectName("name", name),
+		model.CheckText("requestId", requestID, model.MaxRequestIDBytes))
+}
+
+func checkCount(field string, n, most int) error {
+	if n > most {
+		return model.InvalidField(field, "there are %d, at most %d are allowed", n, most)
+	}
+	return nil
+}
+
+func checkInput(in *model.ApplyProjectInput) error {
+	if len(in.Apps) == 0 {
+		return model.InvalidField("apps", "there are none; to remove all apps, run muster down")
+	}
+	err := cmp.Or(
+		checkRequest(in.Name, in.RequestID),
+		model.CheckText("source", in.Source, model.MaxMapValueBytes),
+		model.CheckMap("notes", in.Notes),
+		checkCount("apps", len(in.Apps), model.MaxProjectApps),
+		checkCount("keep", len(in.Keep), model.MaxProjectApps),
+		checkCount("binds", len(in.Binds), model.MaxProjectBinds),
+		checkCount("externalVolumes", len(in.ExternalVolumes), model.MaxVolumes),
+	)
+	for _, name := range in.ExternalVolumes {
+		err = cmp.Or(err, model.CheckName("externalVolumes", name))
+	}
+	for _, b := range in.Binds {
+		err = cmp.Or(err, model.CheckText("binds.source", b.Source, model.MaxPathBytes))
+		if b.Volume != "" || b.Kind == model.BindVolume {
+			err = cmp.Or(err, model.CheckName("binds.volume", b.Volume))
+		}
+	}
+	return err
+}

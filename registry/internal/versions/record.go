@@ -1,0 +1,157 @@
+package versions
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// recordVersion writes the project after its apps, with a new version if these differ from the last one.
+func (c *change) recordVersion(v View, w *Writes) error {
+	before := projects.SettingsOf(v, c.Name)
+	applied := appliedOf(v, c.Name)
+	c.plan.BaseVersion = applied.Version
+	c.plan.RollbackOf = c.rollbackOf
+	if err := c.addVersion(v, w, &applied); err != nil {
+		return err
+	}
+	c.plan.Version = applied.Version
+	if err := c.rememberInput(v, &applied); err != nil {
+		return err
+	}
+	c.plan.Changed = v.Head().Revision != c.head || !w.Empty()
+	if c.plan.Changed {
+		applied.Status = model.ProjectDeploying
+		applied.StatusReason = fmt.Sprintf("rolling out version %d", applied.Version)
+	}
+	p := *before
+	p.Applied = &applied
+	p.Closed = p.Closed || c.closes
+	if sameJSON(before, p) {
+		return nil
+	}
+	c.plan.Changed = true
+	return core.Projects.Put(w, p.Name, &p, nil, fmt.Sprintf("version %d was applied", applied.Version))
+}
+
+// rememberInput stores what the next request and the removal of the project need to know.
+func (c *change) rememberInput(v View, applied *model.AppliedProject) error {
+	applied.Source = c.Source
+	if c.Notes != nil || applied.Notes == nil {
+		applied.Notes = model.Map{}
+		maps.Copy(applied.Notes, c.Notes)
+	}
+	binds := append(append([]model.Bind{}, c.Binds...), applied.Binds...)
+	slices.SortStableFunc(binds, func(a, b model.Bind) int { return strings.Compare(a.Source, b.Source) })
+	applied.Binds = slices.CompactFunc(binds, func(a, b model.Bind) bool { return a.Source == b.Source })
+	rememberNodes(applied, c.removed)
+	for _, m := range c.members {
+		delete(applied.Nodes, m.App.Name)
+	}
+	c.recordVolumes(v, applied)
+	return checkCount("binds", len(applied.Binds), model.MaxProjectBinds)
+}
+
+// rememberNodes gives a project a copy of its Nodes, with those of apps that are removed.
+func rememberNodes(applied *model.AppliedProject, removed []*model.App) {
+	nodes := map[string]model.NodeUID{}
+	maps.Copy(nodes, applied.Nodes)
+	for _, a := range removed {
+		nodes[a.Name] = a.Member.Node
+	}
+	applied.Nodes = nodes
+}
+
+func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) error {
+	version := &model.ProjectVersion{
+		Project:    c.Name,
+		Number:     applied.Version + 1,
+		Apps:       versionApps(v, c.Name),
+		RollbackOf: c.rollbackOf,
+		Actor:      c.actor,
+		CreatedAt:  state.Stamp(c.core.Opts.Now()),
+	}
+	sealed := encodeHosts(v, version)
+	earlier := core.VersionsOf(v, c.Name)
+	if len(earlier) > 0 && slices.EqualFunc(earlier[0].Apps, version.Apps, isSameApp) &&
+		bytes.Equal(sealedOf(v, earlier[0]), sealed) {
+		return nil
+	}
+	if k := slices.IndexFunc(earlier, func(o *model.ProjectVersion) bool { return o.Completed }); k >= 0 {
+		applied.FormerVersion = earlier[k].Number
+	}
+	if applied.Status == model.ProjectDeploying && !earlier[0].Completed && c.rollbackOf == 0 {
+		c.plan.Warnings = append(c.plan.Warnings, model.Warning{
+			Code: model.WarnRolloutSuperseded,
+			Message: fmt.Sprintf("version %d is still being rolled out; its one-shots are stopped if they change",
+				applied.Version),
+			Avoid:       "wait until muster project show " + c.Name + " no longer says DEPLOYING",
+			Acknowledge: "do nothing",
+		})
+	}
+	applied.Version = version.Number
+	err := core.ProjectVersions.Put(w, core.VersionKey(c.Name, version.Number), version, sealed, "applied")
+	for _, old := range earlier {
+		if old.Number <= version.Number-model.KeptVersions && old.Number != applied.FormerVersion {
+			forgetVersion(v, w, old, "newer versions are retained instead")
+		}
+	}
+	return err
+}
+
+func versionApps(v View, project string) (all []model.VersionApp) {
+	for _, a := range projects.MembersOf(v, project) {
+		if a.Desired != model.WantTerminated {
+			all = append(all, model.VersionApp{
+				Name:      a.Name,
+				AppID:     a.ID,
+				Release:   cmp.Or(a.TargetRelease, a.LatestRelease),
+				Replicas:  a.Replicas,
+				DependsOn: a.Member.DependsOn,
+				Rollout:   a.Requested,
+				Backup:    a.Backup,
+				Ended:     a.HasCompleted(),
+			})
+		}
+	}
+	slices.SortFunc(all, func(a, b model.VersionApp) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+func isSameApp(a, b model.VersionApp) bool {
+	a.Ended = b.Ended
+	return sameJSON(a, b)
+}
+
+func sealedOf(v View, version *model.ProjectVersion) []byte {
+	return core.ProjectVersions.Row(v, core.VersionKey(version.Project, version.Number)).Sealed
+}
+
+// forgetVersion deletes a version, and the releases of removed apps that no other version has.
+func forgetVersion(v View, w *Writes, version *model.ProjectVersion, reason string) {
+	core.ProjectVersions.Delete(v, w, core.VersionKey(version.Project, version.Number), reason)
+	w.Require(func(v View, w *Writes) error {
+		for _, a := range version.Apps {
+			release := v.Release(a.AppID, a.Release)
+			if release != nil && v.App(a.AppID) == nil && !core.IsInVersion(v, version.Project, release) {
+				w.ForgetRelease(release, reason)
+			}
+		}
+		return nil
+	})
+}
+
+func sameJSON(a, b any) bool {
+	x, _ := json.Marshal(a) // cannot fail for the types of package model
+	y, _ := json.Marshal(b)
+	return bytes.Equal(x, y)
+}

@@ -1,0 +1,92 @@
+package versions
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// PlanRollback returns what Rollback would do, or its error.
+func (r *Area) PlanRollback(ctx context.Context, in model.RollbackProjectInput) (*model.ProjectPlan, error) {
+	t, err := r.formerTarget(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	return r.tryTarget(t)
+}
+
+// Rollback applies an earlier version of a project again, as a new one. CONFLICT: no earlier version has completed, or
+// one of its images is gone.
+func (r *Area) Rollback(ctx context.Context, in model.RollbackProjectInput) (*model.ProjectPlan, int64, error) {
+	request := r.core.NewRequest(model.PrincipalOf(ctx), in.RequestID, []any{"rollbackProject", in})
+	return r.commitTarget(ctx, request, func() (*target, error) { return r.formerTarget(ctx, in) })
+}
+
+func findVersion(v View, in model.RollbackProjectInput) (*model.ProjectVersion, error) {
+	applied := appliedOf(v, in.Name)
+	number := cmp.Or(in.Version, applied.FormerVersion)
+	switch version := core.ProjectVersions.Get(v, core.VersionKey(in.Name, number)); {
+	case applied.Version == 0:
+		return nil, notApplied(in.Name)
+	case number == 0:
+		return nil, model.Errorf(model.Conflict,
+			"project %s has no earlier version that ran: see muster project history %[1]s", in.Name)
+	case version == nil:
+		return nil, model.Errorf(model.NotFound,
+			"project %s has no version %d: see muster project history %[1]s", in.Name, number)
+	default:
+		return version, nil
+	}
+}
+
+// formerTarget returns the target that restores a version.
+func (r *Area) formerTarget(ctx context.Context, in model.RollbackProjectInput) (*target, error) {
+	if err := cmp.Or(core.RequireWholeCluster(ctx), checkRequest(in.Name, in.RequestID)); err != nil {
+		return nil, err
+	}
+	v := r.core.View()
+	version, err := findVersion(v, in)
+	if err != nil {
+		return nil, err
+	}
+	applied := appliedOf(v, in.Name)
+	t := &target{
+		ApplyProjectInput: model.ApplyProjectInput{
+			Name:        version.Project,
+			Source:      applied.Source,
+			Prune:       true,
+			BaseVersion: &applied.Version,
+		},
+		actor:        model.PrincipalOf(ctx).Actor().Name,
+		rollbackOf:   version.Number,
+		runsOneShots: in.RunOneShots,
+		needsConsent: true,
+	}
+	for _, a := range version.Apps {
+		m := formerMember(v, version.Project, a)
+		if err := r.uses.Apps.RetainRelease(m.restores); err != nil {
+			return nil, m.qualify(err)
+		}
+		t.members = append(t.members, m)
+	}
+	t.sortMembers()
+	return t, nil
+}
+
+func formerMember(v View, project string, a model.VersionApp) *member {
+	m := &member{restores: v.Release(a.AppID, a.Release), ended: a.Ended}
+	m.DependsOn = a.DependsOn
+	m.App = model.DeployAppInput{
+		Name:            a.Name,
+		Project:         project,
+		Replicas:        &a.Replicas,
+		RolloutSettings: a.Rollout,
+		Reset:           []string{"surge", "unavailable", "deadline"},
+	}
+	if v.AppAt(model.AppPath(project, a.Name)) == nil { // a rollback ends no backups
+		m.App.BackupSettings = a.Backup
+	}
+	return m
+}

@@ -1,0 +1,164 @@
+package versions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/controller"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+)
+
+// Run keeps the status of applied projects, and completes their removal, until ctx ends.
+func (r *Area) Run(ctx context.Context) error {
+	loop := controller.Loop{Hub: r.core.Hub, Pass: r.reconcileDueProjects, LongestRest: controller.RetryAfter / 4}
+	return loop.Run(ctx)
+}
+
+func (r *Area) reconcileDueProjects(ctx context.Context) time.Duration {
+	work := r.unsettled.Take(ctx, r.core.Hub)
+	if work.All {
+		for name := range core.Projects.From(r.core.View(), "") {
+			work.Keys[name] = true
+		}
+	}
+	for _, c := range work.Changes {
+		if p := core.Projects.Changed(c); p != nil {
+			work.Keys[p.Name] = true
+		} else if c.App != nil && c.App.Member != nil {
+			work.Keys[strings.ToLower(c.App.Project)] = true
+		}
+	}
+	next := controller.FullPassEvery
+	for _, name := range slices.Sorted(maps.Keys(work.Keys)) {
+		if !r.reconcileProject(ctx, name) {
+			r.unsettled.Add(name)
+			next = controller.RetryAfter
+		}
+	}
+	return next
+}
+
+// reconcileProject reports whether nothing is left to do until the project or one of its apps changes.
+func (r *Area) reconcileProject(ctx context.Context, name string) (settled bool) {
+	v := r.core.View()
+	p := projects.SettingsOf(v, name)
+	if p.Applied == nil || p.Applied.Status == model.ProjectRemoved {
+		return true
+	}
+	emptied := p.Applied.Status == model.ProjectRemoving && len(projects.MembersOf(v, name)) == 0
+	awaited := ""
+	if emptied && p.Applied.DeletesVolumes {
+		awaited = r.deleteVolumes(ctx, p)
+	}
+	revision := core.Projects.Row(v, name).Revision
+	update := func(v View, w *Writes) error {
+		switch row := core.Projects.Row(v, name); {
+		case row == nil || row.Revision != revision: // that change causes another pass
+			return nil
+		case !emptied:
+			return updateStatus(v, w, p)
+		case awaited != "":
+			return writeStatus(w, *p, model.ProjectRemoving, awaited)
+		}
+		return finishRemoval(v, w, *p)
+	}
+	if trial := new(Writes); update(v, trial) == nil && trial.Empty() {
+		return !emptied
+	}
+	r.core.CommitIfChanged(ctx, update)
+	return false
+}
+
+func writeStatus(w *Writes, p model.Project, status model.ProjectStatus, reason string) error {
+	reason = model.Printable(reason, model.MaxReasonBytes)
+	if status == p.Applied.Status && reason == p.Applied.StatusReason {
+		return nil
+	}
+	p.Applied = new(*p.Applied)
+	p.Applied.Status = status
+	p.Applied.StatusReason = reason
+	return core.Projects.Put(w, p.Name, &p, nil, cmp.Or(reason, "it is "+string(status)))
+}
+
+func updateStatus(v View, w *Writes, p *model.Project) error {
+	members := projects.InOrder(projects.MembersOf(v, p.Name))
+	if p.Applied.Status == model.ProjectRemoving {
+		if len(members) == 0 {
+			return nil
+		}
+		return writeStatus(w, *p, model.ProjectRemoving, describeApp(members[len(members)-1]))
+	}
+	status, reason := statusOf(v, members)
+	return cmp.Or(updateVersion(v, w, p), writeStatus(w, *p, status, reason))
+}
+
+func describeApp(a *model.App) string {
+	return strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", a.Name, a.Status, a.StatusReason), ": ")
+}
+
+// statusOf judges the apps of a project. They are in the order of their dependencies, so that a cause comes first.
+func statusOf(v View, members []*model.App) (model.ProjectStatus, string) {
+	first := func(statuses ...model.AppStatus) *model.App {
+		for _, a := range members {
+			if slices.Contains(statuses, a.Status) {
+				return a
+			}
+		}
+		return nil
+	}
+	if a := first(model.AppDeploying, model.AppStopping, model.AppRemoving); a != nil {
+		return model.ProjectDeploying, describeApp(a)
+	}
+	for _, a := range members {
+		if failed := v.UnresolvedFailure(a); failed != nil && a.Desired == model.WantRunning {
+			return model.ProjectFailed, fmt.Sprintf("release %d of %s has failed: %s",
+				failed.Number, a.Name, failed.StatusReason)
+		}
+	}
+	troubled, stopped := first(model.AppDegraded, model.AppPaused), first(model.AppStopped)
+	switch {
+	case len(members) == 0:
+		return model.ProjectStopped, "its apps were removed"
+	case troubled == nil && stopped == nil:
+		return model.ProjectRunning, ""
+	case troubled == nil && first(model.AppRunning) == nil:
+		return model.ProjectStopped, ""
+	}
+	return model.ProjectDegraded, describeApp(cmp.Or(troubled, stopped))
+}
+
+// updateVersion records which one-shots of the latest version have ended, and whether all of its apps have run.
+func updateVersion(v View, w *Writes, p *model.Project) error {
+	key := core.VersionKey(p.Name, p.Applied.Version)
+	before := core.ProjectVersions.Get(v, key)
+	version := *before
+	version.Apps = slices.Clone(before.Apps)
+	completed, reason := true, ""
+	for k, entry := range before.Apps {
+		a := v.App(entry.AppID)
+		if a == nil || a.Replicas == 0 || a.Desired != model.WantRunning && a.CurrentRelease == entry.Release {
+			continue
+		}
+		if a.Member.CompletedRelease == entry.Release && !entry.Ended {
+			version.Apps[k].Ended = true
+			reason = a.Name + " has completed"
+		}
+		completed = completed && a.CurrentRelease == entry.Release &&
+			(a.Status == model.AppRunning || a.Status == model.AppCompleted)
+	}
+	if completed && !before.Completed {
+		version.Completed = true
+		reason = "the rollouts of all its apps have completed"
+	}
+	if reason == "" {
+		return nil
+	}
+	return core.ProjectVersions.Put(w, key, &version, sealedOf(v, before), reason)
+}

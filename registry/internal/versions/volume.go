@@ -1,0 +1,127 @@
+package versions
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+func (c *change) checkExternalVolumes(v View) error {
+	for _, name := range c.ExternalVolumes {
+		if !volumes.Exists(v, name) {
+			err := model.Errorf(model.NotFound, "there is no external volume %s: run muster volume create %[1]s", name)
+			err.Field = "externalVolumes"
+			return err
+		}
+	}
+	return nil
+}
+
+// recordVolumes notes the volumes that the members will create, and adds those of pruned apps to the plan.
+func (c *change) recordVolumes(v View, applied *model.AppliedProject) {
+	var mounted []string
+	for _, m := range c.members {
+		mounted = append(mounted, projects.VolumesOf(v, c.app(v, m))...)
+	}
+	created := slices.Clone(applied.Volumes)
+	for _, name := range core.Sorted(mounted) {
+		if !volumes.Exists(v, name) && otherOwner(v, c.Name, name) == "" {
+			created = append(created, name)
+		}
+	}
+	applied.Volumes = slices.DeleteFunc(core.Sorted(created), func(name string) bool {
+		return slices.Contains(c.ExternalVolumes, name) || boundPath(applied, name) != ""
+	})
+	for _, name := range existingVolumes(v, c.removed) {
+		if !slices.Contains(mounted, name) {
+			c.plan.Volumes = append(c.plan.Volumes, model.LeftVolume{Name: name})
+		}
+	}
+}
+
+// boundPath returns the local path for which a volume stands, or "".
+func boundPath(applied *model.AppliedProject, volume string) string {
+	if k := slices.IndexFunc(applied.Binds, func(b model.Bind) bool { return b.Volume == volume }); k >= 0 {
+		return applied.Binds[k].Source
+	}
+	return ""
+}
+
+// existingVolumes returns those of the named volumes and of the apps' volumes that exist, sorted.
+func existingVolumes(v View, apps []*model.App, names ...string) []string {
+	names = slices.Clone(names)
+	for _, a := range apps {
+		names = append(names, projects.VolumesOf(v, a)...)
+	}
+	return slices.DeleteFunc(core.Sorted(names), func(name string) bool { return !volumes.Exists(v, name) })
+}
+
+// rememberedVolumes returns the volumes that a project has created, including those of its binds.
+func rememberedVolumes(applied *model.AppliedProject) []string {
+	names := slices.Clone(applied.Volumes)
+	for _, b := range applied.Binds {
+		if b.Volume != "" {
+			names = append(names, b.Volume)
+		}
+	}
+	return names
+}
+
+// whyKept returns why the removal of a project must not delete a volume, or "".
+func whyKept(v View, p *model.Project, name string) string {
+	if path := boundPath(p.Applied, name); path != "" {
+		return "it has the live copy of " + path
+	}
+	if !slices.Contains(p.Applied.Volumes, name) {
+		return "it is external, or the project has not created it"
+	}
+	if user := cmp.Or(otherUser(v, p.Name, name), otherOwner(v, p.Name, name)); user != "" {
+		return "it is shared with " + user
+	}
+	return ""
+}
+
+// otherUser returns an app or an instance that mounts a volume and was not applied with a project, or "".
+func otherUser(v View, project, name string) string {
+	for a := range v.Apps() {
+		own := a.Member != nil && strings.EqualFold(a.Project, project)
+		if !own && slices.Contains(projects.VolumesOf(v, a), name) {
+			return core.AppPath(a)
+		}
+	}
+	for _, n := range volumes.HoldingNodes(v, name) {
+		for i := range volumes.UsersOf(v, n.UID, name) {
+			if owner, app := core.OwnerOf(v, i); owner != project || app == "" {
+				return string(i.ID)
+			}
+		}
+	}
+	return ""
+}
+
+// deleteVolumes orders the deletion of a project's volumes. It returns what is left to wait for, or "".
+func (r *Area) deleteVolumes(ctx context.Context, p *model.Project) (awaited string) {
+	ctx = model.WithPrincipal(ctx, model.Principal{Name: core.SystemActor.Name})
+	for _, name := range p.Applied.Volumes {
+		v := r.core.View()
+		if whyKept(v, p, name) != "" {
+			continue
+		}
+		switch o, _, err := r.uses.Volumes.RemoveVolume(ctx, model.RemoveVolumeInput{Name: name}); {
+		case model.CodeOf(err) == model.NotFound:
+		case err != nil:
+			awaited = err.Error() + ". To keep it, run muster down without --volumes"
+		default:
+			if n := v.NodeByUID(o.NodeUID); n != nil && n.Status == model.Healthy { // others delete it when they return
+				awaited = cmp.Or(awaited, "the volume "+name+" is being deleted")
+			}
+		}
+	}
+	return awaited
+}

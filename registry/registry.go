@@ -22,6 +22,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/nodesync"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/traffic"
+	"github.com/muster-cloud/muster/registry/internal/versions"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -43,6 +44,7 @@ type Registry struct {
 	insight    *insight.Area
 	projects   *projects.Area
 	traffic    *traffic.Area
+	versions   *versions.Area
 }
 
 // connectAreas creates the areas. Each calls only areas that are created before it.
@@ -71,6 +73,12 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Fleet:      r.fleet,
 	})
 	r.backups = backups.New(c, r.heartbeats, r.fleet, r.apps, r.volumes)
+	r.versions = versions.New(c, versions.Areas{
+		Volumes: r.volumes,
+		Catalog: r.catalog,
+		Fleet:   r.fleet,
+		Apps:    r.apps,
+	})
 	r.nodesync = nodesync.New(c, nodesync.Areas{
 		Network:    r.network,
 		Volumes:    r.volumes,
@@ -93,6 +101,9 @@ func (r *Registry) Projects() *projects.Area { return r.projects }
 
 // Backups returns the area that backs up, recovers and moves projects.
 func (r *Registry) Backups() *backups.Area { return r.backups }
+
+// Versions returns the area that applies, rolls back and removes whole projects.
+func (r *Registry) Versions() *versions.Area { return r.versions }
 
 // Traffic returns the area with the directory of names and addresses.
 func (r *Registry) Traffic() *traffic.Area { return r.traffic }
@@ -154,7 +165,8 @@ func (r *Registry) newestAt(ctx context.Context, s *model.State) (time.Time, err
 // stores when nodes and keys were last seen.
 func (r *Registry) Run(ctx context.Context) error {
 	err := core.RunAll(ctx, r.core.Commits.Run, r.core.WriteRefusals, r.collectGarbage, r.heartbeats.Run, r.catalog.Run,
-		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.backups.Run, r.insight.Run, r.traffic.Run)
+		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.versions.Run,
+		r.backups.Run, r.insight.Run, r.traffic.Run)
 	flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 	r.core.FlushLastRefusals(flush)

@@ -77,6 +77,7 @@ func (d *Directory) qualify(asker *Member, name string) (n fullName, local bool)
 	last := rest[dot+1:]
 	isProject := last == n.project || last == DefaultProject || len(d.appsByProject[last]) > 0
 	switch {
+	case !inDomain && dot >= 0 && asker != nil && d.hasAlias(asker, fullName{n.project, rest}):
 	case !inDomain && dot >= 0:
 		return fullName{}, false
 	case inDomain && isProject && dot >= 0:
@@ -104,6 +105,12 @@ func (d *Directory) lookupIn(asker *Member, n fullName) Answer {
 		return Answer{Found: a != nil || len(named) > 0, App: a, Addresses: addresses(d.published(asker, n))}
 	}
 	return d.lookupReplica(asker, n)
+}
+
+// hasAlias reports whether an app or a service has exactly this name, which may have dots.
+func (d *Directory) hasAlias(asker *Member, n fullName) bool {
+	targets, _ := d.named(asker, n)
+	return len(targets) > 0 || d.visibleApp(asker, n) != nil
 }
 
 // lookupReplica resolves the forms 2.db and db-2.

@@ -175,6 +175,7 @@ func (w *Wait) late(err error, timeout time.Duration) error {
 // judge reports whether the wait is decided, with a *WaitError if it has missed its goal.
 func (w *Wait) judge(ctx context.Context, requested *client.App) (done bool, err error) {
 	o, name := w.App, output.AppPath(w.App)
+	settled := o.Status == model.AppRunning || o.Status == model.AppCompleted
 	switch {
 	case w.gone && requested.Desired == model.WantTerminated:
 		return true, nil
@@ -182,7 +183,7 @@ func (w *Wait) judge(ctx context.Context, requested *client.App) (done bool, err
 		return true, &exit.WaitError{Text: name + " was removed meanwhile"}
 	case o.Desired != requested.Desired:
 		return true, &exit.WaitError{Text: fmt.Sprintf("%s is %s because of a later request", name, o.Status)}
-	case w.release != nil && (o.TargetRelease != w.release.Number || o.Status == model.AppRunning):
+	case w.release != nil && (o.TargetRelease != w.release.Number || settled):
 		return w.judgeRelease(ctx)
 	case o.Status == model.AppDegraded && time.Since(w.began) < patienceFor(o.StatusReason):
 		return false, nil
@@ -200,7 +201,7 @@ func (w *Wait) judge(ctx context.Context, requested *client.App) (done bool, err
 		return true, &exit.WaitError{Text: name + " is FAILED: " + o.StatusReason}
 	}
 	paused := o.Status == model.AppPaused && w.pauses
-	return o.Status == model.AppRunning || o.Status == model.AppStopped || paused, nil
+	return settled || o.Status == model.AppStopped || paused, nil
 }
 
 // judgeRelease decides a wait for a release that runs, or that is no longer the target.

@@ -52,18 +52,8 @@ func mountsFile(release *model.Release, id string) bool {
 	return slices.ContainsFunc(release.Spec.Runtime.StoredMounts(), func(m model.FileMount) bool { return m.ID == id })
 }
 
-// allReleases yields every release to which an app can be rolled back.
-func allReleases(v View) iter.Seq[*model.Release] {
-	return func(yield func(*model.Release) bool) {
-		for a := range v.Apps() {
-			for _, release := range v.Releases(a.ID) {
-				if !yield(release) {
-					return
-				}
-			}
-		}
-	}
-}
+// allReleases yields every release to which an app or a project can be rolled back.
+func allReleases(v View) iter.Seq[*model.Release] { return v.AllReleases() }
 
 // describeMountedFiles describes the mounted files of all services and of some releases, by id.
 func describeMountedFiles(v View, releases iter.Seq[*model.Release]) map[string]string {

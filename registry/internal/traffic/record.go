@@ -112,6 +112,9 @@ func fallbackRelease(a *model.App) int {
 	if a == nil {
 		return 0
 	}
+	if a.Member != nil && !a.Member.Waits && a.Replicas == 1 && a.Rollout.Surge == 0 {
+		return a.TargetRelease // its predecessor ends first, and dependents may wait only for its start
+	}
 	return cmp.Or(a.CurrentRelease, a.TargetRelease)
 }
 

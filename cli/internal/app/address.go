@@ -3,11 +3,13 @@ package app
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/muster-cloud/muster/cli/internal/host"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
@@ -15,6 +17,18 @@ import (
 
 // shownAddresses is the number of addresses after which a deployment only counts the others.
 const shownAddresses = 6
+
+const noAddress = "none; --publish PORT makes it reachable"
+
+// printAddresses prints the links of an app's hosts, and its published ports.
+func printAddresses(w io.Writer, o outcome) {
+	for _, h := range o.Hosts {
+		_, _ = fmt.Fprintf(w, "address: %s\n", host.Describe(h))
+	}
+	if text := describeAddresses(o.Deployment, o.Addresses); text != "" && (text != noAddress || len(o.Hosts) == 0) {
+		_, _ = fmt.Fprintf(w, "address: %s\n", output.OneLine(text))
+	}
+}
 
 // readAddresses returns the published addresses of a deployment's replicas that get requests.
 func readAddresses(ctx context.Context, api *client.Client, d *client.Deployment) []string {
@@ -86,7 +100,7 @@ func describeAddresses(d *client.Deployment, addresses []string) string {
 	case len(ports) > 0:
 		return "assigned when a replica starts; see muster app show " + output.AppPath(d.App)
 	case spec.Port != 0:
-		return "none; --publish PORT makes it reachable"
+		return noAddress
 	}
 	return ""
 }

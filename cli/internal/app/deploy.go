@@ -22,9 +22,9 @@ import (
 const appDeployLong = `Create an app, or update it without an outage. An app is a number of equal replicas,
 each a service in an instance of its own. APP is NAME, or PROJECT/NAME.
 
-What is not given stays as it was. --env and --remove-env change single variables. Other
-flags that may be repeated replace the earlier list. --reset returns a setting to its
-default.
+What is not given stays as it was. --env and --remove-env change single variables, and
+--host and --remove-host single hosts. Other flags that may be repeated replace the
+earlier list. --reset returns a setting to its default.
 
 A change of what replicas run is a new release. Its rollout starts a new replica, waits
 until that has been healthy for --stable-for, sends it requests, and then drains and
@@ -34,12 +34,17 @@ An app with a port gets a TCP check, unless its image has a check, and an entry 
 discovery feed with its name as service and its project as cluster. --check and
 --register replace these, with the keys that muster service deploy --help lists, or none.
 
+--host gives the app a name with a certificate. Its keys are port, protocol (http, h2c or
+https), strip-path, redirect-to, allow-http, allow-from (a network; may be repeated) and
+logins (a file with lines USER:PASSWORD). none ends a redirect or a restriction.
+
 --file reads the whole specification from YAML, with the field names of DeployAppInput in
 the GraphQL schema; cpus, memory, disk and upload are written as for the flags. What the
 file lacks returns to its default, also replicas and variables. Flags override the file.`
 
 const appDeployExamples = `  muster deploy web --image acme/web:1.4 --replicas 3 --port 8080 --memory 256M --wait
   muster deploy web --image acme/web:1.5 --before-deploy './manage migrate' --wait
+  muster deploy web --host shop.example --host www.shop.example,redirect-to=shop.example
   muster deploy web --env MODE=live --remove-env DEBUG --plan
   muster deploy shop/api --upload ./build -p 80:8080 -p 443:8443 -- ./api
   muster deploy proxy --image nginx --mount-file ./nginx.conf:/etc/nginx/nginx.conf

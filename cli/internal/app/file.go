@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 
+	"github.com/muster-cloud/muster/cli/internal/host"
 	"github.com/muster-cloud/muster/cli/internal/spec"
 	"github.com/muster-cloud/muster/cli/internal/yamlfile"
 	"github.com/muster-cloud/muster/model"
@@ -21,6 +22,7 @@ func readAppFile(
 		Env      model.Map           `json:"env"`
 		Upload   string              `json:"upload"`
 		Ports    []model.PortMapping `json:"ports"`
+		Hosts    []model.HostInput   `json:"hosts"`
 		model.AppSettings
 		model.RolloutSettings
 		model.BackupSettings
@@ -29,6 +31,11 @@ func readAppFile(
 	}
 	rules := spec.InputFileRules()
 	addSizeRules(rules)
+	rules["hosts.protocol"] = yamlfile.Enum(host.Protocols()...)
+	rules["hosts"] = yamlfile.Field{
+		Example: "shop.example",
+		Parse:   func(text string) (any, error) { return model.HostInput{Host: text}, nil },
+	}
 	maps.Copy(rules, map[string]yamlfile.Field{
 		"project": {Example: model.DefaultProject}, "replicas": {Example: "3"}, "deadline": {Example: "5m"},
 		"backupEvery": {Example: "1h"}, "verifyEvery": {Example: "24h"}, "backupPause": {Example: "30s"},
@@ -57,6 +64,6 @@ func readAppFile(
 	return model.DeployAppInput{
 		Name: content.Name, Project: content.Project, Replicas: content.Replicas, Env: content.Env,
 		AppSettings: *s, RolloutSettings: content.RolloutSettings, BackupSettings: content.BackupSettings,
-		Replace: true,
+		Hosts: content.Hosts, Replace: true,
 	}, content.Upload, file, nil
 }

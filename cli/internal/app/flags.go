@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
+	"github.com/muster-cloud/muster/cli/internal/host"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/spec"
@@ -26,6 +27,7 @@ type appFlags struct {
 	replicas, surge, unavailable int
 	deadline                     time.Duration
 	beforeDeploy                 string
+	hosts, removeHosts           []string
 	removeEnv, reset             []string
 	temporary, acknowledge       []string
 	size                         sizeFlags
@@ -83,6 +85,9 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 		"`PATH` of an image's VOLUME whose files may end with each replica, or none; may be repeated; "+
 			"default for a new app: /tmp")
 	f.StringSliceVar(&d.acknowledge, "acknowledge", nil, "`CODE` of a warning to omit; may be repeated")
+	f.StringArrayVar(&d.hosts, "host", nil,
+		"serve HTTPS for `NAME[/PATH][,KEY=VALUE,…]`; adds or changes this host; may be repeated")
+	f.StringSliceVar(&d.removeHosts, "remove-host", nil, "`NAME[/PATH]` of a host to remove; may be repeated")
 	d.size.declare(f)
 	d.backup.declare(f)
 	f.StringSliceVar(&d.removeEnv, "remove-env", nil, "`NAME` of a variable to remove; may be repeated")
@@ -113,6 +118,9 @@ func (d *appFlags) input(
 		in.Command = command
 	}
 	if err := cmp.Or(d.files(&in, upload), d.instance(&in), d.exposure(&in), d.rollout(&in)); err != nil {
+		return in, err
+	}
+	if err := d.applyHosts(&in); err != nil {
 		return in, err
 	}
 	env, err := s.Env.Load(cli.Std)
@@ -204,6 +212,20 @@ func (d *appFlags) exposure(in *model.DeployAppInput) (err error) {
 	}
 	in.RegisterWhenStable, err = readList(s.Entries, in.RegisterWhenStable, spec.ParseRegistration)
 	return err
+}
+
+// applyHosts applies the flags for hosts to those of the file.
+func (d *appFlags) applyHosts(in *model.DeployAppInput) (err error) {
+	in.RemoveHosts = d.removeHosts
+	for _, text := range d.removeHosts {
+		in.Hosts = slices.DeleteFunc(in.Hosts, func(h model.HostInput) bool { return host.Same(h.Host, text) })
+	}
+	for _, text := range d.hosts {
+		if in.Hosts, err = host.Merge(in.Hosts, text); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // readList parses the values of a repeated flag. It returns inFile without any, and an empty list for none.

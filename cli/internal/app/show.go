@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
+	"github.com/muster-cloud/muster/cli/internal/host"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/service"
@@ -84,6 +85,8 @@ type appDetails struct {
 	Releases []*client.Release  `json:"releases"`
 	Services []*client.Service  `json:"services"`
 	Backups  *client.AppBackups `json:"backups"`
+	Hosts    []model.Host       `json:"hosts,omitempty"`
+	Requests model.RequestStats `json:"requests,omitzero"`
 }
 
 func readApp(ctx context.Context, api *client.Client, id model.AppID) (d appDetails, err error) {
@@ -94,6 +97,9 @@ func readApp(ctx context.Context, api *client.Client, id model.AppID) (d appDeta
 		return d, err
 	}
 	if d.Backups, err = api.AppBackups(ctx, d.App.ID); err != nil {
+		return d, err
+	}
+	if d.Hosts, d.Requests, err = api.AppTraffic(ctx, d.App.ID); err != nil {
 		return d, err
 	}
 	d.Services, err = api.AppServices(ctx, d.App.ID)
@@ -136,6 +142,9 @@ func printApp(cli *kit.CLI, w io.Writer, d appDetails) {
 		"rollout", fmt.Sprintf("surge %d, unavailable %d, deadline %s",
 			o.Rollout.Surge, o.Rollout.Unavailable, output.FormatDuration(o.Rollout.Deadline)),
 	}
+	if len(d.Hosts) > 0 {
+		shown = append(shown, "requests", host.FormatRequests(d.Requests))
+	}
 	if r := shownRelease(o, d.Releases); r != nil {
 		shown = append(shown, releaseFields(r)...)
 	}
@@ -148,6 +157,10 @@ func printApp(cli *kit.CLI, w io.Writer, d appDetails) {
 			"before backup", output.QuoteCommand(p.Before), "after backup", output.QuoteCommand(p.After))
 	}
 	output.PrintFields(w, cli.Painter(), append(shown, "created", o.CreatedAt.Format(time.RFC3339))...)
+	if len(d.Hosts) > 0 {
+		_, _ = fmt.Fprintln(w)
+		host.PrintHosts(cli, w, d.Hosts)
+	}
 	if len(d.Services) > 0 {
 		_, _ = fmt.Fprintln(w)
 		printReplicas(cli, w, d.Services)

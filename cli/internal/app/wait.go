@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/host"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/volume"
@@ -40,8 +41,9 @@ func declareAppWait(f *pflag.FlagSet, w *kit.WaitFlags) {
 // outcome is the result that a deployment prints.
 type outcome struct {
 	*client.Deployment
-	Unchanged bool     `json:"unchanged,omitempty"`
-	Addresses []string `json:"addresses"`
+	Unchanged bool         `json:"unchanged,omitempty"`
+	Addresses []string     `json:"addresses"`
+	Hosts     []model.Host `json:"hosts,omitempty"`
 }
 
 // finishDeployment is finishOutcome for a rollback or a restart.
@@ -74,8 +76,13 @@ func finishOutcome(ctx context.Context, cli *kit.CLI, api *client.Client, o outc
 		}
 	}
 	o.Addresses = readAddresses(ctx, api, d)
-	if text := describeAddresses(d, o.Addresses); text != "" && failure == nil && cli.Format == output.AsTable {
-		_, _ = fmt.Fprintf(cli.Std.Err, "address: %s\n", output.OneLine(text))
+	if w.Wanted && failure == nil {
+		o.Hosts = host.Await(ctx, api, d.App.ID)
+	} else {
+		o.Hosts, _ = api.AppHosts(ctx, d.App.ID) // the deployment was accepted in any case
+	}
+	if failure == nil && cli.Format == output.AsTable {
+		printAddresses(cli.Std.Err, o)
 	}
 	return errors.Join(failure, cli.PrintResult(o, func(out io.Writer) { printApps(cli, out, []*client.App{d.App}) }))
 }

@@ -73,6 +73,7 @@ func recoveryFlags(f *pflag.FlagSet, o *server.Options) {
 // serverFlags declares the server settings that `server` and `dev` share.
 func serverFlags(f *pflag.FlagSet, o *server.Options) {
 	feedFlags(f, &o.Feed)
+	acmeFlags(f, &o.ACME)
 	f.BoolVar(&o.Keyless, "keyless", false,
 		"require no access key; every program on this machine gets full access; loopback only")
 	f.BoolVar(&o.Insecure, "insecure", false,

@@ -17,7 +17,7 @@ import (
 type lineFlags struct {
 	since, until, stream, grep string
 	release                    int
-	timestamps                 bool
+	timestamps, access         bool
 }
 
 func (l *lineFlags) declare(f *pflag.FlagSet) {
@@ -26,13 +26,14 @@ func (l *lineFlags) declare(f *pflag.FlagSet) {
 	f.IntVar(&l.release, "release", 0, "print only lines of the release with this `NUMBER`")
 	f.StringVar(&l.stream, "stream", "", "print only lines of this `STREAM`: stdout or stderr")
 	f.StringVar(&l.grep, "grep", "", "print only lines that match this regular `EXPRESSION`; (?i) in it ignores case")
+	f.BoolVar(&l.access, "access", false, "print the requests to the hosts of an app instead of its output")
 	f.BoolVarP(&l.timestamps, "timestamps", "t", false, "print the time of each line, in UTC")
 }
 
 func (l *lineFlags) filter(now time.Time) (model.LogFilter, error) {
 	since, badSince := parseLogTime("--since", l.since, now)
 	until, badUntil := parseLogTime("--until", l.until, now)
-	f := model.LogFilter{Since: since, Until: until, Release: l.release, Grep: l.grep}
+	f := model.LogFilter{Since: since, Until: until, Release: l.release, Grep: l.grep, Access: l.access}
 	if stream, ok := flagvalue.MatchWord(l.stream, []model.LogStream{model.Stdout, model.Stderr}); ok {
 		f.Stream = &stream
 	} else if l.stream != "" {

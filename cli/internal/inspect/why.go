@@ -22,13 +22,16 @@ changes. For objects that no longer exist, it shows what the change log still co
 Without an argument, it lists the problems of the cluster, worst first, as the console does.
 
 With --to, it follows a TCP connection within the cluster through name, filter, route and
-listener to the first broken link. It connects from inside the instance, and sends no data.`
+listener to the first broken link. It connects from inside the instance, and sends no data.
+
+With a URL, it follows a request through DNS, certificate, ingress, route, replica and check.`
 
 const whyExamples = `  muster why
   muster why bakery
   muster why i-7
   muster why web-1
-  muster why shop/web --to db:5432`
+  muster why shop/web --to db:5432
+  muster why https://shop.example`
 
 // whyChanges is the number of changes to show.
 const whyChanges = 8
@@ -70,6 +73,9 @@ func WhyCommand(cli *kit.CLI) *cobra.Command {
 			return kit.ExactArgs(1, "the id or name of an instance, a service, a node or an app")(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) > 0 && strings.Contains(args[0], "://") && !c.Flags().Changed("to") {
+				return printReachOfURL(c, cli, args[0])
+			}
 			id := ""
 			if len(args) > 0 {
 				if id = args[0]; model.CheckID("id", id) != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // printReach examines a connection and prints its links.
@@ -18,11 +19,28 @@ func printReach(c *cobra.Command, cli *kit.CLI, api *client.Client, from, to str
 	if err != nil {
 		return err
 	}
+	return printLinks(cli, reach, len(model.LinkListener))
+}
+
+// printReachOfURL examines the way of a request and prints its links.
+func printReachOfURL(c *cobra.Command, cli *kit.CLI, url string) error {
+	api, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	reach, err := api.ReachURL(c.Context(), url)
+	if err != nil {
+		return err
+	}
+	return printLinks(cli, reach, len(model.LinkCertificate))
+}
+
+func printLinks(cli *kit.CLI, reach *model.Reach, width int) error {
 	return cli.PrintResult(reach, func(w io.Writer) {
 		_, _ = fmt.Fprintln(w, output.OneLine(reach.Summary))
 		for _, link := range reach.Links {
 			kind := strings.ToLower(string(link.Kind))
-			_, _ = fmt.Fprintf(w, "  %-8s  %-7s  %s\n", kind, link.Status, output.OneLine(link.Text))
+			_, _ = fmt.Fprintf(w, "  %-*s  %-7s  %s\n", width, kind, link.Status, output.OneLine(link.Text))
 			if link.Advice != "" {
 				_, _ = fmt.Fprintln(w, "  do: "+output.OneLine(link.Advice))
 			}

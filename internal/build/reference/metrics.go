@@ -22,6 +22,10 @@ var declarations = map[string]metric{
 	"byStatus": {kind: "gauge", label: "status"},
 	"bySource": {kind: "counter", label: "source"},
 	"byApp":    {kind: "gauge", label: "project, app"},
+	"byHost":   {kind: "gauge", label: "host"},
+
+	"countByCode":    {kind: "counter", label: "project, app, code"},
+	"histogramByApp": {kind: "histogram", label: "project, app"},
 }
 
 // metricReference returns a Markdown table of the metrics that the Go files in a directory declare.

@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/network"
 )
 
@@ -20,6 +21,7 @@ type publisher struct {
 	*Area
 	queue    controller.Queue[model.InstanceID]
 	fallback map[model.AppID]int  // the fallbackRelease with which the replicas of each app were evaluated
+	hosted   map[model.AppID]bool // the apps with hosts
 	blocks   map[netip.Prefix]int // the number of apps in each block; at the zero prefix, of those without an address
 }
 
@@ -52,6 +54,7 @@ func (p *publisher) affectsAll(c *model.Change) bool {
 func (p *publisher) evaluateAll(v View) *directory.Update {
 	p.fallback = map[model.AppID]int{}
 	p.blocks = map[netip.Prefix]int{}
+	p.hosted = hosts.HostedApps(v)
 	u := &directory.Update{Complete: true}
 	for a := range v.Apps() {
 		p.addApp(v, u, a)
@@ -67,6 +70,7 @@ func (p *publisher) evaluateAll(v View) *directory.Update {
 
 func (p *publisher) addApp(v View, u *directory.Update, a *model.App) {
 	record := p.appRecord(v, a)
+	record.Hosted = p.hosted[a.ID]
 	u.Apps = append(u.Apps, record)
 	p.fallback[a.ID] = fallbackRelease(a)
 	p.blocks[network.BlockOf(record.Address)]++
@@ -80,6 +84,11 @@ func (p *publisher) evaluateChanges(v View, changes []*model.Change) *directory.
 			apps[c.App.ID] = true
 		}
 		p.addAffected(v, c, instances)
+	}
+	if slices.ContainsFunc(changes, func(c *model.Change) bool { return c.Kind == model.KindHost }) {
+		maps.Copy(apps, p.hosted)
+		p.hosted = hosts.HostedApps(v)
+		maps.Copy(apps, p.hosted)
 	}
 	u := &directory.Update{}
 	for id := range apps {

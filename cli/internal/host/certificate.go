@@ -1,0 +1,111 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/textfile"
+	"github.com/muster-cloud/muster/model"
+)
+
+const addLong = `Store a certificate of your own, which may be a wildcard. Each host that it covers uses it
+instead of an ordered one. The first file has the certificate and then its intermediates,
+the second its private key, both as PEM. To renew it, add the new one.`
+
+const rootLong = `Print the root certificate of the internal authority, which issues the certificates of
+names that end in .localhost or .internal. It is valid for no other name.`
+
+// CertCommand returns `muster cert`.
+func CertCommand(cli *kit.CLI) *cobra.Command {
+	return kit.NewGroup("cert", "Certificates of hosts",
+		&cobra.Command{
+			Use:   "list",
+			Short: "List the certificates of hosts",
+			Args:  kit.ExactArgs(0, "no arguments"),
+			RunE:  printQuery(cli, (*client.Client).HostCertificates, printCertificates),
+		},
+		addCommand(cli),
+		verbCommand(cli, "renew", "Order a certificate now, with a new key", "is being ordered; see muster cert list",
+			(*client.Client).RenewHostCertificate),
+		verbCommand(cli, "remove", "Delete a certificate; hosts that used it get another one", "was removed",
+			(*client.Client).RemoveHostCertificate),
+		&cobra.Command{
+			Use:     "root",
+			Short:   "Print the root certificate for .localhost and .internal names",
+			Long:    rootLong,
+			Example: "  muster cert root > muster.crt",
+			Args:    kit.ExactArgs(0, "no arguments"),
+			RunE:    printQuery(cli, readRoot, func(_ *kit.CLI, w io.Writer, root string) { _, _ = fmt.Fprint(w, root) }),
+		})
+}
+
+func readRoot(api *client.Client, ctx context.Context) (string, error) {
+	ingress, err := api.Ingress(ctx)
+	if err != nil {
+		return "", err
+	}
+	if ingress.InternalRoot == "" {
+		return "", model.Errorf(model.NotFound,
+			"there is no internal authority yet: give an app a host that ends in .localhost or .internal")
+	}
+	return ingress.InternalRoot, nil
+}
+
+func printCertificates(cli *kit.CLI, w io.Writer, all []*model.HostCertificate) {
+	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 3, 4}}
+	t.AddRow("NAMES", "SOURCE", "ISSUER", "EXPIRES", "RENEWAL", "PROBLEM")
+	for _, c := range all {
+		t.AddRow(strings.Join(c.Names, ","), string(c.Source), c.Issuer, output.FormatOptionalTime(c.NotAfter),
+			output.FormatOptionalTime(cmp.Or(c.RetryAt, c.RenewAt)), c.Problem)
+	}
+	t.Print(w)
+}
+
+func addCommand(cli *kit.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use:     "add FILE FILE",
+		Short:   "Store a certificate of your own",
+		Long:    addLong,
+		Example: "  muster cert add fullchain.pem privkey.pem",
+		Args:    kit.ExactArgs(2, "the files of a certificate and of its key"),
+		RunE: func(c *cobra.Command, args []string) error {
+			chain, noChain := textfile.Read(args[0], maxFileBytes)
+			key, noKey := textfile.Read(args[1], maxFileBytes)
+			if err := cmp.Or(noChain, noKey); err != nil {
+				return exit.UsageError("%w", err)
+			}
+			add := func(api *client.Client, ctx context.Context) ([]*model.HostCertificate, error) {
+				added, err := api.AddHostCertificate(ctx, string(chain), string(key))
+				return []*model.HostCertificate{added}, err
+			}
+			return printQuery(cli, add, printCertificates)(c, args)
+		},
+	}
+}
+
+type certificateCall func(api *client.Client, ctx context.Context, name string) (*model.HostCertificate, error)
+
+func verbCommand(cli *kit.CLI, verb, short, outcome string, call certificateCall) *cobra.Command {
+	return &cobra.Command{
+		Use:   verb + " NAME",
+		Short: short,
+		Args:  kit.ExactArgs(1, "the first name of a certificate"),
+		RunE: func(c *cobra.Command, args []string) error {
+			named := func(api *client.Client, ctx context.Context) (*model.HostCertificate, error) {
+				return call(api, ctx, args[0])
+			}
+			return printQuery(cli, named, func(_ *kit.CLI, w io.Writer, changed *model.HostCertificate) {
+				_, _ = fmt.Fprintln(w, "the certificate", output.OneLine(changed.Name), outcome)
+			})(c, args)
+		},
+	}
+}

@@ -1,0 +1,118 @@
+package host
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/flagvalue"
+	"github.com/muster-cloud/muster/internal/routing"
+	"github.com/muster-cloud/muster/internal/textfile"
+	"github.com/muster-cloud/muster/internal/units"
+	"github.com/muster-cloud/muster/model"
+)
+
+const maxFileBytes = 48 << 10
+
+// Protocols returns what the ingress can speak to replicas.
+func Protocols() []model.HostProtocol {
+	return []model.HostProtocol{model.HostHTTP, model.HostH2C, model.HostHTTPS}
+}
+
+// Parse reads a value of --host: NAME[/PATH][,KEY=VALUE]….
+func Parse(text string) (model.HostInput, error) {
+	parsed, err := Merge(nil, text)
+	if err != nil {
+		return model.HostInput{}, err
+	}
+	return parsed[0], nil
+}
+
+// Merge applies a value of --host to the same host in a list, or appends it.
+func Merge(hosts []model.HostInput, text string) ([]model.HostInput, error) {
+	address, settings, _ := strings.Cut(text, ",")
+	name, path, err := routing.ParseHost(address)
+	if err != nil {
+		return nil, exit.UsageError("--host: %w", err)
+	}
+	for k := range hosts {
+		if Same(hosts[k].Host, address) {
+			return hosts, parseSettings(&hosts[k], settings)
+		}
+	}
+	h := model.HostInput{Host: name + path}
+	err = parseSettings(&h, settings)
+	return append(hosts, h), err
+}
+
+// Same reports whether two texts are spellings of one NAME[/PATH].
+func Same(a, b string) bool {
+	name, path, err := routing.ParseHost(a)
+	otherName, otherPath, _ := routing.ParseHost(b)
+	return err == nil && name == otherName && path == otherPath
+}
+
+func parseSettings(h *model.HostInput, text string) error {
+	if text == "" {
+		return nil
+	}
+	protocol := func(to *model.HostProtocol) func(string) error { return flagvalue.WordKey(to, Protocols()...) }
+	var networks []string
+	addNetwork := func(key, value string) bool { // this key may be repeated
+		if units.Fold(key) != units.Fold("allow-from") {
+			return false
+		}
+		networks = append(networks, value)
+		h.AllowFrom = listOrNone(networks)
+		return true
+	}
+	err := flagvalue.ParseKeyValues("--host "+h.Host, text, []flagvalue.Key{
+		{Name: "port", Set: optional(&h.Port, flagvalue.NumberKey)},
+		{Name: "protocol", Set: optional(&h.Protocol, protocol)},
+		{Name: "strip-path", Set: optional(&h.StripPath, flagvalue.SwitchKey)},
+		{Name: "redirect-to", Set: optional(&h.RedirectTo, flagvalue.TextKey)},
+		{Name: "allow-http", Set: optional(&h.AllowHTTP, flagvalue.SwitchKey)},
+		{Name: "allow-from", Set: func(string) error { return errors.New("give an IP address, a network or none") }},
+		{Name: "logins", Set: func(file string) error { return readLogins(h, file) }},
+	}, addNetwork)
+	if h.RedirectTo != nil && strings.EqualFold(*h.RedirectTo, "none") {
+		h.RedirectTo = new("")
+	}
+	return err
+}
+
+func optional[T any](field **T, parser func(*T) func(string) error) func(string) error {
+	return func(value string) error {
+		*field = new(T)
+		return parser(*field)(value)
+	}
+}
+
+func listOrNone(values []string) []string {
+	if len(values) == 1 && strings.EqualFold(values[0], "none") {
+		return []string{}
+	}
+	return values
+}
+
+// readLogins refuses a file without logins, which would open the host to everyone.
+func readLogins(h *model.HostInput, file string) error {
+	const form = "give a file with a line USER:PASSWORD for each user, or none"
+	h.Logins = []string{}
+	if strings.EqualFold(file, "none") {
+		return nil
+	}
+	if file == flagvalue.BareValue || strings.Contains(file, ":") {
+		return errors.New(form)
+	}
+	text, err := textfile.Read(file, maxFileBytes)
+	for line := range strings.Lines(string(text)) {
+		if line = strings.TrimRight(line, "\r\n"); line != "" && line[0] != '#' {
+			h.Logins = append(h.Logins, line)
+		}
+	}
+	if err == nil && len(h.Logins) == 0 {
+		return errors.New("the file is empty; " + form)
+	}
+	return err
+}

@@ -1,0 +1,74 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+// patience limits the wait for a certificate. The server continues afterwards.
+const patience = 90 * time.Second
+
+// Await returns the hosts of an app when none is PENDING, or else as they were last seen.
+func Await(ctx context.Context, api *client.Client, app model.AppID) (hosts []model.Host) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for {
+		seen, err := api.AppHosts(ctx, app)
+		if err != nil {
+			return hosts
+		}
+		hosts = seen
+		if !slices.ContainsFunc(hosts, func(h model.Host) bool { return h.Status == model.HostPending }) {
+			return hosts
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
+}
+
+// Describe returns the link of a host, with the reason if it does not work yet.
+func Describe(h model.Host) string {
+	switch h.Status {
+	case model.HostReady:
+		return h.URL
+	case model.HostPending:
+		return fmt.Sprintf("%s (%s)", h.URL, output.OneLine(h.StatusReason))
+	}
+	return fmt.Sprintf("%s (%s; see muster why %[1]s)", h.URL, output.OneLine(h.StatusReason))
+}
+
+// formatSettings returns the settings that differ from their defaults.
+func formatSettings(h model.Host) string {
+	var parts []string
+	add := func(applies bool, text string) {
+		if applies {
+			parts = append(parts, text)
+		}
+	}
+	add(h.Port != 0, fmt.Sprint("port=", h.Port))
+	add(h.Protocol != model.HostHTTP, "protocol="+strings.ToLower(string(h.Protocol)))
+	add(h.StripPath, "strip-path")
+	add(h.RedirectTo != "", "redirect-to="+h.RedirectTo)
+	add(h.AllowHTTP, "allow-http")
+	add(len(h.AllowFrom) > 0, "allow-from="+strings.Join(h.AllowFrom, " "))
+	add(len(h.Users) > 0, "logins="+strings.Join(h.Users, " "))
+	return strings.Join(parts, ",")
+}
+
+// FormatRequests returns the recent requests of an app as one line.
+func FormatRequests(s model.RequestStats) string {
+	if s.Count == 0 {
+		return "none in 5m"
+	}
+	return fmt.Sprintf("%d in 5m, %d with 4xx, %d with 5xx; median %.1f ms, 99%% within %.1f ms",
+		s.Count, s.ClientErrors, s.ServerErrors, s.MedianMs, s.P99Ms)
+}

@@ -1,0 +1,111 @@
+package graph
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+type hostChangeResolver struct{ *Resolver }
+
+// HostChange returns the resolvers of a change's host and certificate.
+func (r *Resolver) HostChange() generated.HostChangeResolver { return &hostChangeResolver{r} }
+
+func (r *hostChangeResolver) Host(_ context.Context, e *model.Event) (*model.Host, error) {
+	return r.registry.Hosts().ChangedHost(e.Change), nil
+}
+
+func (r *hostChangeResolver) Certificate(_ context.Context, e *model.Event) (*model.HostCertificate, error) {
+	return r.registry.Hosts().ChangedCertificate(e.Change), nil
+}
+
+func (r *appResolver) Hosts(ctx context.Context, a *model.App) ([]*model.Host, error) {
+	return r.registry.Hosts().OfApp(ctx, a.ID), nil
+}
+
+func (r *appResolver) Requests(_ context.Context, a *model.App) (*model.RequestStats, error) {
+	return r.registry.Hosts().Requests(a.ID), nil
+}
+
+func (r *queryResolver) Hosts(ctx context.Context, first *int, after *string) (*model.HostConnection, error) {
+	return r.registry.Hosts().List(ctx, model.PageInput{First: first, After: after})
+}
+
+func (r *queryResolver) HostCertificates(
+	ctx context.Context, first *int, after *string,
+) (*model.HostCertificateConnection, error) {
+	return r.registry.Hosts().Certificates(ctx, model.PageInput{First: first, After: after})
+}
+
+func (r *queryResolver) Ingress(ctx context.Context) (*model.Ingress, error) {
+	return r.registry.Hosts().Ingress(ctx)
+}
+
+func (r *queryResolver) ReachURL(ctx context.Context, url string) (*model.Reach, error) {
+	return r.registry.Hosts().Reach(ctx, url)
+}
+
+func (r *mutationResolver) AddHostCertificate(
+	ctx context.Context, input generated.AddHostCertificateInput,
+) (*generated.AddHostCertificatePayload, error) {
+	c, revision, err := r.registry.Hosts().AddCertificate(ctx, input.Chain, input.Key)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.AddHostCertificatePayload{Certificate: c, Revision: revision}, nil
+}
+
+func (r *mutationResolver) RemoveHostCertificate(
+	ctx context.Context, input generated.RemoveHostCertificateInput,
+) (*generated.RemoveHostCertificatePayload, error) {
+	c, revision, err := r.registry.Hosts().RemoveCertificate(ctx, input.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RemoveHostCertificatePayload{Certificate: c, Revision: revision}, nil
+}
+
+func (r *mutationResolver) RenewHostCertificate(
+	ctx context.Context, input generated.RenewHostCertificateInput,
+) (*generated.RenewHostCertificatePayload, error) {
+	c, revision, err := r.registry.Hosts().RenewCertificate(ctx, input.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RenewHostCertificatePayload{Certificate: c, Revision: revision}, nil
+}
+
+func (r *mutationResolver) SetConsoleHost(
+	ctx context.Context, input generated.SetConsoleHostInput,
+) (*generated.SetConsoleHostPayload, error) {
+	h, revision, err := r.registry.Hosts().SetConsole(ctx, input.Name, input.AllowFrom)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.SetConsoleHostPayload{Host: h, Revision: revision}, nil
+}
+
+func (r *mutationResolver) ReportIngress(
+	ctx context.Context, input model.ReportIngressInput,
+) (*generated.ReportIngressPayload, error) {
+	revision, err := r.registry.Hosts().Report(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.ReportIngressPayload{Revision: revision}, nil
+}
+
+func (r *subscriptionResolver) HostChanges(ctx context.Context, _ *model.Cursor, _ *bool) (<-chan *model.Event, error) {
+	return r.registry.Hosts().Watch(ctx, watch.Request{})
+}
+
+func (r *subscriptionResolver) Routes(
+	ctx context.Context, uid string, incarnation int64,
+) (<-chan *model.DirectoryPart, error) {
+	return transport.Produce(ctx, func(ctx context.Context, yield func(*model.DirectoryPart) error) error {
+		return r.registry.Hosts().ServeNode(ctx, model.NodeUID(uid), incarnation, yield)
+	}), nil
+}

@@ -1,0 +1,58 @@
+package routing
+
+import (
+	"fmt"
+	"net/netip"
+	"path"
+	"regexp"
+	"strings"
+
+	"golang.org/x/net/idna"
+)
+
+var pathPattern = regexp.MustCompile(`^[A-Za-z0-9/._~@+-]{0,255}$`)
+
+// ParseName returns a host name in ASCII and lower case. It accepts internationalised names, and a wildcard.
+func ParseName(text string) (string, error) {
+	if _, err := netip.ParseAddr(strings.Trim(text, "[]")); err == nil {
+		return "", fmt.Errorf("%.80q is an IP address; use a name, or publish a port", text)
+	}
+	if strings.Contains(text, ":") {
+		return "", fmt.Errorf("%.80q has a port; give only the name, and the port of the replicas separately", text)
+	}
+	bare, wildcard := strings.CutPrefix(strings.TrimSuffix(text, "."), "*.")
+	name, err := idna.New(idna.MapForLookup(), idna.BidiRule(), idna.VerifyDNSLength(true)).ToASCII(bare)
+	last := name[strings.LastIndex(name, ".")+1:]
+	switch {
+	case err != nil || strings.Trim(last, "0123456789") == "":
+		return "", fmt.Errorf("%.80q is not a host name; use letters, digits and hyphens, as in shop.example", text)
+	case last == name && wildcard:
+		return "", fmt.Errorf("%.80q is too wide; browsers accept only wildcards such as *.shop.%s", text, name)
+	case last == name && name != "localhost":
+		return "", fmt.Errorf("%.80q has no domain; use a full name, such as %s.localhost", text, name)
+	case wildcard:
+		return "*." + name, nil
+	}
+	return name, nil
+}
+
+// ParseHost splits NAME[/PATH] into the values of Site.Name and Route.Path. It ignores https:// before them.
+func ParseHost(text string) (name, prefix string, err error) {
+	name, prefix, _ = strings.Cut(strings.TrimPrefix(text, "https://"), "/")
+	if strings.HasSuffix(name, ":") {
+		return "", "", fmt.Errorf("%.80q has a scheme; write NAME[/PATH], as in shop.example/api", text)
+	}
+	if name, err = ParseName(name); err != nil || prefix == "" {
+		return name, "", err
+	}
+	prefix = "/" + strings.TrimSuffix(prefix, "/")
+	if !pathPattern.MatchString(prefix) || path.Clean(prefix) != prefix || prefix == "/" {
+		return "", "", fmt.Errorf("%.80q has no valid path; use a prefix such as /api, without a pattern", text)
+	}
+	return name, prefix, nil
+}
+
+// IsInternal reports whether the internal authority issues the certificate of a name.
+func IsInternal(name string) bool {
+	return name == "localhost" || strings.HasSuffix(name, ".localhost") || strings.HasSuffix(name, ".internal")
+}

@@ -1,0 +1,164 @@
+package hosts
+
+import (
+	"cmp"
+	"crypto/x509"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/hostcert"
+	"github.com/muster-cloud/muster/internal/routing"
+	"github.com/muster-cloud/muster/model"
+)
+
+// ordersPerHour is the limit for one name. Let's Encrypt allows five failures.
+const ordersPerHour = 4
+
+// certificate is the stored form of a certificate, with the back-off of its orders.
+type certificate struct {
+	model.HostCertificate
+	NotBefore time.Time `json:"notBefore,omitzero"`
+	Directory string    `json:"directory,omitempty"` // of the authority that has issued it
+
+	// Orders has the times of the last orders. Each is stored before it is placed, and is one of Failures until it
+	// succeeds, so that a server that crashes or takes over keeps to the limits.
+	Orders       []time.Time `json:"orders,omitempty"`
+	Failures     int         `json:"failures,omitempty"`
+	HoldUntil    time.Time   `json:"holdUntil,omitzero"` // as the authority has asked
+	ProblemSince time.Time   `json:"problemSince,omitzero"`
+	// Misdirected reports that the last probe has failed. A successful one then ends the back-off.
+	Misdirected bool `json:"misdirected,omitempty"`
+}
+
+// issuer is the public part of the internal authority or of the ACME account.
+type issuer struct {
+	Root       string `json:"root,omitempty"`
+	Thumbprint string `json:"thumbprint,omitempty"`
+}
+
+// The keys of the issuers.
+const (
+	internalIssuer = "internal"
+	acmeIssuer     = "acme"
+)
+
+func thumbprint(v View) string { return cmp.Or(issuers.Get(v, acmeIssuer), &issuer{}).Thumbprint }
+
+// ownSuffix lets a name have the user's certificate beside the server's.
+const ownSuffix = "+own"
+
+func (c *certificate) key() string {
+	if c.Source == model.CertificateOwn {
+		return c.Name + ownSuffix
+	}
+	return c.Name
+}
+
+func pairOf(v View, c *certificate) hostcert.Pair {
+	if c == nil {
+		return hostcert.Pair{}
+	}
+	return unseal[hostcert.Pair](certificates.Row(v, c.key()))
+}
+
+func (c *certificate) validAt(t time.Time) bool {
+	return c != nil && c.NotAfter != nil && t.Before(*c.NotAfter)
+}
+
+// earliestOrder returns the time before which not even an operator can order.
+func (c *certificate) earliestOrder() time.Time {
+	if len(c.Orders) < ordersPerHour {
+		return c.HoldUntil
+	}
+	return later(c.HoldUntil, c.Orders[len(c.Orders)-ordersPerHour].Add(time.Hour))
+}
+
+func (c *certificate) setProblem(text string, now time.Time) {
+	if c.ProblemSince.IsZero() {
+		c.ProblemSince = now
+	}
+	c.Problem = model.Printable(text, model.MaxReasonBytes)
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+// newCertificate describes a certificate that has at least one name.
+func newCertificate(leaf *x509.Certificate, source model.CertificateSource) *certificate {
+	c := &certificate{NotBefore: leaf.NotBefore}
+	for _, name := range leaf.DNSNames {
+		c.Names = append(c.Names, strings.ToLower(name))
+	}
+	c.Name = c.Names[0]
+	c.Source = source
+	c.Issuer = model.Printable(cmp.Or(leaf.Issuer.CommonName, leaf.Issuer.String()), model.MaxReasonBytes)
+	c.Serial = leaf.SerialNumber.Text(16)
+	c.NotAfter = &leaf.NotAfter
+	if source != model.CertificateOwn {
+		c.RenewAt = new(leaf.NotAfter.Add(-leaf.NotAfter.Sub(leaf.NotBefore) / 3))
+	}
+	return c
+}
+
+// stock chooses the certificates of names.
+type stock struct {
+	view View
+	now  time.Time
+	own  map[string]*certificate // by each of their names, the one that lasts longest
+}
+
+func newStock(v View, now time.Time) stock {
+	s := stock{v, now, map[string]*certificate{}}
+	for _, c := range certificates.From(v, "") {
+		for _, name := range c.Names {
+			if c.Source == model.CertificateOwn && !s.own[name].validAt(*c.NotAfter) {
+				s.own[name] = c
+			}
+		}
+	}
+	return s
+}
+
+// best returns the certificate that a name uses, or nil. If none is valid, it may have expired or not be issued yet.
+func (s stock) best(name string) *certificate {
+	candidates := []*certificate{s.own[name], s.own[routing.Wildcard(name)], certificates.Get(s.view, name)}
+	for _, c := range candidates {
+		if c.validAt(s.now) {
+			return c
+		}
+	}
+	return cmp.Or(candidates...)
+}
+
+// source returns where the next certificate of a name comes from.
+func (s stock) source(name string) model.CertificateSource {
+	switch c := s.best(name); {
+	case c.validAt(s.now) && c.Source == model.CertificateOwn:
+		return model.CertificateOwn
+	case routing.IsInternal(name):
+		return model.CertificateInternal
+	}
+	return model.CertificateACME
+}
+
+func (r *Area) directory() string {
+	if r.core.ACME == nil {
+		return ""
+	}
+	return r.core.ACME.Directory()
+}
+
+// refusal returns why no certificate is ordered for a public name, or "".
+func (r *Area) refusal(name string) string {
+	switch {
+	case strings.HasPrefix(name, "*"):
+		return "the server cannot order a certificate for a wildcard"
+	case r.directory() == "":
+		return "the server has no --acme-directory"
+	}
+	return r.core.ACME.Refusal(name)
+}

@@ -1,0 +1,138 @@
+package hosts
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/routing"
+	"github.com/muster-cloud/muster/model"
+)
+
+const partBytes = 64 << 10
+
+// feed has the newest table, and what the nodes have made of it.
+type feed struct {
+	building   sync.Mutex        // held from taking a view until its table is published
+	challenges map[string]string // of TLS-ALPN-01, by name; guarded by building
+
+	mu      sync.Mutex
+	latest  *edition
+	changed chan struct{} // closed when the table, or the set of nodes that get it, may have changed
+	reports map[model.NodeUID]*model.ReportIngressInput
+}
+
+// edition is a table with its origin. It is never modified.
+type edition struct {
+	table    *routing.Table
+	built    bool
+	state    int64 // the revision of the state from which it was built
+	versions map[string]siteVersion
+	complete func() []byte // the whole table, encoded once for all nodes
+}
+
+// siteVersion is the first table that had a site in its present form.
+type siteVersion struct {
+	revision int64
+	at       time.Time
+}
+
+func (f *feed) current() (*edition, <-chan struct{}) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return cmp.Or(f.latest, &edition{table: &routing.Table{}}), f.changed
+}
+
+// publish makes a table the newest. The caller holds f.building.
+func (f *feed) publish(v View, table *routing.Table, now time.Time) {
+	before, _ := f.current()
+	e := new(*before)
+	e.built = true
+	e.state = v.Head().Revision
+	table.Revision = before.table.Revision
+	if u := table.Since(before.table); len(u.Sites)+len(u.Gone) > 0 || u.Settings != before.table.Settings {
+		u.Revision = max(u.Revision+1, e.state)
+		e.table = before.table.After(u)
+		e.complete = sync.OnceValue(func() []byte { return e.table.Since(nil).Encode() })
+		e.versions = map[string]siteVersion{}
+		for name, site := range e.table.Sites {
+			e.versions[name] = before.versions[name]
+			if site != before.table.Sites[name] {
+				e.versions[name] = siteVersion{u.Revision, now}
+			}
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	maps.DeleteFunc(f.reports, func(uid model.NodeUID, _ *model.ReportIngressInput) bool {
+		return v.NodeByUID(uid) == nil
+	})
+	f.latest = e
+	close(f.changed)
+	f.changed = make(chan struct{})
+}
+
+// storeReport returns false if the report repeats an earlier one.
+func (f *feed) storeReport(in *model.ReportIngressInput) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	last := f.reports[in.UID]
+	f.reports[in.UID] = in
+	return last == nil || last.Incarnation != in.Incarnation || last.Sequence != in.Sequence
+}
+
+func (f *feed) reportOf(uid model.NodeUID) *model.ReportIngressInput {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return cmp.Or(f.reports[uid], &model.ReportIngressInput{})
+}
+
+// ServeNode passes encoded updates of a node's table to yield, first a complete one. The table of a node that takes no
+// part is empty. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it must stop.
+func (r *Area) ServeNode(
+	ctx context.Context, uid model.NodeUID, incarnation int64, yield func(*model.DirectoryPart) error,
+) error {
+	var sent *routing.Table
+	empty := &routing.Table{}
+	for {
+		e, changed := r.feed.current()
+		v := r.core.View()
+		n, err := r.core.CallingNode(ctx, v, uid, incarnation)
+		if err != nil {
+			return err
+		}
+		table := e.table
+		if len(table.Sites) == 0 || whyExcluded(v, n) != "" {
+			table = empty
+		}
+		if e.built && table != sent {
+			encode := e.complete
+			if sent != nil || table == empty {
+				encode = table.Since(sent).Encode
+			}
+			if err := sendParts(encode(), yield); err != nil {
+				return err
+			}
+			sent = table
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func sendParts(update []byte, yield func(*model.DirectoryPart) error) error {
+	left := len(update)
+	for data := range slices.Chunk(update, partBytes) {
+		left -= len(data)
+		if err := yield(&model.DirectoryPart{Data: data, More: left > 0}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,248 @@
+package hosts
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+type hostSecrets struct {
+	Users   map[string]string `json:"users,omitempty"`   // bcrypt hashes
+	Console string            `json:"console,omitempty"` // proves that a request comes from an ingress
+}
+
+func keyOf(h *model.Host) string { return h.Name + h.Path }
+
+func secretsOf(v View, key string) hostSecrets { return unseal[hostSecrets](storedHosts.Row(v, key)) }
+
+func isConsole(h *model.Host) bool { return h.AppID == "" }
+
+// isLive reports false for the host of a removed app, until that is deleted too.
+func isLive(v View, h *model.Host) bool {
+	if isConsole(h) {
+		return true
+	}
+	a := v.App(h.AppID)
+	return a != nil && a.Desired != model.WantTerminated
+}
+
+// liveHosts walks the hosts whose keys have a prefix.
+func liveHosts(v View, prefix string) iter.Seq[*model.Host] {
+	return func(yield func(*model.Host) bool) {
+		for key, h := range storedHosts.From(v, prefix) {
+			if !strings.HasPrefix(key, prefix) || isLive(v, h) && !yield(h) {
+				return
+			}
+		}
+	}
+}
+
+func hostsNamed(v View, name string) []*model.Host {
+	return slices.Collect(state.Where(liveHosts(v, name), func(h *model.Host) bool { return h.Name == name }))
+}
+
+func anyHost(v View) bool {
+	for range liveHosts(v, "") {
+		return true
+	}
+	return false
+}
+
+// Of returns the stored hosts of an app, sorted by name and path.
+func Of(v View, app model.AppID) (found []*model.Host) {
+	for _, h := range storedHosts.From(v, "") {
+		if h.AppID == app {
+			found = append(found, h)
+		}
+	}
+	return found
+}
+
+// HostedApps returns the apps that have a host.
+func HostedApps(v View) map[model.AppID]bool {
+	apps := map[model.AppID]bool{}
+	for _, h := range storedHosts.From(v, "") {
+		if !isConsole(h) {
+			apps[h.AppID] = true
+		}
+	}
+	return apps
+}
+
+// MayHaveRequests reports whether a service is a replica that an ingress may be using.
+func MayHaveRequests(v View, s *model.Service) bool {
+	return s.Replica != nil && s.Replica.Serving && Of(v, s.Replica.AppID) != nil
+}
+
+func removes(in *model.DeployAppInput, h *model.Host) bool {
+	named := slices.ContainsFunc(in.Hosts, func(given model.HostInput) bool { return given.Host == keyOf(h) })
+	return slices.Contains(in.RemoveHosts, keyOf(h)) || in.Replace && !h.Pinned && !named
+}
+
+// Apply writes the hosts of a deployment that Prepare has seen, and returns what changes. CONFLICT: a host is taken.
+func Apply(
+	v View, w *Writes, a *model.App, release *model.Release, in *model.DeployAppInput,
+) (changes []model.FieldChange, err error) {
+	own := map[string]*model.Host{}
+	for _, h := range Of(v, a.ID) {
+		if !removes(in, h) {
+			own[keyOf(h)] = h
+			continue
+		}
+		storedHosts.Delete(v, w, keyOf(h), "removed from "+h.AppName)
+		changes = append(changes, model.FieldChange{Field: "host", From: describeSettings(h)})
+	}
+	for _, given := range in.Hosts {
+		before := own[given.Host]
+		h, secrets := mergeHost(v, before, given, in.Replace)
+		h.AppID = a.ID
+		h.AppName = core.AppPath(a)
+		if err := checkFree(v, h, given.TakeFrom); err != nil {
+			return nil, err
+		}
+		own[given.Host] = h
+		change := model.FieldChange{Field: "host", From: describeSettings(before), To: describeSettings(h)}
+		if change.From == change.To {
+			if maps.Equal(secrets.Users, secretsOf(v, given.Host).Users) {
+				continue
+			}
+			change.To += " with another password"
+		}
+		changes = append(changes, change)
+		if err := storedHosts.Put(w, given.Host, h, seal(secrets), "set for "+h.AppName); err != nil {
+			return nil, err
+		}
+	}
+	return changes, checkTargets(v, own, release)
+}
+
+func mergeHost(v View, before *model.Host, given model.HostInput, replace bool) (*model.Host, hostSecrets) {
+	name, _, _ := strings.Cut(given.Host, "/")
+	h := &model.Host{Name: name, Path: given.Host[len(name):], Protocol: model.HostHTTP, AllowFrom: []string{}}
+	var secrets hostSecrets
+	if before != nil && (!replace || valueOr(given.Pinned, before.Pinned)) {
+		h = new(*before)
+		secrets = secretsOf(v, given.Host)
+	}
+	h.Port = valueOr(given.Port, h.Port)
+	h.Protocol = valueOr(given.Protocol, h.Protocol)
+	h.StripPath = valueOr(given.StripPath, h.StripPath)
+	h.RedirectTo = valueOr(given.RedirectTo, h.RedirectTo)
+	h.AllowHTTP = valueOr(given.AllowHTTP, h.AllowHTTP)
+	h.Pinned = valueOr(given.Pinned, h.Pinned)
+	if given.AllowFrom != nil {
+		h.AllowFrom = given.AllowFrom
+	}
+	if given.Logins != nil {
+		secrets.Users = map[string]string{}
+		for _, login := range given.Logins {
+			user, hash, _ := strings.Cut(login, ":")
+			secrets.Users[user] = hash
+		}
+	}
+	h.Users = append([]string{}, slices.Sorted(maps.Keys(secrets.Users))...)
+	return h, secrets
+}
+
+// checkFree refuses a host that another app has. The console shares its name with nobody, because pages of the same
+// origin could read its sessions.
+func checkFree(v View, h *model.Host, takeFrom model.AppID) error {
+	for _, other := range hostsNamed(v, h.Name) {
+		switch {
+		case other.AppID == h.AppID:
+		case isConsole(other):
+			return model.Errorf(model.Conflict, "%s is the host of the console: choose another name", h.Name)
+		case isConsole(h), other.Path == h.Path && other.AppID != takeFrom:
+			return model.Errorf(model.Conflict, "the app %s has the host %s: choose another one, "+
+				"or free it with muster deploy %[1]s --remove-host %[2]s", other.AppName, quoteHost(keyOf(other)))
+		}
+	}
+	return nil
+}
+
+// quoteHost protects a wildcard from the shell.
+func quoteHost(key string) string {
+	if strings.HasPrefix(key, "*") {
+		return "'" + key + "'"
+	}
+	return key
+}
+
+// checkTargets refuses hosts that would lead nowhere.
+func checkTargets(v View, own map[string]*model.Host, release *model.Release) error {
+	if len(own) > maxHosts {
+		return tooManyHosts(len(own))
+	}
+	for _, key := range slices.Sorted(maps.Keys(own)) {
+		h := own[key]
+		if h.RedirectTo == "" && cmp.Or(h.Port, release.Spec.Port) == 0 {
+			return model.InvalidField("hosts", "the app has no port to which %s could lead; give the app a port, "+
+				"or the host", key)
+		}
+		if redirectsForever(v, own, h) {
+			return model.InvalidField("hosts", "the redirect of %s to %s would never end; choose another target",
+				key, h.RedirectTo)
+		}
+	}
+	return nil
+}
+
+// redirectsForever follows a redirect through the new hosts of its app and the stored ones of others.
+func redirectsForever(v View, own map[string]*model.Host, h *model.Host) bool {
+	app := h.AppID
+	for range maxHosts {
+		if h == nil || h.RedirectTo == "" {
+			return false
+		}
+		_, target, _ := strings.Cut(h.RedirectTo, "://")
+		for h = nil; h == nil && target != ""; target = target[:max(strings.LastIndex(target, "/"), 0)] {
+			h = own[target]
+			if other := storedHosts.Get(v, target); h == nil && other != nil && other.AppID != app {
+				h = other
+			}
+		}
+	}
+	return true
+}
+
+// describeSettings returns all settings of a host except its passwords, or "" for nil.
+func describeSettings(h *model.Host) string {
+	if h == nil {
+		return ""
+	}
+	var parts []string
+	add := func(applies bool, text string) {
+		if applies {
+			parts = append(parts, text)
+		}
+	}
+	add(h.Port != 0, "port "+strconv.Itoa(h.Port))
+	add(h.Protocol != model.HostHTTP, string(h.Protocol))
+	add(h.StripPath, "path stripped")
+	add(h.RedirectTo != "", "redirects to "+h.RedirectTo)
+	add(h.AllowHTTP, "also plain HTTP")
+	add(len(h.Users) > 0, "login for "+strings.Join(h.Users, " "))
+	add(len(h.AllowFrom) > 0, "only from "+strings.Join(h.AllowFrom, " "))
+	add(h.Pinned, "pinned")
+	if parts == nil {
+		return keyOf(h)
+	}
+	return fmt.Sprintf("%s (%s)", keyOf(h), strings.Join(parts, ", "))
+}
+
+func deleteOrphanedHosts(v View, w *Writes) error {
+	for key, h := range storedHosts.From(v, "") {
+		if !isLive(v, h) {
+			storedHosts.Delete(v, w, key, "its app was removed")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,183 @@
+package hosts
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/crypto/bcrypt"
+
+	"github.com/muster-cloud/muster/internal/routing"
+	"github.com/muster-cloud/muster/model"
+)
+
+const (
+	maxHosts         = 100 // of an app
+	maxLogins        = 32
+	maxNetworks      = 256
+	maxPasswordBytes = 72 // the limit of bcrypt
+	maxHashCost      = 14 // an ingress needs about a second for each wrong password
+	maxURLBytes      = 1024
+)
+
+var (
+	userPattern = regexp.MustCompile(`^[\pL\pN._@+-]{1,64}$`)
+	hashPattern = regexp.MustCompile(`^(\$(apr1|[156y]|2[a-z]?|argon2\w+)\$|\{S?SHA\})`)
+)
+
+// Prepare validates the hosts of the deployments of one commit, and replaces them by copies for Apply. It hashes
+// passwords, which takes too long for a mutation.
+func Prepare(v View, inputs ...*model.DeployAppInput) error {
+	for _, in := range inputs {
+		if err := normalizeInput(v, in); err != nil {
+			return err
+		}
+	}
+	givenUp := map[string]model.AppID{}
+	for _, in := range inputs {
+		if a := v.AppAt(model.AppPath(in.Project, in.Name)); a != nil && len(inputs) > 1 {
+			for _, h := range Of(v, a.ID) {
+				if removes(in, h) {
+					givenUp[keyOf(h)] = a.ID
+				}
+			}
+		}
+	}
+	for _, in := range inputs {
+		for k := range in.Hosts {
+			in.Hosts[k].TakeFrom = givenUp[in.Hosts[k].Host]
+		}
+	}
+	return nil
+}
+
+func normalizeInput(v View, in *model.DeployAppInput) error {
+	if n := max(len(in.Hosts), len(in.RemoveHosts)); n > maxHosts {
+		return tooManyHosts(n)
+	}
+	in.Hosts = slices.Clone(in.Hosts)
+	in.RemoveHosts = slices.Clone(in.RemoveHosts)
+	named := map[string]bool{}
+	for k, text := range in.RemoveHosts {
+		name, path, err := routing.ParseHost(text)
+		if err != nil {
+			return model.InvalidField("removeHosts", "%v", err)
+		}
+		in.RemoveHosts[k] = name + path
+		named[name+path] = true
+	}
+	for k := range in.Hosts {
+		h := &in.Hosts[k]
+		if err := normalizeHost(v, h); err != nil {
+			return model.InvalidField("hosts", "%v", err)
+		}
+		if named[h.Host] {
+			return model.InvalidField("hosts", "%s is given twice; set or remove it once", h.Host)
+		}
+		named[h.Host] = true
+	}
+	return nil
+}
+
+func tooManyHosts(n int) error {
+	return model.InvalidField("hosts", "there are %d, at most %d are allowed; use a wildcard", n, maxHosts)
+}
+
+func normalizeHost(v View, h *model.HostInput) error {
+	name, path, err := routing.ParseHost(h.Host)
+	if err != nil {
+		return err
+	}
+	h.Host = name + path
+	if h.Port != nil && (*h.Port < 0 || *h.Port > 65535) {
+		return fmt.Errorf("the port %d of %s is not between 1 and 65535", *h.Port, h.Host)
+	}
+	if h.RedirectTo != nil && *h.RedirectTo != "" {
+		target, err := normalizeRedirect(*h.RedirectTo)
+		if err != nil {
+			return err
+		}
+		h.RedirectTo = &target
+	}
+	if h.AllowFrom, err = normalizeNetworks(h.AllowFrom); err != nil {
+		return err
+	}
+	h.Logins, err = hashLogins(h.Logins, secretsOf(v, h.Host).Users)
+	return err
+}
+
+func normalizeRedirect(text string) (string, error) {
+	if !strings.Contains(text, "://") {
+		text = "https://" + text
+	}
+	u, err := url.Parse(text)
+	if err != nil || len(text) > maxURLBytes || u.Scheme != "https" && u.Scheme != "http" || u.User != nil ||
+		strings.ContainsAny(text, "?#*") {
+		return "", fmt.Errorf("cannot redirect to %.80q; use a name, or a URL without a query", text)
+	}
+	name, err := routing.ParseName(u.Hostname())
+	u.Host = strings.TrimSuffix(name+":"+u.Port(), ":")
+	return strings.TrimRight(u.String(), "/"), err
+}
+
+// normalizeNetworks retains the difference between nil and an empty list.
+func normalizeNetworks(texts []string) ([]string, error) {
+	if len(texts) > maxNetworks {
+		return nil, fmt.Errorf("%d networks are named, at most %d are allowed", len(texts), maxNetworks)
+	}
+	networks := slices.Clone(texts)
+	for k, text := range texts {
+		network, _ := netip.ParsePrefix(text)
+		if addr, err := netip.ParseAddr(text); err == nil {
+			network = netip.PrefixFrom(addr, addr.BitLen())
+		}
+		if !network.IsValid() || network.Addr().Is4In6() {
+			return nil, fmt.Errorf("%.80q is not an IP address or a network, such as 192.0.2.0/24", text)
+		}
+		networks[k] = network.Masked().String()
+	}
+	slices.Sort(networks)
+	return slices.Compact(networks), nil
+}
+
+// hashLogins reuses the stored hash of an unchanged password, so that a repeated deployment changes nothing. Its errors
+// quote no password.
+func hashLogins(logins []string, stored map[string]string) ([]string, error) {
+	if len(logins) > maxLogins {
+		return nil, fmt.Errorf("a host has %d logins, at most %d are allowed", len(logins), maxLogins)
+	}
+	hashed := slices.Clone(logins)
+	seen := map[string]bool{}
+	for k, login := range logins {
+		user, password, _ := strings.Cut(login, ":")
+		cost, noBcrypt := bcrypt.Cost([]byte(password))
+		switch {
+		case !userPattern.MatchString(user) || password == "":
+			return nil, fmt.Errorf("login %d does not have the form USER:PASSWORD", k+1)
+		case seen[user]:
+			return nil, fmt.Errorf("the user %s is given twice", user)
+		case noBcrypt == nil && cost <= maxHashCost:
+		case hashPattern.MatchString(password):
+			return nil, fmt.Errorf("the hash of %s is not bcrypt with a cost of up to %d; "+
+				"give the password, or use htpasswd -B", user, maxHashCost)
+		case len(password) > maxPasswordBytes:
+			return nil, fmt.Errorf("the password of %s is longer than %d bytes", user, maxPasswordBytes)
+		case bcrypt.CompareHashAndPassword([]byte(stored[user]), []byte(password)) == nil:
+			hashed[k] = user + ":" + stored[user]
+		default:
+			hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.DefaultCost)
+			if err != nil {
+				return nil, err
+			}
+			hashed[k] = user + ":" + string(hash)
+		}
+		seen[user] = true
+	}
+	return hashed, nil
+}
+
+func valueOr[T any](given *T, former T) T { return *cmp.Or(given, &former) }

@@ -1,0 +1,107 @@
+package hosts
+
+import (
+	"context"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// OfApp returns the hosts of an app with their status.
+func (r *Area) OfApp(ctx context.Context, id model.AppID) []*model.Host {
+	v := r.core.ViewFor(ctx)
+	return r.describeHosts(v, Of(v, id))
+}
+
+func (r *Area) describeHosts(v View, stored []*model.Host) []*model.Host {
+	described := []*model.Host{}
+	if len(stored) > 0 {
+		s := r.newSurvey(v)
+		for _, h := range stored {
+			described = append(described, s.describeHost(h))
+		}
+	}
+	return described
+}
+
+// takePage returns a page of objects that are sorted by their keys.
+func takePage[T any](
+	kind state.Kind[T], all []*T, key func(*T) string, page model.PageInput,
+) ([]*T, *model.PageInfo, error) {
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, nil, err
+	}
+	after, err := core.ParseNamedCursor(page.After, kind.ID(""), func(string) bool { return false })
+	if err != nil {
+		return nil, nil, err
+	}
+	rest := state.Where(slices.Values(all), func(o *T) bool { return key(o) > after })
+	taken, info := core.TakePage(rest, limit, after, func(o *T) string { return kind.ID(key(o)) })
+	return taken, info, nil
+}
+
+// List returns a page of the hosts.
+func (r *Area) List(ctx context.Context, page model.PageInput) (*model.HostConnection, error) {
+	v := r.core.ViewFor(ctx)
+	all := slices.Collect(liveHosts(v, ""))
+	taken, info, err := takePage(storedHosts, all, keyOf, page)
+	if err != nil {
+		return nil, err
+	}
+	out := &model.HostConnection{Edges: []*model.HostEdge{}, PageInfo: info, TotalCount: len(all)}
+	for _, h := range r.describeHosts(v, taken) {
+		out.Edges = append(out.Edges, &model.HostEdge{Cursor: core.EdgeCursor(storedHosts.ID(keyOf(h))), Node: h})
+	}
+	return out, nil
+}
+
+// Certificates returns a page of the certificates.
+func (r *Area) Certificates(ctx context.Context, page model.PageInput) (*model.HostCertificateConnection, error) {
+	var all []*certificate
+	for _, c := range certificates.From(r.core.ViewFor(ctx), "") {
+		all = append(all, c)
+	}
+	taken, info, err := takePage(certificates, all, (*certificate).key, page)
+	if err != nil {
+		return nil, err
+	}
+	out := &model.HostCertificateConnection{Edges: []*model.HostCertificateEdge{}, PageInfo: info, TotalCount: len(all)}
+	for _, c := range taken {
+		cursor := core.EdgeCursor(certificates.ID(c.key()))
+		out.Edges = append(out.Edges, &model.HostCertificateEdge{Cursor: cursor, Node: &c.HostCertificate})
+	}
+	return out, nil
+}
+
+// Watch streams hosts and certificates.
+func (r *Area) Watch(ctx context.Context, q watch.Request) (<-chan *model.Event, error) {
+	scope := state.ScopeOf(ctx)
+	match := func(c *model.Change) (bool, bool) {
+		return c.Kind == model.KindHost || c.Kind == model.KindCertificate, c.Deleted
+	}
+	present := func(v View) []state.Walk { return []state.Walk{storedHosts.Walk(v), certificates.Walk(v)} }
+	return r.core.Hub.Serve(ctx, watch.Spec{
+		Match:    r.core.ScopedMatch(scope, match),
+		Snapshot: r.core.ScopedSnapshot(scope, present),
+	}, q)
+}
+
+// ChangedHost returns the host of a change with its present status, or nil for a change of another kind.
+func (r *Area) ChangedHost(c *model.Change) *model.Host {
+	if h := storedHosts.Changed(c); h != nil {
+		return r.newSurvey(r.core.View()).describeHost(h)
+	}
+	return nil
+}
+
+// ChangedCertificate returns the certificate of a change, or nil for a change of another kind.
+func (r *Area) ChangedCertificate(c *model.Change) *model.HostCertificate {
+	if changed := certificates.Changed(c); changed != nil {
+		return &changed.HostCertificate
+	}
+	return nil
+}

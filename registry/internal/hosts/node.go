@@ -1,0 +1,133 @@
+package hosts
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+const (
+	maxUnreachable = 1000
+	notStarted     = "its ingress has not reported yet"
+)
+
+// whyExcluded returns why a node takes no part in the ingress, or "".
+func whyExcluded(v View, n *model.Node) string {
+	if _, https := n.IngressPorts(); https == 0 {
+		return "its agent is older, or runs without an ingress"
+	}
+	if n.Labels[model.IngressLabel] == model.IngressOff {
+		return "it has the label ingress=off"
+	}
+	for i := range v.InstancesOn(n.UID) {
+		for _, s := range v.ServicesOf(i.ID) {
+			if port := claimedPort(n, s); port != 0 && (!s.Gone() || awaitsReplacement(v, n, s)) {
+				return fmt.Sprintf("%s (%s) publishes its port %d", s.Name, s.ID, port)
+			}
+		}
+	}
+	return ""
+}
+
+// claimedPort returns a port of the node's ingress that a service publishes, or 0.
+func claimedPort(n *model.Node, s *model.Service) int {
+	if s == nil || len(s.Ports()) == 0 {
+		return 0
+	}
+	http, https := n.IngressPorts()
+	for m := range model.EachPort(s.Ports()...) {
+		if m.Protocol != model.UDP && m.Port != 0 && (m.Port == http || m.Port == https) {
+			return m.Port
+		}
+	}
+	return 0
+}
+
+// awaitsReplacement keeps the ingress from taking a port between the end of a replica and the start of the next one.
+func awaitsReplacement(v View, n *model.Node, s *model.Service) bool {
+	if s.Replica == nil {
+		return false
+	}
+	a := v.App(s.Replica.AppID)
+	if a == nil || a.Desired != model.WantRunning {
+		return false
+	}
+	for other := range v.ReplicasOf(a.ID) {
+		if other.Replica.Number == s.Replica.Number && !other.Gone() {
+			return false
+		}
+	}
+	next := v.Release(a.ID, a.TargetRelease)
+	return next != nil && s.Replica.Number <= a.Replicas &&
+		claimedPort(n, &model.Service{Publish: next.Spec.Publish, Runtime: next.Spec.Runtime}) != 0
+}
+
+// PortRefusal returns why a node cannot take services because its ingress has one of their ports, or "".
+func PortRefusal(v View, n *model.Node, services ...*model.Service) string {
+	for _, s := range services {
+		if port := claimedPort(n, s); port != 0 && anyHost(v) && whyExcluded(v, n) == "" {
+			return fmt.Sprintf("its ingress has port %d: use --host instead of the port, "+
+				"or free it with muster node label %s ingress=off", port, n.ID)
+		}
+	}
+	return ""
+}
+
+// whyNotServing returns why a node does not answer for hosts, or "".
+func (r *Area) whyNotServing(v View, n *model.Node) string {
+	report := r.feed.reportOf(n.UID)
+	switch excluded := whyExcluded(v, n); {
+	case excluded != "":
+		return excluded
+	case !anyHost(v):
+		return "there is no host yet"
+	case n.Status == model.Unhealthy:
+		return "it is UNHEALTHY"
+	case report.Problem != "":
+		return report.Problem
+	case report.Applied == 0:
+		return notStarted
+	}
+	return ""
+}
+
+// Ingress returns the nodes and the sources of certificates.
+func (r *Area) Ingress(ctx context.Context) (*model.Ingress, error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return nil, err
+	}
+	v := r.core.View()
+	out := &model.Ingress{Nodes: []model.IngressNode{}, ACMEDirectory: r.directory()}
+	if root := issuers.Get(v, internalIssuer); root != nil {
+		out.InternalRoot = root.Root
+	}
+	for n := range v.LiveNodes() {
+		node := model.IngressNode{Node: n.ID, Addr: n.Addr, Reason: r.whyNotServing(v, n)}
+		node.HTTPPort, node.HTTPSPort = n.IngressPorts()
+		node.Serving = node.Reason == ""
+		out.Nodes = append(out.Nodes, node)
+	}
+	return out, nil
+}
+
+// Report stores the report of a node's ingress in memory, and returns the revision of the newest table.
+func (r *Area) Report(ctx context.Context, in model.ReportIngressInput) (int64, error) {
+	v := r.core.View()
+	if _, err := r.core.CallingNode(ctx, v, in.UID, in.Incarnation); err != nil {
+		return 0, err
+	}
+	requests := in.Requests
+	if err := checkCounts(requests); err != nil {
+		return 0, err
+	}
+	in.Requests = nil
+	in.Problem = model.Printable(in.Problem, model.MaxReasonBytes)
+	in.Unreachable = in.Unreachable[:min(len(in.Unreachable), maxUnreachable)]
+	if r.feed.storeReport(&in) {
+		r.requests.add(v, r.now(), requests)
+	}
+	published, _ := r.feed.current()
+	return published.table.Revision, nil
+}

@@ -1,0 +1,104 @@
+package hosts
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/routing"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/controller"
+)
+
+// publisher turns changes of the state into tables.
+type publisher struct {
+	*Area
+	queue controller.Queue[string]
+}
+
+func (p *publisher) publishChanges(ctx context.Context) time.Duration {
+	work := p.queue.Take(ctx, p.core.Hub)
+	published, _ := p.feed.current()
+	matters := func(c *model.Change) bool {
+		return isOwnKind(c) || len(published.table.Sites) > 0 &&
+			(c.App != nil || c.Node != nil || c.Service != nil && c.Service.RequestsFixedPort())
+	}
+	if work.All || slices.ContainsFunc(work.Changes, matters) {
+		p.publishTable()
+		p.requests.forgetRemovedApps(p.core.View())
+		p.core.CommitIfChanged(ctx, deleteOrphanedHosts)
+	}
+	return controller.FullPassEvery
+}
+
+func (r *Area) publishTable() {
+	r.feed.building.Lock()
+	defer r.feed.building.Unlock()
+	v := r.core.View()
+	r.feed.publish(v, r.buildTable(v), r.now())
+}
+
+// setChallenge publishes the certificate of a TLS-ALPN-01 challenge, or withdraws it if that is empty.
+func (r *Area) setChallenge(name, challenge string) {
+	r.feed.building.Lock()
+	r.feed.challenges[name] = challenge
+	if challenge == "" {
+		delete(r.feed.challenges, name)
+	}
+	r.feed.building.Unlock()
+	r.publishTable()
+}
+
+func (r *Area) buildTable(v View) *routing.Table {
+	t := &routing.Table{Sites: map[string]*routing.Site{}}
+	t.Thumbprint = thumbprint(v)
+	stock := newStock(v, r.now())
+	for h := range liveHosts(v, "") {
+		if isConsole(h) {
+			if r.core.Keyless {
+				continue
+			}
+			t.ConsoleSecret = secretsOf(v, h.Name).Console
+		}
+		site := t.Sites[h.Name]
+		if site == nil {
+			pair := pairOf(v, stock.best(h.Name))
+			site = &routing.Site{Name: h.Name, Chain: pair.Chain, Key: pair.Key}
+			site.Challenge = r.feed.challenges[h.Name]
+			site.ACME = t.Thumbprint != "" && stock.source(h.Name) == model.CertificateACME && r.refusal(h.Name) == ""
+			t.Sites[h.Name] = site
+		}
+		site.Routes = append(site.Routes, routeOf(v, h))
+	}
+	for _, site := range t.Sites {
+		slices.SortStableFunc(site.Routes, func(a, b routing.Route) int { return len(b.Path) - len(a.Path) })
+	}
+	return t
+}
+
+func routeOf(v View, h *model.Host) routing.Route {
+	route := routing.Route{
+		Path:       h.Path,
+		StripPath:  h.StripPath,
+		App:        string(h.AppID),
+		Port:       h.Port,
+		RedirectTo: h.RedirectTo,
+		Console:    isConsole(h),
+		AllowHTTP:  h.AllowHTTP,
+		Users:      secretsOf(v, keyOf(h)).Users,
+	}
+	if h.Protocol != model.HostHTTP {
+		route.Protocol = routing.Protocol(strings.ToLower(string(h.Protocol)))
+	}
+	for _, text := range h.AllowFrom {
+		network, _ := netip.ParsePrefix(text) // an invalid one contains no address
+		route.AllowFrom = append(route.AllowFrom, network)
+	}
+	if a := v.App(h.AppID); a != nil {
+		route.LogKey = a.AccessLogKey()
+		route.Stopped = a.Desired != model.WantRunning || a.Replicas == 0 || a.TargetRelease == 0
+	}
+	return route
+}

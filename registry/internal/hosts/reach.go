@@ -1,0 +1,211 @@
+package hosts
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/muster-cloud/muster/internal/routing"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// trace follows a request to an app.
+type trace struct {
+	*survey
+	name, path string
+	hosts      []*model.Host // of the name, or else of its wildcard
+	links      []*model.Link
+}
+
+// Reach follows a URL to the first broken link. It contacts only the name of a host.
+func (r *Area) Reach(ctx context.Context, address string) (*model.Reach, error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return nil, err
+	}
+	u, err := url.Parse(address)
+	if err != nil || len(address) > maxURLBytes || u.Scheme != "https" && u.Scheme != "http" {
+		return nil, model.InvalidField("url", "%.80q is not a URL such as https://shop.example/cart", address)
+	}
+	v := r.core.View()
+	t := &trace{survey: r.newSurvey(v), path: path.Clean("/" + u.Path)}
+	if t.name, err = routing.ParseName(u.Hostname()); err != nil {
+		return nil, model.InvalidField("url", "%v", err)
+	}
+	if t.hosts = hostsNamed(v, t.name); t.hosts == nil {
+		t.hosts = hostsNamed(v, routing.Wildcard(t.name))
+	}
+	out := &model.Reach{Reachable: t.examineAll(ctx), Summary: u.Redacted() + " is served"}
+	out.Links = t.links
+	if !out.Reachable {
+		out.Summary = u.Redacted() + " is not served"
+	} else if t.links[0].Status == model.LinkUnknown {
+		out.Summary += ", if its name leads to this cluster"
+	}
+	return out, nil
+}
+
+func (t *trace) examineAll(ctx context.Context) bool {
+	switch {
+	case t.hosts == nil:
+		return t.addBroken(model.LinkRoute, "no app has the host "+t.name,
+			"see muster host list, or run muster deploy APP --host "+quoteHost(t.name))
+	case len(t.serving) == 0: // neither a probe nor an order can succeed
+		return t.examineIngress()
+	}
+	return t.examineDNS(ctx) && t.examineCertificate() && t.examineIngress() && t.examineRoute()
+}
+
+// addLink returns whether the examination continues.
+func (t *trace) addLink(kind model.LinkKind, status model.LinkStatus, text, advice string) bool {
+	t.links = append(t.links, &model.Link{Kind: kind, Status: status, Text: text, Advice: advice})
+	return status != model.LinkBroken
+}
+
+func (t *trace) addOK(kind model.LinkKind, text string) bool {
+	return t.addLink(kind, model.LinkOK, text, "")
+}
+
+func (t *trace) addBroken(kind model.LinkKind, text, advice string) bool {
+	return t.addLink(kind, model.LinkBroken, text, advice)
+}
+
+func (t *trace) servingNodes() string {
+	var nodes []string
+	for _, n := range t.serving {
+		nodes = append(nodes, fmt.Sprintf("%s (%s)", n.ID, n.Addr))
+	}
+	return joinSome(nodes, ", ")
+}
+
+func (t *trace) examineDNS(ctx context.Context) bool {
+	site := t.hosts[0].Name
+	advice := "let the A and AAAA records of " + t.name + " lead to ports 80 and 443 of " + t.servingNodes()
+	c := t.stock.best(site)
+	valid := c.validAt(t.stock.now)
+	switch {
+	case strings.HasSuffix("."+t.name, ".localhost"):
+		return t.addOK(model.LinkDNS, "browsers and curl resolve "+t.name+" to their own machine, which must be a node")
+	case t.core.ACME == nil || routing.IsInternal(site) || site != t.name || !valid && t.refusal(site) != "":
+		return t.addLink(model.LinkDNS, model.LinkUnknown, "the server has not resolved "+t.name, advice)
+	}
+	probe := t.core.ACME.Probe(ctx, t.name, thumbprint(t.stock.view), cmp.Or(c, &certificate{}).Serial)
+	switch {
+	case probe.Problem == "":
+		return t.addOK(model.LinkDNS, t.name+" leads to this cluster at "+strings.Join(probe.Addresses, ", "))
+	case valid && c.Failures == 0: // visitors may get through where the server does not
+		return t.addLink(model.LinkDNS, model.LinkUnknown, "seen from the server, "+probe.Problem, advice)
+	}
+	return t.addBroken(model.LinkDNS, probe.Problem, advice)
+}
+
+func (t *trace) examineCertificate() bool {
+	c := t.stock.best(t.hosts[0].Name)
+	problem, advice := t.certificateProblem(t.stock, t.hosts[0].Name)
+	if !c.validAt(t.stock.now) {
+		return t.addBroken(model.LinkCertificate, cmp.Or(problem, "it is being ordered"), cmp.Or(advice, "wait"))
+	}
+	text := fmt.Sprintf("issued by %s, valid until %s", c.Issuer, formatTime(*c.NotAfter))
+	if c.Source == model.CertificateInternal {
+		text += "; clients must trust the root that muster cert root prints"
+	} else if problem != "" {
+		text += "; but " + problem
+	}
+	return t.addLink(model.LinkCertificate, model.LinkOK, text, advice)
+}
+
+func (t *trace) examineIngress() bool {
+	if len(t.serving) == 0 {
+		return t.addBroken(model.LinkIngress, cmp.Or(t.ingressProblem(), "the ingress is starting"),
+			"remove the cause on at least one node; muster host nodes lists all")
+	}
+	text := "it listens on " + t.servingNodes()
+	if len(t.absent) > 0 {
+		text += "; not on " + joinSome(t.absent, "; ")
+	}
+	return t.addOK(model.LinkIngress, text)
+}
+
+func (t *trace) examineRoute() bool {
+	var h *model.Host
+	var paths []string
+	for _, candidate := range t.hosts { // a path sorts after its prefixes
+		paths = append(paths, candidate.Path)
+		if strings.HasPrefix(t.path+"/", candidate.Path+"/") {
+			h = candidate
+		}
+	}
+	switch {
+	case h == nil:
+		return t.addBroken(model.LinkRoute, t.name+" has only the paths "+joinSome(paths, ", "),
+			"give an app all other paths: muster deploy APP --host "+quoteHost(t.hosts[0].Name))
+	case isConsole(h) && t.core.Keyless:
+		return t.addBroken(model.LinkRoute, keylessConsole, "start the server without that flag")
+	case isConsole(h):
+		return t.addOK(model.LinkRoute, describeSettings(h)+" leads to console and API")
+	case h.RedirectTo != "":
+		return t.addOK(model.LinkRoute, describeSettings(h))
+	}
+	return t.addOK(model.LinkRoute, describeSettings(h)+" leads to the app "+h.AppName) && t.examineReplicas(h)
+}
+
+func (t *trace) examineReplicas(h *model.Host) bool {
+	v := t.stock.view
+	a := v.App(h.AppID)
+	var reachable []*model.Service
+	var unreachable []string
+	for s := range v.ReplicasOf(a.ID) {
+		i := v.AnyInstance(s.InstanceID)
+		if s.Replica.Number == 0 || s.Status != model.ServiceRunning || s.Desired != model.WantRunning {
+			continue
+		}
+		target := net.JoinHostPort(i.Addr, strconv.Itoa(cmp.Or(h.Port, s.Port)))
+		fails := func(n *model.Node) bool { return slices.Contains(t.feed.reportOf(n.UID).Unreachable, target) }
+		if n := v.NodeByUID(i.NodeUID); n == nil || n.Status == model.Unhealthy {
+			unreachable = append(unreachable, "the node of "+s.Name+" is UNHEALTHY")
+		} else if k := slices.IndexFunc(t.serving, fails); k >= 0 {
+			unreachable = append(unreachable,
+				fmt.Sprintf("%s cannot connect to %s at %s", t.serving[k].ID, s.Name, target))
+		} else {
+			reachable = append(reachable, s)
+		}
+	}
+	switch {
+	case a.Desired != model.WantRunning:
+		return t.addBroken(model.LinkReplica, h.AppName+" is stopped", "muster app start "+h.AppName)
+	case a.Replicas == 0:
+		return t.addBroken(model.LinkReplica, h.AppName+" has 0 replicas", "muster deploy "+h.AppName+" --replicas 1")
+	case reachable == nil && unreachable != nil:
+		return t.addBroken(model.LinkReplica, joinSome(unreachable, "; "),
+			"let the program listen on that port at 0.0.0.0, or correct the port; see muster why "+h.AppName)
+	case reachable == nil:
+		return t.addBroken(model.LinkReplica, strings.TrimSuffix("no replica runs: "+a.StatusReason, ": "),
+			"muster why "+h.AppName)
+	}
+	text := fmt.Sprintf("%d of %d running; %s", len(reachable), a.Replicas, joinSome(unreachable, "; "))
+	return t.addOK(model.LinkReplica, strings.TrimSuffix(text, "; ")) && t.examineChecks(h, reachable)
+}
+
+func (t *trace) examineChecks(h *model.Host, replicas []*model.Service) bool {
+	var failing []string
+	for _, s := range replicas {
+		if s.Health != model.HealthOK && s.Health != model.HealthWarning {
+			failing = append(failing, fmt.Sprintf("%s is %s", s.Name, s.Health))
+		}
+	}
+	if len(failing) == len(replicas) {
+		return t.addBroken(model.LinkCheck, joinSome(failing, "; "), "see the checks: muster why "+h.AppName)
+	}
+	text := fmt.Sprintf("%d of %d healthy", len(replicas)-len(failing), len(replicas))
+	if recent := t.Requests(h.AppID); recent.ServerErrors > 0 {
+		text += fmt.Sprintf("; %d of %d recent requests have failed, see muster logs %s --access",
+			recent.ServerErrors, recent.Count, h.AppName)
+	}
+	return t.addOK(model.LinkCheck, text)
+}

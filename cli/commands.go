@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/daemon"
 	"github.com/muster-cloud/muster/cli/internal/discovery"
 	"github.com/muster-cloud/muster/cli/internal/help"
+	"github.com/muster-cloud/muster/cli/internal/host"
 	"github.com/muster-cloud/muster/cli/internal/image"
 	"github.com/muster-cloud/muster/cli/internal/inspect"
 	"github.com/muster-cloud/muster/cli/internal/instance"
@@ -39,7 +40,7 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 
 	group("Commands to deploy apps",
 		app.DeployCommand(cli), app.Command(cli), ps, cli.Shortcut("rm", app.Command(cli), "remove"),
-		project.Command(cli), image.Command(cli), volume.Command(cli))
+		project.Command(cli), host.Command(cli), host.CertCommand(cli), image.Command(cli), volume.Command(cli))
 	group("Commands to work with running apps",
 		inspect.LogsCommand(cli, "INSTANCE|SERVICE|APP"), inspect.WhyCommand(cli),
 		session.ExecCommand(cli), session.RunCommand(cli), session.CopyCommand(cli), session.ForwardCommand(cli),

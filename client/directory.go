@@ -14,7 +14,11 @@ func (c *Client) FollowDirectory(
 	ctx context.Context, uid model.NodeUID, incarnation int64, known string, each func([]byte) error,
 ) error {
 	variables := map[string]any{"uid": uid, "incarnation": incarnation, "known": known}
-	what := operation{"Directory", operations.Directory_Operation, variables, ""}
+	return c.followUpdates(ctx, operation{"Directory", operations.Directory_Operation, variables, ""}, each)
+}
+
+// followUpdates joins the parts of each update of a subscription.
+func (c *Client) followUpdates(ctx context.Context, what operation, each func([]byte) error) error {
 	var update []byte
 	err := pull(ctx, c, what, func(part *model.DirectoryPart) error {
 		update = append(update, part.Data...)
@@ -29,7 +33,7 @@ func (c *Client) FollowDirectory(
 		return loss.err
 	}
 	if err == nil {
-		return model.Errorf(model.Unavailable, "%s ended the stream of the directory", c.address())
+		return model.Errorf(model.Unavailable, "%s ended the stream of updates", c.address())
 	}
 	return err
 }

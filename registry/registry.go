@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/discovery"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/insight"
 	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/nodesync"
@@ -44,6 +45,7 @@ type Registry struct {
 	insight    *insight.Area
 	projects   *projects.Area
 	traffic    *traffic.Area
+	hosts      *hosts.Area
 	versions   *versions.Area
 }
 
@@ -51,6 +53,7 @@ type Registry struct {
 func (r *Registry) connectAreas(c *core.Core) {
 	r.core = c
 	r.network = network.New(c)
+	r.hosts = hosts.New(c)
 	r.volumes = volumes.New(c)
 	r.heartbeats = heartbeats.New(c, r.network)
 	r.access = access.New(c, r.heartbeats)
@@ -93,6 +96,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Catalog:    r.catalog,
 		Fleet:      r.fleet,
 		Discovery:  r.discovery,
+		Hosts:      r.hosts,
 	})
 }
 
@@ -104,6 +108,9 @@ func (r *Registry) Backups() *backups.Area { return r.backups }
 
 // Versions returns the area that applies, rolls back and removes whole projects.
 func (r *Registry) Versions() *versions.Area { return r.versions }
+
+// Hosts returns the area with host names and their certificates.
+func (r *Registry) Hosts() *hosts.Area { return r.hosts }
 
 // Traffic returns the area with the directory of names and addresses.
 func (r *Registry) Traffic() *traffic.Area { return r.traffic }
@@ -166,7 +173,7 @@ func (r *Registry) newestAt(ctx context.Context, s *model.State) (time.Time, err
 func (r *Registry) Run(ctx context.Context) error {
 	err := core.RunAll(ctx, r.core.Commits.Run, r.core.WriteRefusals, r.collectGarbage, r.heartbeats.Run, r.catalog.Run,
 		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.versions.Run,
-		r.backups.Run, r.insight.Run, r.traffic.Run)
+		r.backups.Run, r.insight.Run, r.traffic.Run, r.hosts.Run)
 	flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 	r.core.FlushLastRefusals(flush)

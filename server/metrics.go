@@ -32,6 +32,7 @@ func (t *term) metrics() http.Handler {
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		newCollector(t.metricList()),
 		appCollector{t.registry.AppStats},
+		newHostCollector(t.registry),
 	)
 	all := promhttp.HandlerFor(own, promhttp.HandlerOpts{Registry: own})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -70,6 +70,8 @@ type Options struct {
 
 	Images       archive.Limits // limits of imported images; see archive.Limits
 	ImageReserve int64          // free disk space that imports and uploads must leave, in bytes; default: 256 MiB
+	// ACME says where the certificates of hosts are ordered. Default: nowhere.
+	ACME ACMEOptions
 	// DefaultRegistry is the OCI registry of references that name none, such as docker.io. It may end with a path.
 	// Default, and "none": such references are not pulled.
 	DefaultRegistry string

@@ -20,6 +20,7 @@ import (
 	"github.com/muster-cloud/muster/internal/upload"
 	"github.com/muster-cloud/muster/registry/images"
 	"github.com/muster-cloud/muster/registry/store"
+	"github.com/muster-cloud/muster/server/internal/acmeclient"
 	"github.com/muster-cloud/muster/server/internal/feedcluster"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
@@ -48,6 +49,7 @@ type Server struct {
 	uploads      *upload.Store
 	folders      []*scrub.Folder // of images and uploads
 	agents       *agents
+	acme         *acmeclient.Client
 	feedHost     *feedcluster.Host
 	repositories backup.Repositories // of volumes; nil: none
 	authority    *authority          // nil: no TLS, or the server only votes
@@ -87,6 +89,10 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	if err := checkKeyless(o); err != nil {
 		return nil, err
 	}
+	acme, err := o.ACME.newClient(o.Version)
+	if err != nil {
+		return nil, err
+	}
 	feedHost, err := newFeedHost(o)
 	if err != nil {
 		return nil, err
@@ -97,7 +103,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	}
 	s := &Server{
 		options: o, log: o.Logger, serving: make(chan struct{}), grouped: make(chan struct{}),
-		listener: newCappedListener(listener, o.MaxConnections), feedHost: feedHost,
+		listener: newCappedListener(listener, o.MaxConnections), feedHost: feedHost, acme: acme,
 	}
 	s.closingDown, s.closeDown = context.WithCancel(context.Background())
 	if o.servesTLS() {

@@ -59,7 +59,7 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 		Store: s.store, History: s.store, Hub: t.hub, Agents: s.agents, Logger: s.log, KeysChanged: t.expel,
 		RolloutStep: o.RolloutStep, Backups: t.backups, Uploads: s.uploads, HasVolumeTarget: s.repositories != nil,
 		ImageSource: imageSource{s.images, t}, Logins: s.store, Feed: t.discovery, Servers: &t.members,
-		Files: &t.lostFiles, MountedFiles: mountedFiles{s},
+		Files: &t.lostFiles, MountedFiles: mountedFiles{s}, ACME: s.acme, Keyless: o.Keyless,
 	}
 	if s.authority != nil {
 		deps.Certificates = s.authority
@@ -132,7 +132,9 @@ func (t *term) follow(r *quorum.Leadership) {
 func (t *term) serve(w http.ResponseWriter, r *http.Request) {
 	t.requests.RLock()
 	defer t.requests.RUnlock()
-	if t.members.decorate(w, r) {
+	if fromIngress(r) {
+		t.serveConsoleHost(w, r)
+	} else if t.members.decorate(w, r) {
 		t.handler.ServeHTTP(w, r)
 	}
 }

@@ -15,7 +15,7 @@ type subject struct{ title, patterns string }
 func workloadSubjects() []subject {
 	return []subject{
 		{"the program", "image pull upload url sha256 entrypoint user dir env env-file remove-env"},
-		{"ports and discovery", "port publish register require-reachable"},
+		{"ports and discovery", "port publish host remove-host register require-reachable"},
 		{"size and placement", "replicas type *cpu* *memory* disk node selector one-per-node instance queue*"},
 		{"volumes and files", "*volume mount-file tmpfs"},
 		{"backups", "*backup* verify-every"},
@@ -29,7 +29,7 @@ func workloadSubjects() []subject {
 
 func daemonSubjects() []subject {
 	return []subject{
-		{"access and certificates", "tls* insecure keyless new-* allowed-*"},
+		{"access and certificates", "tls* acme-* insecure keyless new-* allowed-*"},
 		{"several servers", "advertise join-server server-name election-timeout vote-only"},
 		{"instances", "*cpu* *memory* allow-host-path drop-capability cgroup-prefix launcher stop-grace queue-max"},
 		{"the network", "advertise-* address-rest instance-network publish-* masquerade node-routes resolv-conf"},

@@ -33,6 +33,7 @@ Ctrl-C. With -o json, each line also has its time, node, release and stream.`
 
 const appLogsExamples = `  muster app logs web -f --tail 20
   muster app logs web --release 3
+  muster app logs web --access -f
   muster app logs web --since 2h --until 1h --grep '(?i)error' --timestamps`
 
 // AppLogsCommand returns `muster app logs`.
@@ -82,7 +83,7 @@ func printAppLogs(
 	reading, cancel := context.WithCancel(ctx)
 	defer cancel()
 	err = p.printRecorded(reading, app)
-	if err != nil && noAppLogs.MatchString(err.Error()) {
+	if err != nil && !filter.Access && noAppLogs.MatchString(err.Error()) {
 		err = p.printFromOlderServer(reading, app)
 	}
 	if err != nil {
@@ -98,6 +99,9 @@ func printAppLogs(
 func (p *appLogPrinter) selectApp(ctx context.Context, id string) (model.AppID, error) {
 	if naming.IsAppID(id) {
 		return model.AppID(id), nil
+	}
+	if p.filter.Access {
+		return "", exit.UsageError("--access needs an app, and %s is none; see muster host list", id)
 	}
 	if naming.IsServiceID(id) {
 		s, err := p.api.Service(ctx, model.ServiceID(id))

@@ -81,5 +81,6 @@ func setUpHome(dir string) error {
 	path := filepath.Dir(os.Getenv(program.Variable)) + ":" + bin + ":" + os.Getenv("PATH") + ":/usr/sbin"
 	problems = append(problems, os.Setenv("PATH", path))
 	problems = append(problems, os.Setenv("MUSTER_DEFAULT_REGISTRY", "none")) // no test asks Docker Hub for an image
+	problems = append(problems, os.Setenv("MUSTER_ACME_RESOLVER", "none"))    // nor DNS for an authority or a host
 	return errors.Join(problems...)
 }

@@ -99,9 +99,18 @@ type appLog struct {
 	bytes  int               // of the piece's text
 }
 
-// hosts returns the nodes of the app's replicas, including removed replicas that are still listed.
+// hosts returns the nodes of the app's replicas, including removed replicas that are still listed. For the access
+// log, it returns the nodes that offer an ingress.
 func (l *appLog) hosts(v View) map[model.NodeUID]*model.Node {
 	hosts := map[model.NodeUID]*model.Node{}
+	if l.in.Filter.Access {
+		for n := range v.LiveNodes() {
+			if _, https := n.IngressPorts(); https != 0 {
+				hosts[n.UID] = n
+			}
+		}
+		return hosts
+	}
 	for s := range v.ReplicasOf(l.app.ID) {
 		if n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID))); n != nil {
 			hosts[n.UID] = n
@@ -123,7 +132,7 @@ func (l *appLog) readFirstParts(ctx context.Context) []*logPart {
 	hosts := l.hosts(v)
 	nodes := maps.Clone(hosts)
 	for n := range v.LiveNodes() {
-		if n.Role == model.Compute {
+		if n.Role == model.Compute && !l.in.Filter.Access {
 			nodes[n.UID] = n
 		}
 	}

@@ -126,6 +126,10 @@ func (n *nodeLog) askAgent(
 	}
 	replicas := n.replicas(v)
 	request.Key = n.stream.app.LogKey()
+	if n.stream.in.Filter.Access {
+		request.Key = n.stream.app.AccessLogKey()
+		replicas = nil
+	}
 	request.Filter = n.stream.in.Filter
 	request.Processes = slices.Sorted(maps.Keys(replicas))
 	limit := storedTime

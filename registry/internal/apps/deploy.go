@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -33,6 +34,9 @@ func (r *Area) DeployApp(ctx context.Context, in model.DeployAppInput) (*Deploym
 		return nil, err
 	}
 	request := r.NewRequest(model.PrincipalOf(ctx), in.RequestID, in)
+	if err := hosts.Prepare(r.View(), &in); err != nil {
+		return nil, err
+	}
 	earlier, err := request.EarlierResult(r.View())
 	if earlier == "" && err == nil {
 		if err := r.provideFiles(ctx, &in); err != nil {
@@ -157,7 +161,11 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 		return nil, err
 	}
 	a.Desired = model.WantRunning
-	changes := releaseChanges(base, release)
+	changes, err := hosts.Apply(v, w, a, release, in)
+	if err != nil {
+		return nil, err
+	}
+	changes = append(releaseChanges(base, release), changes...)
 	out := &Deployment{App: a, Release: release, Changes: append(appChanges(before, a), changes...)}
 	isNew := !release.SameReplicas(base) || a.TargetRelease == 0
 	release.Prepared = !isNew && base.Prepared || from.restores != nil && from.restores.Prepared

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 )
 
 // PlanApp returns what DeployApp would do. It runs the deployment and the placement of each replica on a copy of the
@@ -16,7 +17,7 @@ func (r *Area) PlanApp(ctx context.Context, in model.DeployAppInput, source mode
 	if err := r.checkDeployment(ctx, &in); err != nil {
 		return nil, err
 	}
-	if err := r.identifyMountedFiles(ctx, &in); err != nil {
+	if err := cmp.Or(hosts.Prepare(r.View(), &in), r.identifyMountedFiles(ctx, &in)); err != nil {
 		return nil, err
 	}
 	inspected, err := r.ProvidePlanImage(ctx, in.Image, source)

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/hostcert"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -27,6 +28,10 @@ type Deps struct {
 	Servers      Servers      // nil: none are listed
 	Files        Files        // nil: lost files are not reported
 	Logins       Logins       // required with ImageSource
+	// ACME orders the certificates of hosts. If it is nil, none is ordered and no host name is resolved.
+	ACME hostcert.ACME
+	// Keyless reports that the server requires no access keys.
+	Keyless bool
 	// HasVolumeTarget reports that the server has a place for the backups of volumes.
 	HasVolumeTarget bool
 	// KeysChanged is called after changes that may have revoked or limited keys or tokens. It must not block. It may be

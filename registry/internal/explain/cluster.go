@@ -23,13 +23,15 @@ var conditionTitles = map[model.ConditionName]string{
 	model.VolumeBackupSlow:       "a volume is outgrowing the pause of its backups",
 	model.FilesDamaged:           "images or uploads are missing or damaged",
 	model.ServersAtRisk:          "the servers need attention",
+	model.CertificateFailing:     "a host lacks a certificate, or is about to",
+	model.NoIngress:              "no node answers for hosts",
 	model.DiskLow:                "the disk of the server is almost full",
 	model.DiskFailed:             "the server cannot write its database",
 }
 
 func conditionSeverity(name model.ConditionName) model.Severity {
 	switch name {
-	case model.Brake, model.DiskFailed, model.ReadOnly, model.FeedUnreachable:
+	case model.Brake, model.DiskFailed, model.ReadOnly, model.FeedUnreachable, model.NoIngress:
 		return model.SeverityCritical
 	}
 	return model.SeverityWarning
@@ -74,6 +76,11 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 			})
 		}
 		w.advise(model.Remedy{Title: "List the servers", Text: "see their state: %s", Command: "muster server list"})
+	case model.CertificateFailing:
+		name, _, _ := strings.Cut(c.Reason, ":")
+		w.advise(model.Remedy{Title: "Examine " + name, Text: "find the cause: %s", Command: "muster why https://" + name})
+	case model.NoIngress:
+		w.advise(model.Remedy{Title: "List the nodes", Text: "see the reason of each: %s", Command: "muster host nodes"})
 	case model.DiskLow, model.DiskFailed:
 		w.advise(model.Remedy{
 			Title: "Check the disk", Text: "free space on the disk of the server's data directory, or repair it: %s",

@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -100,23 +101,25 @@ func (r *Area) drainStep(v View, w *Writes, d drainStep, now time.Time) {
 }
 
 // drains reports whether clients may have looked the service up. It must then continue for DrainFor before it ends.
-func drains(s *model.Service, i *model.Instance) bool {
-	return s.Status == model.ServiceRunning && mayHaveClients(s) &&
+func drains(v View, s *model.Service, i *model.Instance) bool {
+	return s.Status == model.ServiceRunning && mayHaveClients(v, s) &&
 		s.DrainFor > 0 && i != nil && i.Status == model.Running
 }
 
-// mayHaveClients reports whether the service has or had entries in the discovery feed, or a share of its app's port.
-func mayHaveClients(s *model.Service) bool {
-	return len(s.RegisterWhenStable) > 0 && !s.NeverPublished || s.SharedPort() != "" && s.Replica.Serving
+// mayHaveClients reports whether the service has or had entries in the discovery feed, a share of its app's port, or a
+// host.
+func mayHaveClients(v View, s *model.Service) bool {
+	return len(s.RegisterWhenStable) > 0 && !s.NeverPublished || s.SharedPort() != "" && s.Replica.Serving ||
+		hosts.MayHaveRequests(v, s)
 }
 
 // drainService returns until when a service continues that is to stop or restart, or nil when it ends at once. Another
 // order during the drain does not extend it.
-func drainService(s *model.Service, i *model.Instance, now time.Time) *time.Time {
+func drainService(v View, s *model.Service, i *model.Instance, now time.Time) *time.Time {
 	switch until := ahead(s.DrainUntil, now); {
-	case drains(s, i):
+	case drains(v, s, i):
 		return new(now.Add(s.DrainFor))
-	case until == nil && i != nil && mayHaveClients(s):
+	case until == nil && i != nil && mayHaveClients(v, s):
 		return ahead(i.DrainUntil, now) // it continues with its instance
 	default:
 		return until
@@ -132,7 +135,7 @@ func (r *Area) drainInstance(v View, i *model.Instance) *time.Time {
 		if s.Gone() {
 			continue
 		}
-		if at := drainService(s, i, now); at != nil && (until == nil || at.After(*until)) {
+		if at := drainService(v, s, i, now); at != nil && (until == nil || at.After(*until)) {
 			until = at
 		}
 	}

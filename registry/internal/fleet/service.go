@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -307,7 +308,7 @@ func (r *Area) beginService(v View, w *Writes, s *model.Service, reason string) 
 	if err := r.givePort(v, next, i); err != nil {
 		return nil, err
 	}
-	next.DrainUntil = drainService(s, i, state.Stamp(r.Opts.Now()))
+	next.DrainUntil = drainService(v, s, i, state.Stamp(r.Opts.Now()))
 	next.Generation++
 	next.Desired, next.Restarts, next.PID, next.ExitCode, next.EndedAt = model.WantRunning, 0, nil, nil, nil
 	next.Status, next.StatusReason = model.ServiceDeploying, ""
@@ -332,7 +333,7 @@ func (r *Area) StopService(ctx context.Context, id model.ServiceID) (*model.Serv
 			return s, nil
 		}
 		next := s.Clone()
-		next.DrainUntil = drainService(s, v.AnyInstance(s.InstanceID), state.Stamp(r.Opts.Now()))
+		next.DrainUntil = drainService(v, s, v.AnyInstance(s.InstanceID), state.Stamp(r.Opts.Now()))
 		reason := r.draining("a stop was requested", next.DrainUntil)
 		MarkStopping(next, reason)
 		w.AssignService(next, reason)
@@ -373,13 +374,14 @@ func (r *Area) BeginRemoval(v View, w *Writes, s *model.Service, cause string) *
 		r.MarkRemoved(next, cause)
 		w.Service(next, next.StatusReason)
 	} else {
-		next.DrainUntil = drainService(s, i, state.Stamp(r.Opts.Now()))
+		next.DrainUntil = drainService(v, s, i, state.Stamp(r.Opts.Now()))
 		next.Status, next.StatusReason = model.ServiceRemoving, r.draining(reason, next.DrainUntil)
 		w.AssignService(next, r.draining(cause, next.DrainUntil))
 	}
 	// A stop signal is sent first, and the instance follows when the process has ended.
-	signalled := s.StopSignal != "" && s.Status == model.ServiceRunning && i != nil && i.Status == model.Running
-	if s.OwnsInstance && i != nil && (next.Gone() || !drains(s, i) && !signalled) {
+	signalled := (s.StopSignal != "" || hosts.MayHaveRequests(v, s)) &&
+		s.Status == model.ServiceRunning && i != nil && i.Status == model.Running
+	if s.OwnsInstance && i != nil && (next.Gone() || !drains(v, s, i) && !signalled) {
 		r.BeginTermination(v, w, i, "its service "+string(s.ID)+" was removed")
 	}
 	return next

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -17,6 +18,11 @@ func (r *Area) givePort(v View, s *model.Service, i *model.Instance) error {
 		}
 		return &model.Error{Code: model.Conflict, Field: field, Message: "the service " + string(other.ID) +
 			" already uses " + which + " of the node: choose another port, or omit it to get a free one"}
+	}
+	if n := v.NodeByUID(i.NodeUID); n != nil {
+		if refusal := hosts.PortRefusal(v, n, s); refusal != "" {
+			return model.Errorf(model.Conflict, "node %s: %s", n.ID, refusal)
+		}
 	}
 	if !v.AssignPorts(s, i.NodeUID, r.PortRange(), r.Opts.Now()) {
 		return model.Errorf(model.NoCapacity, "%s", state.NoPort(s, r.PortRange()))

@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/discovery"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/series"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -28,6 +29,7 @@ type Area struct {
 	catalog    *catalog.Area
 	fleet      *fleet.Area
 	discovery  *discovery.Area
+	hosts      *hosts.Area
 
 	disk      diskState
 	surveys   surveys
@@ -47,6 +49,7 @@ type Areas struct {
 	Catalog    *catalog.Area
 	Fleet      *fleet.Area
 	Discovery  *discovery.Area
+	Hosts      *hosts.Area
 }
 
 // New returns the area. It starts nothing.
@@ -59,6 +62,7 @@ func New(c *core.Core, uses Areas) *Area {
 		catalog:    uses.Catalog,
 		fleet:      uses.Fleet,
 		discovery:  uses.Discovery,
+		hosts:      uses.Hosts,
 	}
 	r.Pasts.loading = make(chan struct{}, 1)
 	r.histories.of = map[string]*series.Series{}

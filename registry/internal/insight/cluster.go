@@ -110,6 +110,7 @@ func (r *Area) conditions(v View) []*model.Condition {
 			out = append(out, c)
 		}
 	}
+	out = append(out, r.hosts.Conditions(v)...)
 	return append(out, r.flaws()...)
 }
 

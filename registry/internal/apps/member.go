@@ -34,7 +34,8 @@ func observeMember(v View, o *observedApp, l *core.Laps) {
 		o.holdRollout(projects.UnmetDependencies(v, a), l)
 	default:
 		o.observeExits(v)
-		if o.target != nil && !slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return !r.Ending }) {
+		live := func(r rollout.Replica) bool { return !r.Ending && !(r.Move && r.Unreachable) }
+		if o.target != nil && !slices.ContainsFunc(o.state.Have, live) {
 			o.holdStart(projects.UnmetDependencies(v, a), l)
 		}
 	}

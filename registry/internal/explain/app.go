@@ -14,18 +14,24 @@ import (
 func (e Explainer) App(a *model.App) *model.Why {
 	path := model.AppPath(a.Project, a.Name)
 	w := e.begin(model.KindApp, string(a.ID), path, e.AppVerdict(a))
-	w.Well = a.Status == model.AppRunning || a.Status == model.AppStopped
+	w.Well = a.Status == model.AppRunning || a.Status == model.AppStopped || w.State == string(model.AppCompleted)
 	w.Summary = fmt.Sprintf("app %s (%s) is %s with %d of %d replicas ready",
 		path, a.ID, w.State, a.ReadyReplicas, a.Replicas)
+	if a.Status == model.AppCompleted {
+		w.Summary = fmt.Sprintf("app %s (%s) is %s", path, a.ID, w.State)
+	}
 	switch {
 	case a.StatusReason != "":
 		w.because("%s", a.StatusReason)
 	case a.Status == model.AppStopped:
 		w.because("it was stopped")
 		w.changeApp(a, "Start "+path, "start", "start it: %s", "")
+	case a.Status == model.AppCompleted:
+		w.because("its program has ended with status 0; muster app restart %s runs it again", path)
 	case w.Severity == model.SeverityOK:
 		w.because("all of its replicas run release %d and are healthy", a.CurrentRelease)
 	}
+	w.explainDependencies(a)
 	sick := w.replicas(a)
 	w.explainLastKill(a)
 	for _, o := range e.Facts.VolumeRecordsOf(a) {
@@ -134,7 +140,9 @@ func (w answer) releases(a *model.App, sick bool) {
 			Title: "See the releases", Text: fmt.Sprintf("see why release %d has failed, with %%s", failed.Number),
 			Command: "muster app history " + w.Name, Object: string(a.ID),
 		})
-		if a.CurrentRelease > 0 {
+		if a.Member != nil {
+			w.lookAtProject(a)
+		} else if a.CurrentRelease > 0 {
 			w.changeApp(a, fmt.Sprintf("Stay on release %d", a.CurrentRelease), "restart",
 				"deploy a corrected release, or make the running one the latest again: %s",
 				"the replicas of "+w.Name+" are replaced by equal ones, as in a rollout")

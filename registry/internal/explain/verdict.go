@@ -205,6 +205,8 @@ func (e Explainer) AppVerdict(a *model.App) model.Verdict {
 		return is(a.Status, model.SeverityBusy)
 	case e.failedRelease(a) != nil:
 		return is(rolledBack, model.SeverityWarning)
+	case a.Status == model.AppCompleted:
+		return is(a.Status, model.SeverityIdle)
 	case a.Replicas == 0:
 		return is("IDLE", model.SeverityIdle)
 	}

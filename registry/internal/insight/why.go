@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -119,7 +120,7 @@ func (r *Area) WhyApp(ctx context.Context, a *model.App) *model.Why {
 // WhyCluster lists the problems of the cluster.
 func (r *Area) WhyCluster(ctx context.Context) *model.Why { return r.recentSurvey(ctx, false).Why }
 
-// Why explains the node, instance, service or app with an id or name, or returns nil when there is none. With
+// Why explains the node, instance, service, app or project with an id or name, or returns nil for none. With
 // lookUpTag, it asks the registry of the object's image whether its tag has moved. CONFLICT: the name is ambiguous.
 func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Why, error) {
 	if err := model.CheckID("id", given); err != nil {
@@ -147,6 +148,10 @@ func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Wh
 	}
 	if n := e.LostNode(model.NodeID(given)); n != nil {
 		return e.Node(n), nil
+	}
+	p, apps := projects.SettingsOf(e.View, given), projects.AppsOf(e.View, given)
+	if p.Applied != nil || len(apps) > 0 {
+		return e.Project(p, core.Projects.ID(p.Name), projects.InOrder(apps)), nil
 	}
 	return nil, nil
 }

@@ -1,8 +1,6 @@
 package projects
 
 import (
-	"fmt"
-
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
@@ -31,10 +29,7 @@ func (u Unmet) String() string {
 }
 
 // Failure returns the reason of a release that cannot be rolled out because the dependency has failed.
-func (u Unmet) Failure() string { return fmt.Sprintf("%s%s has failed", DependencyPrefix, u.App) }
-
-// DependencyPrefix begins the reason of a release that has failed only because of another app.
-const DependencyPrefix = "its dependency "
+func (u Unmet) Failure() string { return "its dependency " + u.App + " has failed" }
 
 // UnmetDependencies returns what an applied app would have to wait for. Apps without replicas are not awaited.
 func UnmetDependencies(v View, a *model.App) (unmet []Unmet) {
@@ -62,6 +57,12 @@ func observeDependency(v View, a *model.App, condition model.DependencyCondition
 	met = a.HasCompleted()
 	for s := range v.ReplicasOf(a.ID) {
 		if s.Gone() || s.Replica.Number == 0 || core.IsEnding(s, v.AnyInstance(s.InstanceID)) {
+			continue
+		}
+		if n := v.NodeByUID(v.AnyInstance(s.InstanceID).NodeUID); n == nil || n.Status != model.Healthy {
+			if release := v.Release(a.ID, s.Replica.Release); release != nil && release.Tied() {
+				served = true // no successor is to be expected
+			}
 			continue
 		}
 		served = served || s.Replica.Serving

@@ -13,9 +13,10 @@ import (
 
 // demand is what a group requires of one node.
 type demand struct {
-	apps []*model.App
-	tied model.NodeUID // empty: any node
-	asks []scheduler.Ask
+	apps     []*model.App
+	tied     model.NodeUID // empty: any node
+	asks     []scheduler.Ask
+	memoryMB int
 }
 
 // runningNode returns the node of an app's oldest replica that is not being removed, or "".
@@ -43,8 +44,10 @@ func (c *change) chooseNodes(v View, w *Writes) error {
 			open = append(open, c.demandOf(v, g))
 		}
 	}
-	// Groups without a choice get their room first.
-	slices.SortStableFunc(open, func(a, b *demand) int { return len(b.tied) - len(a.tied) })
+	// Groups without a choice get their room first, and then the large ones.
+	slices.SortStableFunc(open, func(a, b *demand) int {
+		return cmp.Or(cmp.Compare(b.tied, a.tied), b.memoryMB-a.memoryMB)
+	})
 	for nodes := c.rankNodes(v); len(open) > 0 && len(nodes) > 0; {
 		best, placed := 0, []*demand(nil)
 		for k := 0; k < len(nodes) && len(placed) < len(open); k++ {
@@ -117,6 +120,7 @@ func (c *change) demandOf(v View, g projects.Group) *demand {
 		}
 		ask.CPUPercent *= missing
 		ask.MemoryMB *= missing
+		d.memoryMB += ask.MemoryMB
 		d.asks = append(d.asks, ask)
 	}
 	return d

@@ -1,0 +1,129 @@
+package explain
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/model"
+)
+
+// Project explains a project by its apps, which are in the order of their dependencies. id is its id in the change log.
+func (e Explainer) Project(p *model.Project, id string, apps []*model.App) *model.Why {
+	w := e.begin(model.KindProject, p.Name, p.Name, e.projectVerdict(p, apps))
+	w.LogID = id
+	w.CauseID = id
+	w.Well = w.Severity == model.SeverityOK || w.Severity == model.SeverityIdle
+	w.Summary = fmt.Sprintf("project %s is %s with %s", p.Name, w.State, phrase.Counted(len(apps), "app"))
+	w.explainApps(apps)
+	if p.Applied == nil {
+		return w.Why
+	}
+	if len(w.Because) == 0 && p.Applied.StatusReason != "" {
+		w.because("%s", p.Applied.StatusReason)
+	}
+	switch {
+	case p.Applied.Status == model.ProjectRemoved, p.Applied.Status == model.ProjectStopped:
+		w.advise(model.Remedy{Title: "Start " + p.Name, Text: "start it in its directory: %s", Command: "muster up"})
+	case p.Applied.Status == model.ProjectFailed:
+		w.adviseOnVersion(p)
+	case w.Severity == model.SeverityOK:
+		w.because("all apps of version %d run or have completed", p.Applied.Version)
+	}
+	return w.Why
+}
+
+func (e Explainer) projectVerdict(p *model.Project, apps []*model.App) model.Verdict {
+	status, problem := model.ProjectRunning, false
+	for _, a := range apps {
+		severity := e.AppVerdict(a).Severity
+		problem = problem || severity.IsProblem()
+		if severity == model.SeverityBusy {
+			status = model.ProjectDeploying
+		}
+	}
+	if p.Applied != nil {
+		status = p.Applied.Status
+	}
+	switch {
+	case status == model.ProjectFailed:
+		return is(status, model.SeverityCritical)
+	case status == model.ProjectDeploying, status == model.ProjectRemoving:
+		return is(status, model.SeverityBusy)
+	case problem, status == model.ProjectDegraded:
+		return is(degraded, model.SeverityWarning)
+	case status == model.ProjectRunning:
+		return is(status, model.SeverityOK)
+	}
+	return is(status, model.SeverityIdle)
+}
+
+// explainApps adds the apps that neither run nor have completed.
+func (w answer) explainApps(apps []*model.App) {
+	var others []string
+	for _, a := range apps {
+		verdict, reason := w.AppVerdict(a), a.StatusReason
+		if failed := w.failedRelease(a); failed != nil {
+			reason = fmt.Sprintf("release %d has failed: %s", failed.Number, failed.StatusReason)
+		}
+		switch {
+		case verdict.Severity == model.SeverityOK, verdict.State == string(model.AppCompleted):
+		case len(w.Because) == named:
+			others = append(others, a.Name)
+		default:
+			w.because("%s is %s: %s", a.Name, verdict.State, reason)
+			if len(w.Remedies) == 0 && verdict.Severity != model.SeverityIdle {
+				w.CauseID = string(a.ID)
+				w.lookAtApp(a)
+			}
+		}
+	}
+	if len(others) > 0 {
+		w.because("further apps that do not run as requested: %s", some(others))
+	}
+}
+
+func (w answer) lookAtApp(a *model.App) {
+	path := model.AppPath(a.Project, a.Name)
+	w.advise(model.Remedy{Title: "Look at " + path, Text: "see %s", Command: "muster why " + path, Object: string(a.ID)})
+}
+
+// adviseOnVersion advises on a project whose latest version has failed.
+func (w answer) adviseOnVersion(p *model.Project) {
+	w.advise(model.Remedy{Title: "Deploy again", Text: "correct the cause, and run %s again", Command: "muster up"})
+	if former := p.Applied.FormerVersion; former > 0 {
+		w.advise(model.Remedy{
+			Title:    fmt.Sprintf("Roll back to version %d", former),
+			Text:     fmt.Sprintf("or return to version %d: %%s", former),
+			Command:  "muster project rollback " + p.Name,
+			Mutation: mutation("rollbackProject", "name", p.Name, "version", former),
+			Affects:  fmt.Sprintf("the apps of %s are replaced by those of version %d; volumes stay", p.Name, former),
+		})
+	}
+}
+
+// explainDependencies points from an applied app that waits or has failed to the dependencies that may be the cause.
+func (w answer) explainDependencies(a *model.App) {
+	if a.Member == nil || w.Severity == model.SeverityOK || w.Severity == model.SeverityIdle {
+		return
+	}
+	for _, d := range a.Member.DependsOn {
+		other := w.View.AppAt(model.AppPath(a.Project, d.App))
+		if other == nil {
+			continue
+		}
+		if v := w.AppVerdict(other); v.Severity != model.SeverityOK && v.State != string(model.AppCompleted) {
+			w.because("its dependency %s is %s: %s", other.Name, v.State, other.StatusReason)
+			w.lookAtApp(other)
+		}
+	}
+}
+
+// lookAtProject advises on an applied app whose release has failed.
+func (w answer) lookAtProject(a *model.App) {
+	w.advise(model.Remedy{
+		Title:   "Look at the project",
+		Text:    "correct the cause and run muster up again, or see %s",
+		Command: "muster project show " + strings.ToLower(a.Project),
+	})
+}

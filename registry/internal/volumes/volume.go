@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -80,7 +81,7 @@ func (r *Area) Volumes(scope state.Scope, nodeID *string, page model.PageInput) 
 }
 
 // volumeKey is the sort key of volumes: by name, then by node. Names contain no slash.
-func volumeKey(o *model.Volume) string { return o.Name + "/" + string(o.NodeUID) }
+func volumeKey(o *model.Volume) string { return o.Name + "/" + string(cmp.Or(o.NodeUID, "none")) }
 
 // NodesWithVolumes walks the nodes that have volumes, including pruned ones, which can return.
 func NodesWithVolumes(v View) iter.Seq[*model.Node] {

@@ -19,7 +19,8 @@ node_packages=(systemd-container busybox-static e2fsprogs iproute2 nftables util
 quick_packages=(curl dbus postgresql restic systemd-sysv)
 ci_packages=(buildah caddy chromium-headless-shell docker-registry haproxy musl-tools nats-server nginx
 	prometheus redis-server runc skopeo strace xfsprogs)
-all_packages=(default-jdk-headless mmdebstrap openssh-server qemu-user-static rpm sudo)
+all_packages=(default-jdk-headless libapache2-mod-php mariadb-server-core mmdebstrap openssh-server qemu-user-static rpm
+	sudo wordpress wordpress-theme-twentytwentyone)
 
 installed() {
 	if command -v dpkg-query >/dev/null; then

@@ -3,6 +3,9 @@ package server_test
 import (
 	"fmt"
 	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/hostcert"
 
 	"github.com/muster-cloud/muster/server"
 )
@@ -75,6 +78,10 @@ func queries() map[string]rule {
 		"app":                 none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`app(id: "none") { id }`)),
 		"project":             none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`project(name: "none") { name }`)),
 		"projects":            reading(plain(`projects { totalCount }`), nil, ""),
+		"hosts":               reading(plain(`hosts { totalCount }`), nil, ""),
+		"hostCertificates":    reading(plain(`hostCertificates { totalCount }`), nil, ""),
+		"ingress":             only(admin+operator+viewer, plain(`ingress { internalRoot }`)),
+		"reachUrl":            only(admin+operator+viewer, plain(`reachUrl(url: "https://none.internal") { summary }`)),
 		"reach":               none(admin+operator, plain(`reach(from: "none", to: "db:1") { summary }`)),
 		"apps":                reading(plain(`apps { totalCount }`), nil, ""),
 		"planProject":         only(admin+operator, plain(`planProject(input: {name: "whole", apps: {app: {name: "idle", replicas: 0, command: ["x"]}}}) { version }`)),
@@ -212,6 +219,15 @@ func mutations() map[string]rule {
 		"applyProject":          only(admin+operator, plain(`applyProject(input: {name: "whole", apps: {app: {name: "idle", replicas: 0, command: ["x"]}}}) { revision }`)),
 		"rollbackProject":       none(admin+operator, plain(`rollbackProject(input: {name: "none"}) { revision }`)),
 		"removeProject":         none(admin+operator, plain(`removeProject(input: {name: "none"}) { revision }`)),
+		"addHostCertificate": only(admin+operator, func(*town) string {
+			root, _ := hostcert.NewAuthority(time.Now())
+			own, _ := root.Issue(time.Now(), "own.internal")
+			return fmt.Sprintf(`addHostCertificate(input: {chain: %q, key: %q}) { revision }`, own.Chain, own.Key)
+		}),
+		"removeHostCertificate": none(admin+operator, plain(`removeHostCertificate(input: {name: "none"}) { revision }`)),
+		"renewHostCertificate":  none(admin+operator, plain(`renewHostCertificate(input: {name: "none"}) { revision }`)),
+		"setConsoleHost":        only(admin, plain(`setConsoleHost(input: {name: ""}) { revision }`)),
+		"reportIngress":         ofAgents(`reportIngress(input: {uid: %q, incarnation: 1, sequence: 1, applied: 0, problem: ""}) { revision }`),
 		"closeProject":          only(admin+operator, plain(`closeProject(input: {name: "empty"}) { revision }`)),
 		"openProject":           only(admin+operator, plain(`openProject(input: {name: "main"}) { revision }`)),
 		"allowProject":          only(admin+operator, plain(`allowProject(input: {name: "main", add: "blog"}) { revision }`)),
@@ -277,6 +293,8 @@ func subscriptions() map[string]rule {
 		"serviceLogs":         reading(about(`serviceLogs(id: %q) { text }`, "own service"), about(`serviceLogs(id: %q) { text }`, "foreign service"), "NOT_FOUND"),
 		"projectMoveChanges":  reading(plain(`projectMoveChanges { type }`), nil, ""),
 		"projectChanges":      reading(plain(`projectChanges { type }`), nil, ""),
+		"hostChanges":         reading(plain(`hostChanges { type }`), nil, ""),
+		"routes":              ofAgents(`routes(uid: %q, incarnation: 1) { more }`),
 		"directory":           ofAgents(`directory(uid: %q, incarnation: 1) { more }`),
 		"agentRequests":       ofAgents(`agentRequests(uid: %q, incarnation: 1) { id }`),
 	}

@@ -1,0 +1,194 @@
+package composefile
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/template"
+)
+
+// maxReferences limits the variables in one value. The time of compose-go grows with its square.
+const maxReferences = 500
+
+var (
+	variableName = regexp.MustCompile(`[A-Za-z_][A-Za-z0-9_]*(?:[.-][A-Za-z0-9_]+)*`)
+	// plainReference matches $$, and variables without a default.
+	plainReference = regexp.MustCompile(`\$(?:\$|([A-Za-z_]\w*)|\{([A-Za-z_]\w*)\})`)
+	quotedText     = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+
+	errExpansion = errors.New("it has too many variables, or their values are too large")
+)
+
+// importVariables copies the variables of the caller whose names occur in a text.
+func (f *Files) importVariables(text []byte) {
+	for _, word := range variableName.FindAllString(string(text), -1) {
+		for _, name := range append(strings.FieldsFunc(word, func(r rune) bool { return r == '.' || r == '-' }), word) {
+			if value, ok := f.source.LookupEnv(name); ok && (name != "COMPOSE_PROJECT_NAME" || f.Name == "") {
+				f.env[name] = value
+			}
+		}
+	}
+}
+
+func firstOf(first, second func(string) (string, bool)) func(string) (string, bool) {
+	return func(name string) (string, bool) {
+		if value, ok := first(name); ok {
+			return value, true
+		}
+		return second(name)
+	}
+}
+
+// substitute returns a text with its variables replaced, and the values that it has read.
+func (d *document) substitute(text string) (result string, used map[string]string, err error) {
+	if !strings.Contains(text, "$") {
+		return text, nil, nil
+	}
+	if hasTooManyReferences(text) {
+		return "", nil, errExpansion
+	}
+	defer recoverAs(&err)
+	used = map[string]string{}
+	size := 0
+	result, err = template.SubstituteWithOptions(text, func(name string) (string, bool) {
+		value, ok := d.lookup(name)
+		if size += len(value); size > maxExpandedBytes {
+			return "", true
+		}
+		used[name] = value
+		return value, ok
+	}, template.WithoutLogging)
+	if size > maxExpandedBytes {
+		return "", nil, errExpansion
+	}
+	return result, used, err
+}
+
+func hasTooManyReferences(text string) bool {
+	return slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
+		return strings.Count(line, "${") > maxReferences
+	})
+}
+
+// checkVariables refuses invalid substitutions and missing required variables, and notes other missing ones.
+func (f *Files) checkVariables(d *document) {
+	for _, p := range d.top().scalars() {
+		if f.expanded <= maxExpandedBytes {
+			f.checkText(p)
+		}
+	}
+}
+
+func (f *Files) checkText(p place) {
+	result, _, err := p.in.substitute(p.node.Value)
+	if f.expanded += len(result); f.expanded > maxExpandedBytes {
+		err = errExpansion
+	}
+	if err != nil {
+		f.refuseAt(p, "%s", explainSubstitution(err))
+		return
+	}
+	for _, match := range plainReference.FindAllStringSubmatch(p.node.Value, -1) {
+		name := cmp.Or(match[1], match[2])
+		if _, set := p.in.lookup(name); set || name == "" || !p.dependsOn(name, result) {
+			continue
+		}
+		message := "the variable " + name + " is not set, and counts as empty; set it in the environment or in .env"
+		if match[1] != strings.ToUpper(match[1]) { // probably the rest of a password
+			message = "a $ begins a variable that is not set, and counts as empty; write $$ for a dollar sign"
+		}
+		f.findings = append(f.findings, p.finding(Noted, message))
+	}
+}
+
+// dependsOn reports whether setting a variable would change a value. One in an unused default does not.
+func (p place) dependsOn(variable, value string) bool {
+	other := *p.in
+	other.lookup = firstOf(p.in.lookup, func(name string) (string, bool) {
+		if name == variable {
+			return "set", true
+		}
+		return "", false
+	})
+	p.in = &other
+	return p.text() != value
+}
+
+func explainSubstitution(err error) string {
+	if missing, ok := errors.AsType[*template.MissingRequiredError](err); ok {
+		// Its reason is left out: variables are substituted in it too.
+		return "the variable " + missing.Variable + " is required; set it in the environment or in .env"
+	}
+	if errors.Is(err, errExpansion) {
+		return err.Error()
+	}
+	return "a ${ begins no valid substitution; write ${NAME}, or $$ for a dollar sign"
+}
+
+// variables returns the variables that are substituted at or below p.
+func (p place) variables() map[string]string {
+	all := map[string]string{}
+	for _, s := range p.scalars() {
+		_, used, _ := p.in.substitute(s.node.Value)
+		maps.Copy(all, used)
+	}
+	return all
+}
+
+// Variables returns the variables with a value that are substituted at or below a key.
+func (f *Files) Variables(at Path) map[string]string {
+	all := map[string]string{}
+	depth := max(f.locate(at).depth, min(len(at), 3))
+	for _, p := range f.candidates(at) {
+		if p.depth == depth {
+			maps.Copy(all, p.variables())
+		}
+	}
+	maps.DeleteFunc(all, func(name, value string) bool { return value == "" || name == "COMPOSE_PROJECT_NAME" })
+	return all
+}
+
+// Hide replaces in a text the values of a key's variables by ${NAME}. If the key has any, it also removes quotations,
+// which may have a part of a value.
+func (f *Files) Hide(at Path, text string) string {
+	variables := f.Variables(at)
+	if len(variables) == 0 {
+		return text
+	}
+	return quotedText.ReplaceAllStringFunc(HideValues(text, variables), func(quoted string) string {
+		if strings.Contains(quoted, "${") {
+			return quoted
+		}
+		return "its value"
+	})
+}
+
+// HideValues replaces in a text the values of variables by ${NAME}. A short value counts only as a whole word.
+func HideValues(text string, variables map[string]string) string {
+	const short = 6
+	names := sortedKeys(variables)
+	slices.SortStableFunc(names, func(a, b string) int { return len(variables[b]) - len(variables[a]) })
+	isWord := func(i int) bool {
+		return i >= 0 && i < len(text) && (text[i] >= '0' && text[i] <= '9' || text[i]|32 >= 'a' && text[i]|32 <= 'z')
+	}
+	var out strings.Builder
+	for i := 0; i < len(text); {
+		found := slices.IndexFunc(names, func(name string) bool {
+			n := len(variables[name])
+			return n > 0 && strings.EqualFold(text[i:min(i+n, len(text))], variables[name]) &&
+				(n >= short || !isWord(i-1) && !isWord(i+n))
+		})
+		if found < 0 {
+			out.WriteByte(text[i])
+			i++
+			continue
+		}
+		out.WriteString("${" + names[found] + "}")
+		i += len(variables[names[found]])
+	}
+	return out.String()
+}

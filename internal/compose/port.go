@@ -1,0 +1,87 @@
+package compose
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+func (s *Service) translatePorts() {
+	if len(s.spec.Ports) > 2*model.MaxPorts { // each may be listed for IPv4 and for IPv6
+		s.refuse(s.key("ports"), "there are more than %d ports; use smaller ranges", model.MaxPorts)
+		return
+	}
+	var ports []model.PortMapping
+	for _, given := range s.spec.Ports {
+		m, ok := s.translatePort(given)
+		switch last := len(ports) - 1; {
+		case !ok:
+		case last >= 0 && continuesRange(ports[last], m):
+			ports[last].Count = ports[last].Size() + 1
+		default:
+			ports = append(ports, m)
+		}
+	}
+	s.App.Runtime.Ports = ports
+	if len(ports) == 0 && len(s.spec.Expose) > 0 {
+		if port, err := strconv.ParseUint(strings.TrimSuffix(s.spec.Expose[0], "/tcp"), 10, 16); err == nil {
+			s.App.Port = unlessZero(int(port))
+		}
+	}
+}
+
+func continuesRange(before, m model.PortMapping) bool {
+	return before.Port != 0 && m.Port == before.Port+before.Size() && m.Target == before.Target+before.Size() &&
+		m.Protocol == before.Protocol && m.Address == before.Address
+}
+
+func (s *Service) translatePort(given types.ServicePortConfig) (m model.PortMapping, ok bool) {
+	at := s.key("ports", cmp.Or(given.Published, fmt.Sprint(given.Target)))
+	first, _, isRange := strings.Cut(given.Published, "-")
+	port, err := strconv.ParseUint(cmp.Or(first, "0"), 10, 16)
+	alsoIPv4 := func(other types.ServicePortConfig) bool {
+		return other.Published == given.Published && other.Protocol == given.Protocol &&
+			!strings.Contains(other.HostIP, ":")
+	}
+	switch isIPv6 := strings.Contains(given.HostIP, ":"); {
+	case err != nil || given.Target == 0:
+		s.refuse(at, "target and published have to be ports from 1 to 65535")
+		return m, false
+	case isIPv6 && slices.ContainsFunc(s.spec.Ports, alsoIPv4):
+		s.note(at, "this port is open on IPv4 only; a host of x-muster also answers on IPv6")
+		return m, false
+	case isIPv6:
+		s.refuse(at, "ports are published on IPv4 only; give an IPv4 address, or none")
+		return m, false
+	case isRange:
+		s.note(at, "the first port of the range is used, and the replicas of a node share it")
+	}
+	return model.PortMapping{
+		Port:     int(port),
+		Target:   int(given.Target),
+		Protocol: model.PortProtocol(strings.ToUpper(cmp.Or(given.Protocol, "tcp"))),
+		Address:  given.HostIP,
+	}, true
+}
+
+// checkSharedPorts notes the node ports that several services want. The server refuses them if it has too few nodes.
+func (p *Project) checkSharedPorts() {
+	owners := map[model.NodePort]*Service{}
+	for _, s := range p.Services {
+		for _, mapping := range s.App.Runtime.Ports {
+			for m := range model.EachPort(mapping) {
+				if other := owners[m.NodePort()]; other != nil && other != s && m.Fixed() {
+					s.note(s.key("ports", strconv.Itoa(m.Port)),
+						"%s publishes this port too, so the two need different nodes", other.Name)
+				}
+				owners[m.NodePort()] = s
+			}
+		}
+	}
+}

@@ -2,12 +2,16 @@ package compose
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"math"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/internal/units"
 	"github.com/muster-cloud/muster/model"
 )
@@ -164,4 +168,22 @@ func isNested(value any) bool {
 		return true
 	}
 	return false
+}
+
+// checkHost refuses what a server would refuse of a host, except for its logins and its redirect.
+func checkHost(h model.HostInput) error {
+	for _, text := range h.AllowFrom {
+		if _, _, err := net.ParseCIDR(text); err != nil && net.ParseIP(text) == nil {
+			return errors.New("allow_from takes IP addresses and networks, such as 192.0.2.0/24")
+		}
+	}
+	protocols := []model.HostProtocol{"", model.HostHTTP, model.HostH2C, model.HostHTTPS}
+	if !slices.Contains(protocols, orZero(h.Protocol)) {
+		return errors.New("its protocol has to be http, h2c or https")
+	}
+	if port := orZero(h.Port); port < 0 || port > math.MaxUint16 {
+		return errors.New("its port has to be between 1 and 65535")
+	}
+	_, _, err := routing.ParseHost(h.Host)
+	return err
 }

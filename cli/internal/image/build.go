@@ -31,6 +31,8 @@ const imageBuildExamples = `  muster image build ./shop
 type imageBuild struct {
 	name, file, builder, dir string
 	extra                    []string
+	workDir                  string   // of the builder; empty: that of this process
+	env                      []string // further variables of the builder
 }
 
 func imageBuildCommand(cli *kit.CLI) *cobra.Command {
@@ -76,6 +78,10 @@ func (b *imageBuild) prepare(dir string) (err error) {
 			"%s cannot be the name of an image; choose one with --as, of letters, digits, dots, hyphens "+
 				"and underscores", output.Quote(b.name))
 	}
+	return b.chooseBuilder()
+}
+
+func (b *imageBuild) chooseBuilder() error {
 	builders := []string{"docker", "podman", "buildah"}
 	if b.builder != "" {
 		if !slices.Contains(builders, b.builder) {
@@ -132,6 +138,8 @@ func buildImage(ctx context.Context, cli *kit.CLI, b imageBuild) error {
 	build, save := b.commands(archive)
 	for _, args := range [][]string{build, save} {
 		cmd := exec.CommandContext(ctx, b.builder, args...)
+		cmd.Dir = b.workDir
+		cmd.Env = append(cmd.Environ(), b.env...)
 		cmd.Stdout, cmd.Stderr = cli.Std.Err, cli.Std.Err
 		cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, 10*time.Second
 		if err := cmd.Run(); ctx.Err() != nil {
@@ -141,5 +149,5 @@ func buildImage(ctx context.Context, cli *kit.CLI, b imageBuild) error {
 				b.builder, args[0], err)
 		}
 	}
-	return importImage(ctx, cli, imageImport{name: b.name, from: archive, source: b.dir})
+	return importImage(ctx, cli, imageImport{name: b.name, from: archive, source: sourceOf(b.dir)})
 }

@@ -192,6 +192,9 @@ type lineRecord struct {
 func (p *appLogPrinter) printLines(lines []model.LogLine) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.flags.divert != nil {
+		return p.flags.divert(lines)
+	}
 	var text strings.Builder
 	raw := p.flags.raw || !output.IsTerminal(p.Std.Out)
 	for _, l := range lines {

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/projectdir"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/naming"
 	"github.com/muster-cloud/muster/model"
@@ -41,6 +43,8 @@ type logsFlags struct {
 	follow, raw bool
 	tail        int
 	after       string
+	project     projectdir.Flags
+	divert      func([]model.LogLine) error // takes the lines of an app instead of standard output
 }
 
 // LogsCommand returns the command for an INSTANCE, a SERVICE or both.
@@ -62,6 +66,9 @@ func LogsCommand(cli *kit.CLI, of string) *cobra.Command {
 			if c.Flags().Changed("tail") {
 				o.Tail = &flags.tail
 			}
+			if len(args) == 0 {
+				return printProjectLogs(c.Context(), cli, o, &flags)
+			}
 			return printLogs(c.Context(), cli, logOf{args[0], of}, o, &flags)
 		},
 	}
@@ -73,6 +80,9 @@ func LogsCommand(cli *kit.CLI, of string) *cobra.Command {
 	f.BoolVar(&flags.raw, "raw", false, "print control characters unchanged on a terminal")
 	if of != "INSTANCE" {
 		flags.declare(f)
+	}
+	if strings.Contains(of, "|") {
+		acceptProject(cli, c, &flags)
 	}
 	return c
 }
@@ -89,7 +99,7 @@ func printLogs(ctx context.Context, cli *kit.CLI, of logOf, o client.LogOptions,
 	if err != nil {
 		return err
 	}
-	if of.id, err = logID(ctx, api, of.kinds, of.id); err != nil {
+	if of.id, err = logIDInProject(ctx, cli, api, of, flags.project); err != nil {
 		return err
 	}
 	if naming.IsAppID(of.id) || flags.lineFlags != (lineFlags{}) {

@@ -1,0 +1,21 @@
+package access
+
+import (
+	"context"
+	"os"
+	"strings"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+)
+
+// Confirm asks a question on the terminal. Without a terminal, it asks nothing and returns false.
+func Confirm(ctx context.Context, cli *kit.CLI, question string) (bool, error) {
+	terminal, ok := cli.Std.In.(*os.File)
+	if !ok || !output.IsTerminal(terminal) {
+		return false, nil
+	}
+	answer, err := readLine(ctx, terminal, cli.Std.Err, question+" [y/N] ")
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	return answer == "y" || answer == "yes", err
+}

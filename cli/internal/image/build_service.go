@@ -1,0 +1,46 @@
+package image
+
+import (
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/internal/compose"
+)
+
+// BuildService builds and imports the image of a Compose service. builder may be empty. dir is that of the project.
+func BuildService(ctx context.Context, cli *kit.CLI, from compose.Build, builder, dir string) error {
+	b := imageBuild{
+		name:    from.Name,
+		file:    from.Dockerfile,
+		builder: builder,
+		dir:     from.Context,
+		extra:   from.Args,
+		workDir: dir,
+		env:     from.Env,
+	}
+	if err := b.chooseBuilder(); err != nil {
+		return err
+	}
+	if from.Platform != "" && from.Platform != "linux/"+runtime.GOARCH { // with the flag, buildah pulls every base image
+		b.extra = append([]string{"--platform=" + from.Platform}, b.extra...)
+	}
+	if from.Inline != "" {
+		temporary, err := os.MkdirTemp("", "muster-build-")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(temporary)
+		b.file = filepath.Join(temporary, "Dockerfile")
+		if err := os.WriteFile(b.file, []byte(from.Inline), 0o600); err != nil {
+			return err
+		}
+	}
+	withoutResult := *cli
+	withoutResult.Std.Out = io.Discard
+	return buildImage(ctx, &withoutResult, b)
+}
+

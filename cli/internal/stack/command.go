@@ -1,0 +1,111 @@
+package stack
+
+import (
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/projectdir"
+)
+
+const upLong = `Deploy a Compose file as a project. Each service becomes the app PROJECT/SERVICE.
+
+The default is the compose.yaml or docker-compose.yml of this directory or one above it,
+with its override file and .env. Images are built on this machine, and files and
+directories with relative paths are copied from it.
+
+Each key of the file is honoured, noted or refused. If anything is refused, nothing
+changes. --check lists the notes and refusals, and needs no server.
+
+The server starts the services in the order of depends_on, also after this command has
+ended. The same file again changes nothing, and muster project rollback undoes a change.`
+
+const upExamples = `  muster up --check
+  muster up --wait
+  muster up -f compose.yaml -f live.yaml -p shop --plan
+  muster up --host web=shop.example --wait`
+
+const waitTimeout = 30 * time.Minute
+
+type upFlags struct {
+	projectdir.Flags
+	wait                         kit.WaitFlags
+	profiles, hosts, removeHosts []string
+	builder                      string
+
+	check, plan, prune, yes, open, pull, noBuild bool
+}
+
+// UpCommand returns `muster up`.
+func UpCommand(cli *kit.CLI) *cobra.Command {
+	u := &up{CLI: cli}
+	c := &cobra.Command{
+		Use:     "up",
+		Short:   "Deploy a Compose file as a project",
+		Long:    upLong,
+		Example: upExamples,
+		Args:    noServices("select services with --profile, and files with -f"),
+		RunE:    func(c *cobra.Command, _ []string) error { return u.run(c.Context()) },
+	}
+	f, flags := c.Flags(), &u.flags
+	flags.Declare(f)
+	f.StringArrayVar(&flags.profiles, "profile", nil, "also deploy the services of this `PROFILE`; may be repeated")
+	f.BoolVar(&flags.check, "check", false, "only list the keys that are noted or refused")
+	f.BoolVar(&flags.plan, "plan", false, "only show what would change; nothing is built, pulled or copied")
+	f.BoolVar(&flags.prune, "prune", false, "remove the services that are no longer in the file; volumes stay")
+	f.BoolVarP(&flags.yes, "yes", "y", false, "take over or close a project, and copy large directories, without asking")
+	f.BoolVar(&flags.open, "open", false, "at the first deployment, let other projects connect to this one")
+	f.BoolVar(&flags.pull, "pull", false, "pull the images again, as with pull_policy: always")
+	f.BoolVar(&flags.noBuild, "no-build", false, "use the images that were built before")
+	f.StringVar(&flags.builder, "builder", "",
+		"`PROGRAM` to build with: docker, podman or buildah; if unset, the first found")
+	f.StringArrayVar(&flags.hosts, "host", nil,
+		"serve `SERVICE=NAME[/PATH]` by HTTPS, with the options of muster deploy --host; is remembered; may be repeated")
+	f.StringArrayVar(&flags.removeHosts, "remove-host", nil, "forget the host `SERVICE=NAME[/PATH]`; may be repeated")
+	f.BoolVar(&flags.wait.Wanted, "wait", false, "show each step until all services run, or one has failed")
+	f.DurationVar(&flags.wait.Timeout, "wait-timeout", waitTimeout, "maximum time for --wait")
+
+	f.BoolP("detach", "d", false, "has no effect: the services always run in the background")
+	f.Bool("build", false, "has no effect: images are built unless --no-build is given")
+	f.BoolVar(&flags.prune, "remove-orphans", false, "the same as --prune")
+	for _, name := range []string{"detach", "build", "remove-orphans"} { // habits from Docker Compose
+		f.Lookup(name).Hidden = true
+	}
+	return c
+}
+
+func noServices(advice string) cobra.PositionalArgs {
+	return func(c *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			return exit.UsageError("%s is for a whole project, and takes no arguments; %s", c.CommandPath(), advice)
+		}
+		return nil
+	}
+}
+
+// DefaultToProject makes `muster ps` list the project of the working directory, if muster up has deployed it.
+func DefaultToProject(cli *kit.CLI, ps *cobra.Command) {
+	all := ps.Flags().BoolP("all", "a", false, "list the apps of all projects, also in the directory of one")
+	ps.Long = strings.Replace(ps.Long, "\n", " In the directory of a Compose project, list only its apps.\n", 1)
+	list := ps.RunE
+	ps.RunE = func(c *cobra.Command, args []string) error {
+		if *all || c.Flags().Changed("project") {
+			return list(c, args)
+		}
+		name, _, err := new(projectdir.Flags).Identify(cli)
+		if err != nil {
+			return list(c, args)
+		}
+		api, err := cli.Connect()
+		if err != nil {
+			return err
+		}
+		if applied, _ := projectdir.Applied(c.Context(), api, name); applied != nil { // the list reports errors
+			_ = c.Flags().Set("project", name) // accepts any text
+		}
+		return list(c, args)
+	}
+}

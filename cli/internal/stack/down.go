@@ -1,0 +1,118 @@
+package stack
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/projectdir"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+const downLong = `Remove the apps that muster up has deployed for a project. Other apps stay.
+
+Volumes stay too, so the next muster up has the same data. --volumes deletes those that
+the project has created, but never one that is external, is shared with others, or has
+the live copy of a local path.`
+
+type down struct {
+	*kit.CLI
+	project            projectdir.Flags
+	wait               kit.WaitFlags
+	volumes, plan, yes bool
+}
+
+// DownCommand returns `muster down`.
+func DownCommand(cli *kit.CLI) *cobra.Command {
+	d := &down{CLI: cli}
+	c := &cobra.Command{
+		Use:     "down",
+		Short:   "Remove the apps of a Compose project; volumes stay",
+		Long:    downLong,
+		Example: "  muster down\n  muster down -p shop --volumes --plan",
+		Args:    noServices("name the project with -p, or remove one app with muster rm"),
+		RunE:    func(c *cobra.Command, _ []string) error { return d.run(c.Context()) },
+	}
+	f := c.Flags()
+	d.project.Declare(f)
+	f.BoolVarP(&d.volumes, "volumes", "v", false, "also delete the project's own volumes, with their data")
+	f.BoolVar(&d.plan, "plan", false, "only show what would be removed")
+	f.BoolVarP(&d.yes, "yes", "y", false, "remove a project that was deployed from another directory, without asking")
+	f.BoolVar(&d.wait.Wanted, "wait", true, "wait until the apps are removed")
+	f.DurationVar(&d.wait.Timeout, "wait-timeout", waitTimeout, "maximum time for --wait")
+	return c
+}
+
+func (d *down) run(ctx context.Context) error {
+	name, dir, err := d.project.Identify(d.CLI)
+	if err != nil {
+		return err
+	}
+	api, err := d.Connect()
+	if err != nil {
+		return err
+	}
+	applied, err := projectdir.Applied(ctx, api, name)
+	if err != nil {
+		return explainOlderServer(err)
+	}
+	r := &Result{Project: strings.ToLower(name)}
+	if applied == nil { // like Docker Compose, so that scripts can begin with down
+		return d.PrintResult(r, func(w io.Writer) { printLine(w, "%s has nothing that muster up has deployed", name) })
+	}
+	in := model.RemoveProjectInput{Name: name, Volumes: d.volumes}
+	if r.Plan, err = api.PlanProjectRemoval(ctx, in); err != nil {
+		return err
+	}
+	if d.plan {
+		return d.PrintResult(r, func(w io.Writer) { printRemoval(w, r) })
+	}
+	if d.Format == output.AsTable {
+		printRemoval(d.Std.Err, r)
+		printLine(d.Std.Err, "")
+	}
+	if dir != "" && dir != applied.Source && !d.yes {
+		effect := fmt.Sprintf("%s was deployed from another directory, %s", name, applied.Source)
+		if err := confirm(ctx, d.CLI, []string{effect}); err != nil {
+			return err
+		}
+	}
+	if _, err := api.RemoveProject(ctx, in); err != nil {
+		return err
+	}
+	return d.finish(ctx, api, r)
+}
+
+func (d *down) finish(ctx context.Context, api *client.Client, r *Result) error {
+	if !d.wait.Wanted {
+		return d.PrintResult(r, func(w io.Writer) { printLine(w, "the server is removing %s", r.Project) })
+	}
+	p := progress{to: d.Std.Err, hide: output.Redact}
+	state, err := p.awaitProject(ctx, api, r, d.wait.Timeout)
+	if err != nil {
+		return err
+	}
+	if r.Status = state.Status; r.Status != model.ProjectRemoved {
+		return &exit.WaitError{Text: fmt.Sprintf("%s is %s because of a later request", r.Project, r.Status)}
+	}
+	return d.PrintResult(r, func(w io.Writer) { printLine(w, "%s was removed", r.Project) })
+}
+
+func printRemoval(w io.Writer, r *Result) {
+	var rows [][3]string
+	for _, a := range r.Plan.Apps {
+		if a.Action == model.ActionRemove {
+			rows = append(rows, [3]string{"-", a.Name, a.Reason})
+		}
+	}
+	printLine(w, "%s: %s to remove", r.Project, output.FormatCount(len(rows), "service"))
+	printSection(w, "services", rows)
+	printSection(w, "volumes", leftVolumeRows(r.Plan))
+}

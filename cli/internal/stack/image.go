@@ -1,0 +1,149 @@
+package stack
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/cli/internal/image"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/compose"
+	"github.com/muster-cloud/muster/model"
+)
+
+// prepareImages applies pull_policy, and builds.
+func (u *up) prepareImages(ctx context.Context) error {
+	nodes, err := kit.Collect(u.api.AllNodes(ctx, nil))
+	if err != nil {
+		return err
+	}
+	pulled := map[string]bool{}
+	for _, s := range u.project.Services {
+		if s.Image.Build != nil {
+			err = u.chooseBuildOrPull(ctx, s, pulled)
+		} else if !isOnNode(nodes, s.Image.Reference) {
+			err = u.applyPullPolicy(ctx, s, pulled)
+		}
+		if err != nil {
+			return s.ExplainError("image", err)
+		}
+	}
+	if u.flags.plan || !slices.ContainsFunc(u.project.Services, isBuilt) {
+		return nil
+	}
+	// A port in use should not cost a build. Other refusals may be due to the images of the last build.
+	if _, err := u.planProject(ctx); err != nil && model.CodeOf(err) != model.Invalid {
+		return err
+	}
+	return u.buildImages(ctx, commonPlatform(nodes))
+}
+
+func isBuilt(s *compose.Service) bool { return s.Image.Build != nil }
+
+func isOnNode(nodes []*client.Node, name string) bool {
+	return name == model.DefaultImage ||
+		slices.ContainsFunc(nodes, func(n *client.Node) bool { return slices.Contains(n.Images, name) })
+}
+
+// commonPlatform returns the platform of most nodes, or "".
+func commonPlatform(nodes []*client.Node) (platform string) {
+	counts := map[string]int{}
+	for _, n := range nodes {
+		if architecture := (&model.Node{Features: n.Features}).Architecture(); architecture != "" {
+			name := "linux/" + architecture
+			if counts[name]++; counts[name] > counts[platform] {
+				platform = name
+			}
+		}
+	}
+	return platform
+}
+
+// storedImage returns an image of the server, or nil.
+func (u *up) storedImage(ctx context.Context, name string) (*client.Image, error) {
+	stored, err := u.api.Image(ctx, name)
+	if model.CodeOf(err) == model.NotFound {
+		return nil, nil
+	}
+	return stored, err
+}
+
+func (u *up) applyPullPolicy(ctx context.Context, s *compose.Service, pulled map[string]bool) error {
+	name := s.Image.Reference
+	stored, err := u.storedImage(ctx, name)
+	switch {
+	case err != nil:
+		return err
+	case stored == nil && !s.Image.Pull:
+		return model.Errorf(model.NotFound, "the cluster lacks this image, and pull_policy is never: "+
+			"add it with muster image import or muster image pull")
+	case stored != nil && !u.isDue(s.Image, stored), pulled[name]:
+		return nil
+	case u.flags.plan:
+		if stored != nil {
+			u.Notify("the image of %s would be pulled again; the plan has the server's copy", s.Name)
+		}
+		return nil
+	}
+	err = image.PullAgain(ctx, u.CLI, u.api, name)
+	pulled[name] = err == nil
+	return err
+}
+
+// isDue reports whether the server's copy of an image is to be pulled again. An imported one never is.
+func (u *up) isDue(wanted compose.Image, stored *client.Image) bool {
+	isOld := wanted.MaxAge != nil && max(time.Since(stored.ImportedAt), 0) >= *wanted.MaxAge
+	return wanted.Pull && stored.OCI != nil && stored.OCI.Reference != "" && (u.flags.pull || isOld)
+}
+
+// chooseBuildOrPull removes the build from a service that gets its image in another way.
+func (u *up) chooseBuildOrPull(ctx context.Context, s *compose.Service, pulled map[string]bool) error {
+	built, err := u.storedImage(ctx, s.Image.Build.Name)
+	if err != nil {
+		return err
+	}
+	if s.Image.Pull || u.flags.noBuild && built == nil && s.Image.Reference != "" {
+		s.Image.Pull = true
+		if err = u.applyPullPolicy(ctx, s, pulled); err == nil {
+			s.App.Image = &s.Image.Reference
+			s.Image.Build = nil
+			return nil
+		}
+		if ctx.Err() != nil {
+			return err
+		}
+		u.Notify("the image of %s cannot be pulled: %s", s.Name, output.OneLine(s.Hide("image", err.Error())))
+	}
+	if s.ImagePending = built == nil; !u.flags.noBuild {
+		return nil
+	}
+	if s.Image.Build = nil; built == nil {
+		return model.Errorf(model.NotFound, "its image %s was never built: omit --no-build", *s.App.Image)
+	}
+	return nil
+}
+
+func (u *up) buildImages(ctx context.Context, platform string) error {
+	done := map[*compose.Build]bool{nil: true}
+	for _, s := range u.project.InOrder() {
+		if s.ImagePending = false; done[s.Image.Build] {
+			continue
+		}
+		done[s.Image.Build] = true
+		b := *s.Image.Build
+		b.Platform = cmp.Or(b.Platform, platform)
+		u.Notify("building %s", b.Name)
+		if err := image.BuildService(ctx, u.CLI, b, u.flags.builder, u.project.Files.Dir()); err != nil {
+			return s.ExplainError("build", err)
+		}
+	}
+	return nil
+}
+
+func (u *up) planProject(ctx context.Context) (*model.ProjectPlan, error) {
+	plan, err := u.api.PlanProject(ctx, u.input(), model.InspectMissing)
+	return plan, u.project.ExplainError(explainOlderServer(err))
+}

@@ -1,0 +1,261 @@
+package stack
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/volume"
+	"github.com/muster-cloud/muster/internal/compose"
+	"github.com/muster-cloud/muster/model"
+)
+
+// printPlan prints a summary, the services in their order, and their data.
+func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
+	printLine(w, "%s", summarize(u.result.Project, plan))
+	var rows [][3]string
+	for _, a := range plan.Apps {
+		s := u.project.Service(a.Name)
+		unbuilt := u.flags.plan && s != nil && isBuilt(s)
+		if a.Action == model.ActionKeep && !plan.Changed && !unbuilt {
+			continue
+		}
+		mark, text := describeApp(a, s)
+		rows = append(rows, [3]string{mark, a.Name, text})
+		for _, detail := range describeChanges(a) {
+			rows = append(rows, [3]string{" ", "", "  " + detail})
+		}
+		if unbuilt {
+			rows = append(rows, [3]string{" ", "", "  its image would be built first"})
+		}
+	}
+	printSection(w, "services", rows)
+	if plan.Changed {
+		printSection(w, "volumes", append(u.volumeRows(plan), leftVolumeRows(plan)...))
+	}
+	printSection(w, "local paths", u.bindRows(plan.Changed))
+	if u.flags.plan || u.flags.yes {
+		rows = nil
+		for _, question := range u.questions(plan) {
+			rows = append(rows, [3]string{"!", question})
+		}
+		printSection(w, "with your consent", rows)
+	}
+}
+
+func printLine(w io.Writer, format string, args ...any) {
+	_, _ = fmt.Fprintln(w, strings.TrimRight(output.OneLine(fmt.Sprintf(format, args...)), " "))
+}
+
+// printSection prints rows of a mark, a name and a text.
+func printSection(w io.Writer, title string, rows [][3]string) {
+	if len(rows) > 0 {
+		_, _ = fmt.Fprintf(w, "\n%s\n", title)
+	}
+	width := 0
+	for _, row := range rows {
+		width = max(width, len(row[1]))
+	}
+	for _, row := range rows {
+		printLine(w, "  %s %-*s  %s", row[0], width, row[1], row[2])
+	}
+}
+
+func summarize(project string, plan *model.ProjectPlan) string {
+	if !plan.Changed {
+		return fmt.Sprintf("%s has no changes: it keeps version %d", project, plan.Version)
+	}
+	counts := map[model.AppAction]int{}
+	for _, a := range plan.Apps {
+		counts[a.Action]++
+	}
+	var parts []string
+	for _, action := range []model.AppAction{
+		model.ActionCreate, model.ActionUpdate, model.ActionRerun, model.ActionRemove, model.ActionKeep,
+	} {
+		if counts[action] > 0 {
+			parts = append(parts, fmt.Sprintf("%d to %s", counts[action], strings.ToLower(string(action))))
+		}
+	}
+	return fmt.Sprintf("%s, version %d: %s", project, plan.Version, strings.Join(parts, ", "))
+}
+
+func describeApp(a model.PlannedApp, s *compose.Service) (mark, text string) {
+	switch {
+	case a.Action == model.ActionRemove:
+		return "-", cmp.Or(a.Reason, "is removed")
+	case s == nil && a.Action == model.ActionOrphan:
+		return "?", "is no longer in the file; --prune removes it"
+	case s == nil || a.Action == model.ActionKeep || a.Plan == nil:
+		return "=", cmp.Or(a.Reason, "unchanged")
+	case a.Action == model.ActionCreate:
+		return "+", describeNewApp(a.Plan, s)
+	}
+	parts := []string{"keeps its release"}
+	if a.Plan.Release != 0 {
+		parts[0] = fmt.Sprintf("release %d%s", a.Plan.Release, describeNodes(a.Plan))
+	}
+	if slices.ContainsFunc(a.Plan.Placements, func(p model.Placement) bool { return p.Action == model.RestartReplica }) {
+		parts = append(parts, "stops first")
+	}
+	return "~", strings.TrimSuffix(strings.Join(parts, ", ")+": "+a.Reason, ": ")
+}
+
+func describeNewApp(plan *model.AppPlan, s *compose.Service) string {
+	parts := []string{s.Hide("image", *s.App.Image) + describeNodes(plan)}
+	add := func(title string, words []string) {
+		if len(words) > 0 {
+			parts = append(parts, title+" "+output.JoinWords(words, "and"))
+		}
+	}
+	if n := *s.App.Replicas; n != 1 {
+		parts = append(parts, output.FormatCount(n, "replica"))
+	}
+	var ports, hosts, after []string
+	for _, m := range s.App.Runtime.Ports {
+		ports = append(ports, s.Hide("ports", m.String()))
+	}
+	for _, h := range s.App.Hosts {
+		hosts = append(hosts, s.Hide("hosts", h.Host))
+	}
+	for _, d := range s.DependsOn {
+		after = append(after, d.App)
+	}
+	add("publishes", ports)
+	add("serves", hosts)
+	add("after", after)
+	return strings.Join(parts, ", ")
+}
+
+func describeNodes(plan *model.AppPlan) string {
+	var nodes []string
+	for _, p := range plan.Placements {
+		if p.Node != "" && p.Action != model.RemoveReplica && !slices.Contains(nodes, string(p.Node)) {
+			nodes = append(nodes, string(p.Node))
+		}
+	}
+	if len(nodes) == 0 {
+		return ""
+	}
+	return " on " + output.JoinWords(nodes, "and")
+}
+
+func describeChanges(a model.PlannedApp) (lines []string) {
+	if a.Plan == nil {
+		return nil
+	}
+	withoutText := map[string]string{
+		"mountFiles":  "mounted files",
+		"volumeFills": "files from local paths",
+		"secrets":     "secrets",
+		"volumes":     "volumes",
+	}
+	for _, c := range a.Plan.Changes {
+		switch {
+		case a.Action == model.ActionCreate: // all is new
+		case withoutText[c.Field] != "", c.To == "(another value)":
+			lines = append(lines, "~ "+cmp.Or(withoutText[c.Field], c.Field))
+		case c.From == "":
+			lines = append(lines, strings.TrimSuffix("+ "+c.Field+": "+c.To, ": (a value)"))
+		case c.To == "":
+			lines = append(lines, "- "+c.Field)
+		default:
+			lines = append(lines, fmt.Sprintf("~ %s: %s -> %s", c.Field, c.From, c.To))
+		}
+	}
+	for _, p := range a.Plan.Placements {
+		if p.Action == model.WaitForRoom {
+			return append(lines, "! "+p.Replica+" waits: "+p.Reason)
+		}
+	}
+	return lines
+}
+
+// volumeRows describes each volume with its mounts, except those that bindRows describes.
+func (u *up) volumeRows(plan *model.ProjectPlan) (rows [][3]string) {
+	mounts, isNew := map[string][]string{}, map[string]bool{}
+	for _, a := range plan.Apps {
+		for _, v := range cmp.Or(a.Plan, &model.AppPlan{}).Volumes {
+			at := a.Name + ":" + v.Path
+			switch {
+			case v.Use == model.UseLeftBehind:
+				rows = append(rows, [3]string{"?", v.Volume, "keeps its data, but is no longer at " + at})
+			case v.Volume != "" && !slices.ContainsFunc(u.result.Binds, func(b model.Bind) bool { return b.Volume == v.Volume }):
+				mounts[v.Volume] = append(mounts[v.Volume], at)
+				isNew[v.Volume] = isNew[v.Volume] || v.Use == model.UseNew
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(mounts)) {
+		at := output.JoinWords(mounts[name], "and")
+		switch {
+		case strings.HasPrefix(name, "/"):
+			rows = append(rows, [3]string{"=", name, "a path of the node, at " + at})
+		case isNew[name]:
+			rows = append(rows, [3]string{"+", name, "new, at " + at})
+		default:
+			rows = append(rows, [3]string{"=", name, "at " + at})
+		}
+	}
+	return rows
+}
+
+func leftVolumeRows(plan *model.ProjectPlan) (rows [][3]string) {
+	for _, v := range plan.Volumes {
+		if v.Deleted {
+			rows = append(rows, [3]string{"-", v.Name, "is deleted with its data"})
+		} else {
+			rows = append(rows, [3]string{"=", v.Name, strings.TrimSuffix("is kept: "+v.Reason, ": ")})
+		}
+	}
+	return rows
+}
+
+// bindRows says what each local path becomes. Without changes, it only says where the live copies are.
+func (u *up) bindRows(changed bool) (rows [][3]string) {
+	for _, b := range u.project.Binds {
+		fill, mark := u.fills[b], "="
+		if !b.Remembered {
+			mark = "+"
+		} else if fill != nil && len(fill.Changed) > 0 {
+			mark = "~"
+		}
+		if b.Kind != model.BindFiles {
+			rows = append(rows, [3]string{mark, b.Source, "is no longer the live copy: that is in the volume " + b.Volume})
+		} else if changed {
+			rows = append(rows, [3]string{strings.Replace(mark, "=", " ", 1), b.Source, "read-only, a part of each release"})
+		}
+		if fill == nil {
+			continue
+		}
+		detail := func(text string, paths []string) {
+			if len(paths) > 0 {
+				rows = append(rows, [3]string{" ", "", "  " + text + output.FormatPaths(paths)})
+			}
+		}
+		if fill.Bytes > 0 && (fill.First || b.Kind == model.BindWritableFile) {
+			rows = append(rows, [3]string{" ", "", "  " + output.FormatSize(fill.Bytes) + " to copy"})
+		} else if !fill.First {
+			detail("to copy: ", fill.Changed)
+		}
+		detail("deleted here, and kept there: ", fill.Kept)
+		detail("devices, pipes and sockets are skipped: ", fill.Skipped)
+	}
+	return rows
+}
+
+func (u *up) printWarnings(plan *model.ProjectPlan) {
+	warnings := slices.Clone(plan.Warnings)
+	for _, a := range plan.Apps {
+		for _, w := range cmp.Or(a.Plan, &model.AppPlan{}).Warnings {
+			if !slices.Contains(warnings, w) {
+				warnings = append(warnings, w)
+			}
+		}
+	}
+	volume.PrintWarnings(u.CLI, warnings)
+}

@@ -1,0 +1,230 @@
+package stack
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/cli/internal/access"
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/projectdir"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/compose"
+	"github.com/muster-cloud/muster/internal/compose/composefile"
+	"github.com/muster-cloud/muster/internal/volumefill"
+	"github.com/muster-cloud/muster/model"
+)
+
+// up is one run of `muster up`.
+type up struct {
+	*kit.CLI
+	flags upFlags
+
+	api     *client.Client
+	project *compose.Project
+	base    int // the version of the project whose binds were read
+	fills   map[*compose.Bind]*volumefill.Plan
+	result  Result
+}
+
+// Result is the output of up and down.
+type Result struct {
+	Project  string                `json:"project"`
+	Findings []composefile.Finding `json:"findings,omitzero"`
+	Binds    []model.Bind          `json:"binds,omitzero"`
+	Plan     *model.ProjectPlan    `json:"plan,omitzero"`
+	// The other fields need --wait.
+	Status    model.ProjectStatus `json:"status,omitzero"`
+	Apps      []*client.App       `json:"apps,omitzero"`
+	Addresses map[string][]string `json:"addresses,omitzero"` // by app
+}
+
+// Deploy is `muster up -f FILE --wait` without output and questions.
+func Deploy(ctx context.Context, cli *kit.CLI, api *client.Client, file string, wait kit.WaitFlags) (Result, error) {
+	silent := *cli
+	silent.Std.In = strings.NewReader("")
+	silent.Std.Out = io.Discard
+	silent.Std.Err = io.Discard
+	u := &up{CLI: &silent, api: api, flags: upFlags{Flags: projectdir.Flags{Files: []string{file}}, wait: wait}}
+	err := u.run(ctx)
+	return u.result, err
+}
+
+func (u *up) run(ctx context.Context) error {
+	if err := u.readProject(ctx); err != nil {
+		return err
+	}
+	if u.flags.check || u.project.Files.Refusals() > 0 {
+		return u.reportCheck()
+	}
+	u.printFindings(u.Std.Err)
+	if err := u.prepareFills(ctx); err != nil {
+		return err
+	}
+	if err := u.prepareImages(ctx); err != nil {
+		return err
+	}
+	plan, err := u.planProject(ctx)
+	if err != nil {
+		return err
+	}
+	u.project.HideChanges(plan)
+	u.result.Plan = plan
+	if u.flags.plan {
+		defer u.printWarnings(plan)
+		return u.PrintResult(u.result, func(w io.Writer) { u.printPlan(w, plan) })
+	}
+	if u.Format == output.AsTable {
+		u.printPlan(u.Std.Err, plan)
+	}
+	u.printWarnings(plan)
+	if err := u.applyPlan(ctx, plan); err != nil {
+		return err
+	}
+	return u.finish(ctx)
+}
+
+// readProject translates the files, with the decisions that the server remembers.
+func (u *up) readProject(ctx context.Context) error {
+	source, err := u.flags.Source(u.CLI)
+	if err != nil {
+		return err
+	}
+	source.Profiles = u.flags.profiles
+	files := composefile.Load(ctx, source)
+	options := compose.Options{NoBuild: u.flags.noBuild}
+	var unreachable error
+	if !u.flags.check && files.Refusals() == 0 {
+		options.Binds, unreachable = u.readBinds(ctx, files.Name)
+	}
+	u.project = compose.Translate(files, options)
+	u.result = Result{Project: files.Name, Findings: u.project.Files.Findings()}
+	if u.project.Files.Refusals() > 0 {
+		return nil
+	}
+	u.result.Binds = u.project.Input().Binds
+	if err := u.addHosts(); err != nil {
+		return err
+	}
+	return unreachable
+}
+
+func (u *up) readBinds(ctx context.Context, project string) (_ []model.Bind, err error) {
+	if u.api == nil {
+		if u.api, err = u.Connect(); err != nil {
+			return nil, err
+		}
+	}
+	applied, err := projectdir.Applied(ctx, u.api, project)
+	if applied == nil {
+		return nil, explainOlderServer(err)
+	}
+	u.base = applied.Version
+	return applied.Binds, nil
+}
+
+func explainOlderServer(err error) error {
+	if err != nil && (strings.Contains(err.Error(), "Cannot query field") || strings.Contains(err.Error(), "Unknown type")) {
+		return exit.UsageError("this server is too old for Compose projects: upgrade it")
+	}
+	return err
+}
+
+func (u *up) printFindings(w io.Writer) {
+	if u.Format == output.AsTable {
+		for _, f := range u.result.Findings {
+			_, _ = fmt.Fprintln(w, f)
+		}
+	}
+}
+
+// reportCheck prints the findings, and fails if one is a refusal.
+func (u *up) reportCheck() error {
+	refusals := u.project.Files.Refusals()
+	err := u.PrintResult(u.result, func(w io.Writer) {
+		if !u.flags.check {
+			w = u.Std.Err
+		}
+		if u.printFindings(w); refusals == 0 {
+			_, _ = fmt.Fprintf(w, "%s: %s, %s, nothing refused\n", u.result.Project,
+				output.FormatCount(len(u.project.Services), "service"), output.FormatCount(len(u.result.Findings), "note"))
+		}
+	})
+	if err != nil || refusals == 0 {
+		return err
+	}
+	isRefusal := func(f composefile.Finding) bool { return f.Verdict == composefile.Refused }
+	first := u.result.Findings[slices.IndexFunc(u.result.Findings, isRefusal)]
+	return exit.UsageError("%s, beginning at %s; nothing has changed", output.FormatCount(refusals, "refusal"),
+		first.Place())
+}
+
+func (u *up) input() model.ApplyProjectInput {
+	in := u.project.Input()
+	in.Source = projectdir.Canonical(in.Source)
+	in.Prune = u.flags.prune
+	in.BaseVersion = &u.base
+	if u.flags.open {
+		in.Close = new(false)
+	}
+	return in
+}
+
+// questions returns the effects that need consent.
+func (u *up) questions(plan *model.ProjectPlan) (all []string) {
+	if plan.TakesOver != "" {
+		all = append(all, plan.TakesOver+" (-p chooses another project)")
+	}
+	if plan.Closes != "" && !u.flags.open {
+		all = append(all, plan.Closes+" (--open avoids that)")
+	}
+	for _, b := range u.project.Binds {
+		if fill := u.fills[b]; fill != nil && fill.Bytes > largeCopyBytes {
+			all = append(all, fmt.Sprintf("%s of %s are copied to the cluster", output.FormatSize(fill.Bytes), b.Source))
+		}
+	}
+	return all
+}
+
+// confirm returns CONFLICT unless the user consents to all effects.
+func confirm(ctx context.Context, cli *kit.CLI, effects []string) error {
+	for _, effect := range effects {
+		switch yes, err := access.Confirm(ctx, cli, "\n"+output.OneLine(effect)+"\nContinue?"); {
+		case err != nil:
+			return err
+		case !yes && output.IsTerminal(cli.Std.In):
+			return model.Errorf(model.Conflict, "nothing has changed")
+		case !yes:
+			return model.Errorf(model.Conflict, "nothing has changed, because this needs --yes: %s",
+				strings.Join(effects, "; "))
+		}
+	}
+	return nil
+}
+
+// applyPlan also applies a plan without changes, whose uploads replace copies that the server has lost.
+func (u *up) applyPlan(ctx context.Context, plan *model.ProjectPlan) error {
+	if !u.flags.yes {
+		if err := confirm(ctx, u.CLI, u.questions(plan)); err != nil {
+			return err
+		}
+	}
+	if err := u.sendFiles(ctx); err != nil {
+		return err
+	}
+	in := u.input()
+	in.TakeOver = plan.TakesOver != ""
+	if plan.Closes != "" {
+		in.Close = new(!u.flags.open)
+	}
+	applied, err := u.api.ApplyProject(ctx, in)
+	if err != nil {
+		return u.project.ExplainError(err)
+	}
+	plan.Version = applied.Version
+	return nil
+}

@@ -1,0 +1,155 @@
+package stack
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/cli/internal/app"
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+// progress prints a line for each new state of the apps that a plan changes.
+type progress struct {
+	to    io.Writer
+	hide  func(string) string
+	began time.Time
+	width int
+	last  map[string]string // by app
+}
+
+func (p *progress) show(e client.Event) error {
+	o := e.App
+	if o == nil {
+		return nil
+	}
+	text := strings.TrimSuffix(string(o.Status)+": "+p.hide(o.StatusReason), ": ")
+	if e.Left {
+		text = "removed"
+	}
+	if last, changes := p.last[o.Name]; changes && last != text {
+		p.last[o.Name] = text
+		printLine(p.to, "%4.0fs  %-*s  %s", time.Since(p.began).Seconds(), p.width, o.Name, text)
+	}
+	return nil
+}
+
+// awaitProject shows the progress of r.Plan until the project has settled.
+func (p *progress) awaitProject(
+	ctx context.Context, api *client.Client, r *Result, timeout time.Duration,
+) (*model.AppliedProject, error) {
+	p.began = time.Now()
+	p.last = map[string]string{}
+	for _, a := range r.Plan.Apps {
+		if a.Action != model.ActionKeep && a.Action != model.ActionOrphan {
+			p.last[a.Name] = ""
+			p.width = max(p.width, len(a.Name))
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	watching.Go(func() { // the result does not depend on it
+		_ = api.WatchApps(ctx, &model.AppFilter{Project: &r.Project}, client.WatchOptions{StartOver: true}, p.show)
+	})
+	reason := "the server has not answered"
+	state, err := api.WaitForProject(ctx, r.Project, func(now *model.AppliedProject) { reason = now.StatusReason })
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return nil, &exit.WaitError{Text: fmt.Sprintf("%s has not settled after %s: %s; the server continues, see "+
+			"muster project show %[1]s", r.Project, output.FormatDuration(timeout), p.hide(reason))}
+	}
+	return state, err
+}
+
+// finish waits if --wait is set, and prints the result.
+func (u *up) finish(ctx context.Context) error {
+	r := &u.result
+	if u.Format == output.AsTable && (r.Plan.Changed || u.flags.wait.Wanted) {
+		printLine(u.Std.Err, "")
+	}
+	if !u.flags.wait.Wanted {
+		return u.PrintResult(r, func(w io.Writer) {
+			if r.Plan.Changed {
+				printLine(w, "the server is deploying version %d of %s; see muster ps --project %[2]s --watch",
+					r.Plan.Version, r.Project)
+			}
+		})
+	}
+	p := progress{to: u.Std.Err, hide: u.project.HideSecrets}
+	state, err := p.awaitProject(ctx, u.api, r, u.flags.wait.Timeout)
+	if err != nil {
+		return err
+	}
+	if err := u.readApps(ctx, state); err != nil {
+		return err
+	}
+	return errors.Join(u.judge(state), u.PrintResult(r, func(w io.Writer) {
+		app.PrintTable(u.CLI, w, r.Apps)
+		for _, o := range r.Apps {
+			if addresses := r.Addresses[o.Name]; len(addresses) > 0 {
+				printLine(u.Std.Err, "address of %s: %s", o.Name, strings.Join(addresses, ", "))
+			}
+		}
+	}))
+}
+
+// readApps completes the result, and prints the last lines of failed releases.
+func (u *up) readApps(ctx context.Context, state *model.AppliedProject) (err error) {
+	r := &u.result
+	r.Status = state.Status
+	r.Addresses = map[string][]string{}
+	r.Apps, err = kit.Collect(u.api.AllApps(ctx, &model.AppFilter{Project: &r.Project}))
+	for _, o := range r.Apps {
+		o.StatusReason = u.project.HideSecrets(o.StatusReason)
+		if state.Status != model.ProjectRunning {
+			u.printFailedRelease(ctx, o)
+		} else if addresses := append(u.awaitHosts(ctx, o), app.Addresses(ctx, u.api, o)...); len(addresses) > 0 {
+			r.Addresses[o.Name] = addresses
+		}
+	}
+	return err
+}
+
+func (u *up) printFailedRelease(ctx context.Context, o *client.App) {
+	releases, _ := u.api.AppReleases(ctx, o.ID) // the status has the reason too
+	for _, r := range releases {
+		if r.Number != o.LatestRelease || r.Status != model.ReleaseFailed || r.Output == "" {
+			continue
+		}
+		for line := range strings.Lines(u.project.HideSecrets(r.Output)) {
+			printLine(u.Std.Err, "  | %s", strings.ReplaceAll(strings.TrimRight(line, "\r\n"), "\t", "    "))
+		}
+		printLine(u.Std.Err, "  the whole log: muster logs %s --release %d", output.AppPath(o), r.Number)
+	}
+}
+
+// judge returns a *exit.WaitError unless the version of this run is RUNNING.
+func (u *up) judge(state *model.AppliedProject) error {
+	name, version := u.result.Project, u.result.Plan.Version
+	advice := "see muster why " + name
+	switch {
+	case state.Status == model.ProjectRemoved:
+		return &exit.WaitError{Text: name + " was removed meanwhile"}
+	case state.Version != version:
+		return &exit.WaitError{Text: fmt.Sprintf("version %d of %s was superseded by version %d; "+
+			"see muster project history %[2]s", version, name, state.Version)}
+	case state.Status == model.ProjectRunning:
+		return nil
+	case state.Status == model.ProjectFailed && state.FormerVersion > 0:
+		advice = "correct it and run muster up again, or undo all of it with muster project rollback " + name
+	case state.Status == model.ProjectFailed:
+		advice = "correct it and run muster up again"
+	}
+	return &exit.WaitError{
+		Text: fmt.Sprintf("%s is %s: %s; %s", name, state.Status, u.project.HideSecrets(state.StatusReason), advice),
+	}
+}

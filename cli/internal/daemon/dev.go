@@ -50,6 +50,7 @@ type devFlags struct {
 	agent     agentFlags
 	launch    bool
 	deploy    bool
+	up        string
 	ephemeral bool
 
 	given func(flag string) bool // whether the user has set a flag or its variable
@@ -86,6 +87,7 @@ func DevCommand(cli *kit.CLI) *cobra.Command {
 				"if unset, at all")
 		f.BoolVar(&d.launch, "launch", false, "launch an instance named hello, unless it runs already")
 		f.BoolVar(&d.deploy, "deploy", false, "deploy an app named web with two replicas, unless it exists")
+		f.StringVar(&d.up, "up", "", "deploy this Compose `FILE`, as muster up does")
 		f.BoolVar(&d.ephemeral, "ephemeral", false, "terminate all instances on exit")
 		serverFlags(f, &d.server)
 		nodeFlags(f, &d.agent)

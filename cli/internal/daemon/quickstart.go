@@ -119,8 +119,8 @@ func (t *quickstart) exitNote() string {
 	return "Instances continue to run, and the next start manages them; --ephemeral (EPHEMERAL=1) terminates them."
 }
 
-// reportAgent waits for the agent. With --launch, it also launches the first instance and its service, and with
-// --deploy the first app.
+// reportAgent waits for the agent. With --launch, it also launches the first instance and its service, with --deploy
+// the first app, and with --up a project.
 func (t *quickstart) reportAgent(ctx context.Context) error {
 	t.line("image", "%s", t.image)
 	node, err := t.awaitNode(ctx)
@@ -135,7 +135,12 @@ func (t *quickstart) reportAgent(ctx context.Context) error {
 		}
 	}
 	if t.flags.deploy {
-		return t.reportApp(ctx)
+		if err := t.reportApp(ctx); err != nil {
+			return err
+		}
+	}
+	if t.flags.up != "" {
+		return t.reportProject(ctx)
 	}
 	return nil
 }

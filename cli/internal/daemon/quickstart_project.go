@@ -1,0 +1,29 @@
+package daemon
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/stack"
+)
+
+// reportProject deploys the Compose file of --up, and prints its first address.
+func (t *quickstart) reportProject(ctx context.Context) error {
+	began := time.Now()
+	r, err := stack.Deploy(ctx, t.CLI, t.api, t.flags.up, kit.WaitFlags{Wanted: true, Timeout: 2 * startTimeout})
+	if err != nil {
+		return err
+	}
+	var links []string
+	for _, o := range r.Apps {
+		if addresses := r.Addresses[o.Name]; len(addresses) > 0 {
+			links = append(links, " at "+addresses[0])
+		}
+	}
+	t.line("project", "%q from %s: %s with %s%s (%s)", r.Project, t.flags.up, t.Painter()(string(r.Status)),
+		output.FormatCount(len(r.Apps), "app"), strings.Join(links, ","), took(began))
+	return nil
+}

@@ -120,6 +120,9 @@ func (s *Service) addVolume(m mount) {
 		Subpath:  orZero(m.Volume).Subpath,
 		NoCopy:   orZero(m.Volume).NoCopy,
 	}
+	if m.Source == "" && strings.Index(m.Target, ":") == 2 {
+		s.refuse(m.at, "Compose takes one letter for a drive of Windows; give the volume a longer name")
+	}
 	if m.Source == "" && *s.App.Replicas > 1 {
 		s.note(m.at, "all replicas share this volume; a VOLUME of the image gives each its own")
 	}

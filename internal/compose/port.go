@@ -3,6 +3,7 @@ package compose
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,21 +20,34 @@ func (s *Service) translatePorts() {
 	}
 	var ports []model.PortMapping
 	for _, given := range s.spec.Ports {
-		m, ok := s.translatePort(given)
-		switch last := len(ports) - 1; {
-		case !ok:
-		case last >= 0 && continuesRange(ports[last], m):
-			ports[last].Count = ports[last].Size() + 1
-		default:
+		if m, ok := s.translatePort(given); ok {
 			ports = append(ports, m)
+			if m.Protocol == model.TCP && s.App.Port == nil {
+				s.App.Port = &m.Target
+			}
 		}
 	}
-	s.App.Runtime.Ports = ports
-	if len(ports) == 0 && len(s.spec.Expose) > 0 {
+	s.App.Runtime.Ports = joinRanges(ports)
+	if s.App.Port == nil && len(s.spec.Expose) > 0 {
 		if port, err := strconv.ParseUint(strings.TrimSuffix(s.spec.Expose[0], "/tcp"), 10, 16); err == nil {
 			s.App.Port = unlessZero(int(port))
 		}
 	}
+}
+
+// joinRanges sorts the ports, and restores the ranges that compose-go has split.
+func joinRanges(ports []model.PortMapping) (joined []model.PortMapping) {
+	slices.SortFunc(ports, func(a, b model.PortMapping) int {
+		return cmp.Or(cmp.Compare(a.Protocol, b.Protocol), a.Port-b.Port, a.Target-b.Target)
+	})
+	for _, m := range ports {
+		if last := len(joined) - 1; last >= 0 && continuesRange(joined[last], m) {
+			joined[last].Count = joined[last].Size() + 1
+		} else {
+			joined = append(joined, m)
+		}
+	}
+	return joined
 }
 
 func continuesRange(before, m model.PortMapping) bool {
@@ -50,7 +64,7 @@ func (s *Service) translatePort(given types.ServicePortConfig) (m model.PortMapp
 			!strings.Contains(other.HostIP, ":")
 	}
 	switch isIPv6 := strings.Contains(given.HostIP, ":"); {
-	case err != nil || given.Target == 0:
+	case err != nil || given.Target == 0 || given.Target > math.MaxUint16:
 		s.refuse(at, "target and published have to be ports from 1 to 65535")
 		return m, false
 	case isIPv6 && slices.ContainsFunc(s.spec.Ports, alsoIPv4):

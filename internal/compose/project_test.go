@@ -114,10 +114,10 @@ func TestTranslate_Settings(t *testing.T) {
 		{web("network_mode: none"), "networks:[none.web]", "internal:true"},
 		{web("networks: [a]") + "networks: {a: {internal: true}}", "networks:[a]", "internal:true"},
 		{web("networks: [a, default]") + "networks: {a: {external: true}}", "networks:[default,external:a]"},
-		{web("container_name: c\nhostname: a.b\nlinks: ['db:sql']") + db, "aliases:[a.b,c]", "aliases:[sql]"},
+		{web("container_name: cc\nhostname: a.b\nlinks: ['db:sql']") + db, "aliases:[a.b,cc]", "aliases:[sql]"},
 		{web("depends_on: {db: {condition: service_healthy, required: false}}") + db, "condition:HEALTHY,optional:true"},
 		{web("volumes_from: ['db:ro']") + db, "path:/data,readOnly:true"},
-		{web("volumes: ['a:/a/', 'b:/b']") + "volumes: {a: , b: {name: all}}", "{name:shop.a,path:/a},{name:all,"},
+		{web("volumes: ['aa:/a/', 'bb:/b']") + "volumes: {aa: , bb: {name: all}}", "{name:shop.aa,path:/a},{name:all,"},
 		{web("volumes: ['aa:/a']") + "volumes: {aa: {external: true}}", "externalVolumes:[aa]"},
 		{web("volumes: ['aa:/a']") + "volumes: {aa: {driver_opts: {type: tmpfs, o: size=1m}}}", "tmpfs:size=1m"},
 		{web("volumes: ['aa:/a']") + "volumes: {aa: {driver_opts: {o: bind, device: /b}}}", "{hostPath:/b,path:/a}"},
@@ -239,7 +239,9 @@ func TestTranslate_Build(t *testing.T) {
 }
 
 func TestTranslate_Binds(t *testing.T) {
-	inVolume := func(source string) model.Bind { return model.Bind{Source: source, Kind: model.BindVolume, Volume: "old"} }
+	inVolume := func(source string) model.Bind {
+		return model.Bind{Source: source, Kind: model.BindVolume, Volume: "old"}
+	}
 	for _, c := range []struct {
 		mounts, want string
 		former       []model.Bind

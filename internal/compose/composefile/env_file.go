@@ -85,7 +85,7 @@ func explainEnvError(lines []string, err error) (line int, message string) {
 	} else if invalid, ok := errors.AsType[*template.InvalidTemplateError](err); ok {
 		line = find(invalid.Template)
 	}
-	return line, explainSubstitution(err)
+	return line, explainSubstitution(strings.Join(lines, "\n"), err)
 }
 
 // parseRawEnv reads the format of docker run --env-file, in which quotes and dollar signs have no meaning.

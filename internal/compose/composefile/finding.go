@@ -50,12 +50,20 @@ func (p Path) To(keys ...string) Path { return slices.Concat(p, keys) }
 
 // Note adds a note on a key.
 func (f *Files) Note(at Path, format string, args ...any) {
-	f.findings = append(f.findings, f.Describe(Noted, at, fmt.Sprintf(format, args...)))
+	f.addFinding(Noted, at, format, args...)
 }
 
 // Refuse adds a refusal of a key.
 func (f *Files) Refuse(at Path, format string, args ...any) {
-	f.findings = append(f.findings, f.Describe(Refused, at, fmt.Sprintf(format, args...)))
+	f.addFinding(Refused, at, format, args...)
+}
+
+func (f *Files) addFinding(verdict Verdict, at Path, format string, args ...any) {
+	finding := f.Describe(verdict, at, fmt.Sprintf(format, args...))
+	if len(args) == 0 { // a fixed text has nothing to hide
+		finding.Message = format
+	}
+	f.findings = append(f.findings, finding)
 }
 
 // Describe returns a finding on a key, without the values of the variables in that key.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +15,9 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/sirupsen/logrus"
 )
+
+// emptyDocuments matches YAML documents without content, which compose-go refuses, and what follows them.
+var emptyDocuments = regexp.MustCompile(`(?m)(?:^---(?:\s|#.*$)*)+(^---|\z)`)
 
 // File is a Compose file or an env file.
 type File struct {
@@ -114,7 +118,8 @@ func (f *Files) readSource() types.ConfigDetails {
 			f.refuseFile(file.Name, 0, err.Error())
 			continue
 		}
-		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: file.Name, Content: text})
+		content := append([]byte{}, emptyDocuments.ReplaceAll(text, []byte("$1"))...) // nil would be read from disk
+		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: file.Name, Content: content})
 		given = append(given, f.parse(file.Name, text, scope{dir: f.source.Dir, lookup: f.env.Resolve})...)
 	}
 	f.chooseName(given)

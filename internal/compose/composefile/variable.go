@@ -89,7 +89,7 @@ func (f *Files) checkText(p place) {
 		err = errExpansion
 	}
 	if err != nil {
-		f.refuseAt(p, "%s", explainSubstitution(err))
+		f.refuseAt(p, "%s", explainSubstitution(p.node.Value, err))
 		return
 	}
 	for _, match := range plainReference.FindAllStringSubmatch(p.node.Value, -1) {
@@ -118,10 +118,13 @@ func (p place) dependsOn(variable, value string) bool {
 	return p.text() != value
 }
 
-func explainSubstitution(err error) string {
+func explainSubstitution(written string, err error) string {
 	if missing, ok := errors.AsType[*template.MissingRequiredError](err); ok {
-		// Its reason is left out: variables are substituted in it too.
-		return "the variable " + missing.Variable + " is required; set it in the environment or in .env"
+		reason := ""
+		if missing.Reason != "" && strings.Contains(written, "?"+missing.Reason+"}") { // else it has values of variables
+			reason = " (" + strings.TrimSpace(missing.Reason) + ")"
+		}
+		return "the variable " + missing.Variable + " is required" + reason + "; set it in the environment or in .env"
 	}
 	if errors.Is(err, errExpansion) {
 		return err.Error()
@@ -156,6 +159,9 @@ func (f *Files) Variables(at Path) map[string]string {
 // which may have a part of a value.
 func (f *Files) Hide(at Path, text string) string {
 	variables := f.Variables(at)
+	if len(at) > 2 && (at[2] == "volumes" || at[2] == "networks") { // their names are defined at the top level
+		maps.Copy(variables, f.Variables(at[2:3]))
+	}
 	if len(variables) == 0 {
 		return text
 	}

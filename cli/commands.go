@@ -21,6 +21,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/project"
 	"github.com/muster-cloud/muster/cli/internal/service"
 	"github.com/muster-cloud/muster/cli/internal/session"
+	"github.com/muster-cloud/muster/cli/internal/stack"
 	"github.com/muster-cloud/muster/cli/internal/volume"
 )
 
@@ -35,10 +36,12 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 	}
 	ps := cli.Shortcut("ps", app.Command(cli), "list")
 	ps.Aliases = []string{"ls"}
+	stack.DefaultToProject(cli, ps)
 	machine := node.MachineCommand(cli)
 	machine.AddCommand(cli.Shortcut("list", node.Command(cli), "list"))
 
 	group("Commands to deploy apps",
+		stack.UpCommand(cli), stack.DownCommand(cli),
 		app.DeployCommand(cli), app.Command(cli), ps, cli.Shortcut("rm", app.Command(cli), "remove"),
 		project.Command(cli), host.Command(cli), host.CertCommand(cli), image.Command(cli), volume.Command(cli))
 	group("Commands to work with running apps",

@@ -5,8 +5,12 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/internal/directory"
+	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -128,13 +132,25 @@ func crowd(replicas int) *directory.Update {
 	return u
 }
 
+// processTime returns the CPU time of this process, with its time in the kernel.
+func processTime(t *testing.T) time.Duration {
+	var used unix.Timespec
+	must(t, unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &used))
+	return time.Duration(used.Nano())
+}
+
 func TestAppAddress_CostOfAChangeDoesNotGrow(t *testing.T) {
 	s := newSite(t)
 	db := closed(s.launch("shop", "10.213.0.2"))
 	s.list(db)
 	allocations := func(replicas int) float64 {
 		s.apply(crowd(replicas))
-		return testing.AllocsPerRun(3, func() {
+		runs, before := load.Size(3, 100), processTime(t)
+		defer func() {
+			changes := (runs + 1) * 2 * len(s.nodes)
+			t.Logf("among %d replicas: %s of CPU for a change", replicas, (processTime(t)-before)/time.Duration(changes))
+		}()
+		return testing.AllocsPerRun(runs, func() {
 			s.change(replica(db, directory.Published))
 			s.change(replica(db, directory.Down))
 		})

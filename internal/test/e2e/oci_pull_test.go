@@ -184,18 +184,19 @@ func (h *harboured) independent(t *testing.T) {
 // killedPulls kills a process as soon as the files of a step appear.
 func (h *harboured) killedPulls(t *testing.T) {
 	const size, node = 12 << 20, "agent/images/.pulled/"
+	const most = size * 3 / 4 // all the rest may be in the victim's buffers, and is then sent again
 	for n, step := range []struct {
 		victim, files string
 		bytes         int64
 	}{
-		{"registry", "server/images/.pull-*/HEX.part", size / 2},
+		{"registry", "server/images/.pull-*/HEX.part", most},
 		{"server", "server/images/.pull-*", 0},
-		{"server", "server/images/.pull-*/HEX.part", size / 2},
+		{"server", "server/images/.pull-*/HEX.part", most},
 		{"server", "server/images/.pull-*/HEX.layer", 0},
 		{"server", "server/images/HEX.layer", 0},
-		{"server", node + "layers/HEX.part", size / 2},
+		{"server", node + "layers/HEX.part", most},
 		{"agent", node + ".pending-*", 0},
-		{"agent", node + "layers/HEX.part", size / 2},
+		{"agent", node + "layers/HEX.part", most},
 		{"agent", node + "layers/HEX.part", size},
 		{"agent", node + "layers/HEX", 0},
 	} {

@@ -62,6 +62,9 @@ func present(v registry.View) map[string]string {
 	for s := range v.Services() {
 		out[string(s.ID)] = encoded(s)
 	}
+	for o := range v.Objects() {
+		out[o.ID] = o.Body
+	}
 	for e := range v.Entries() {
 		out[e.ObjectID()] = encoded(e)
 	}

@@ -46,6 +46,11 @@ func loadedObjects(s *model.State) []*model.Object {
 	return all
 }
 
+// Objects walks the objects of all kinds in the shared table.
+func (v View) Objects() iter.Seq[*model.Object] {
+	return Where(tableObject.all(v, byID), func(*model.Object) bool { return v.Scope.All() })
+}
+
 // ID returns the id of an object in the change log.
 func (k Kind[T]) ID(key string) string { return strings.ToLower(string(k)) + ":" + key }
 

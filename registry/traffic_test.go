@@ -221,6 +221,18 @@ func TestAppAddresses_RunOutRestAndGiveWay(t *testing.T) {
 	})
 }
 
+func TestAppAddresses_ReturnWithTheName(t *testing.T) {
+	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
+		first := f.deployAt(t, "shop/db", 0, model.Runtime{}).App
+		_, _, err := f.RemoveApp(ctx, first.ID)
+		same(t, "the error", nil, err)
+		f.settleApps(t)
+		other := f.deployAt(t, "blog/db", 0, model.Runtime{}).App
+		same(t, "another project has the address", false, other.Address == first.Address)
+		same(t, "the address", first.Address, f.deployAt(t, "shop/db", 0, model.Runtime{}).App.Address)
+	})
+}
+
 // answerProbes makes the first node answer each kind of probe with a text.
 func (f *farm) answerProbes(t *testing.T, results map[model.LinkKind]string) {
 	n := f.nodes[0]
@@ -264,7 +276,9 @@ func TestReach_StopsAtTheFirstBrokenLink(t *testing.T) {
 		for _, c := range []struct{ from, to, name, route, listeners, want string }{
 			{"shop/web", "DB", db, model.ProbeConnected, "", "true {LISTENER OK*port 80"},
 			{"shop/web", "nobody:1", "", "", "", "NAME BROKEN*no app, alias"},
-			{"shop/web", "192.0.2.1:1", "", "", "", "NAME BROKEN*not examined"},
+			{"shop/web", "192.0.2.1:1", "", "", "", "NAME UNKNOWN*not examined"},
+			{"shop/web", "mail.shop.example:25", "", "", "", "NAME UNKNOWN*not examined"},
+			{"shop/web", "db.gone.internal:1", "", "", "", "NAME BROKEN*project gone"},
 			{"blog/web", "db:80", "", "", "", "NAME BROKEN*use db.shop.internal"},
 			{"shop/edge", "db:80", "", "", "", "NAME BROKEN*share no network"},
 			{"shop/web", "db", model.ProbeRefused, "", "", "NAME BROKEN*resolv.conf*restart shop/web"},

@@ -86,7 +86,7 @@ func describeAddresses(d *client.Deployment, addresses []string) string {
 	case len(ports) > 0:
 		return "assigned when a replica starts; see muster app show " + output.AppPath(d.App)
 	case spec.Port != 0:
-		return "none; --publish PORT makes it reachable"
+		return fmt.Sprintf("%s:%d for the apps of its project; --publish PORT opens it to all", d.App.Name, spec.Port)
 	}
 	return ""
 }

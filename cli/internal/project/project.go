@@ -118,6 +118,11 @@ func allowCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			for _, caller := range in.Add {
+				if isUnknownCaller(c.Context(), api, caller) {
+					cli.Notify("%s does not exist yet; if that is a mistake, repeat the command with --remove", caller)
+				}
+			}
 			if !p.Closed {
 				cli.Notify("%s is open to every instance; the list applies after muster project close %[1]s", p.Name)
 			}
@@ -126,6 +131,17 @@ func allowCommand(cli *kit.CLI) *cobra.Command {
 	}
 	c.Flags().BoolVar(&remove, "remove", false, "remove the callers from the list instead")
 	return c
+}
+
+// isUnknownCaller reports whether the server says that it has no such PROJECT or PROJECT/APP.
+func isUnknownCaller(ctx context.Context, api *client.Client, caller string) bool {
+	var err error
+	if strings.Contains(caller, "/") {
+		_, err = api.App(ctx, model.AppID(caller))
+	} else {
+		_, err = api.Project(ctx, caller)
+	}
+	return model.CodeOf(err) == model.NotFound
 }
 
 func access(p *client.Project) string {

@@ -138,7 +138,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 		}
 	}
 	if a.Address == "" {
-		a.Address = r.network.AppAddresses(v).Take(a.ID)
+		a.Address = r.network.AppAddresses(v).Take(a)
 	}
 	release, err := r.merge(v, a, base, in)
 	if err != nil {

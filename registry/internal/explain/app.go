@@ -138,7 +138,7 @@ func (w answer) releases(a *model.App, sick bool) {
 				"deploy a corrected release, or make the running one the latest again: %s",
 				"the replicas of "+w.Name+" are replaced by equal ones, as in a rollout")
 		} else {
-			w.changeApp(a, "Remove "+w.Name, "remove", "deploy a corrected release, or remove the app: %s",
+			w.changeApp(a, "Remove "+w.Name, "remove", "fix the cause and deploy again, or remove the app: %s",
 				"app "+w.Name+" is deleted with its releases; volumes stay")
 		}
 	case a.RollsOut() && a.CurrentRelease > 0 && w.Severity.IsProblem():

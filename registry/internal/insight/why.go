@@ -178,7 +178,7 @@ func (f facts) WarningsOf(a *model.App) []model.Warning {
 	// The change log, from which the past is read, does not have the acknowledgements.
 	if release := v.Release(a.ID, a.TargetRelease); release != nil && f.past == nil {
 		warnings := append(volumes.ReviewChange(v, a, a, release).Warnings, release.PortWarnings()...)
-		if a.Address == "" && f.network.AppAddresses(v).Take(a.ID) == "" {
+		if a.Address == "" && f.network.AppAddresses(v).Take(a) == "" {
 			warnings = append(warnings, a.AddressWarnings()...)
 		}
 		return warnings

@@ -15,7 +15,8 @@ import (
 const appsPerBlock = 254
 
 type freedAddress struct {
-	At time.Time `json:"at"`
+	At  time.Time `json:"at"`
+	App string    `json:"app"` // its path
 }
 
 // freedAddresses has the addresses of removed apps. Their number is limited by the blocks that were ever in use.
@@ -24,14 +25,16 @@ const freedAddresses = state.Kind[freedAddress](model.KindAddress)
 // FreeAppAddress lets the address of a removed app rest.
 func (r *Area) FreeAppAddress(w *state.Writes, a *model.App) {
 	if a.Address != "" {
-		freed := &freedAddress{state.Stamp(r.Opts.Now())}
+		freed := &freedAddress{state.Stamp(r.Opts.Now()), core.AppPath(a)}
 		_ = freedAddresses.Put(w, a.Address, freed, nil, core.AppPath(a)+" was removed") // the present can be encoded
 	}
 }
 
 // HasUsableAddress reports whether the address of an app is in the instance network, and not in the /24 of a node.
-func (r *Area) HasUsableAddress(v View, a *model.App) bool {
-	addr, err := netip.ParseAddr(a.Address)
+func (r *Area) HasUsableAddress(v View, a *model.App) bool { return r.isUsable(v, a.Address) }
+
+func (r *Area) isUsable(v View, address string) bool {
+	addr, err := netip.ParseAddr(address)
 	return err == nil && r.Opts.InstanceNetwork.Contains(addr) && !belongsToNode(v, BlockOf(addr))
 }
 
@@ -44,10 +47,11 @@ func belongsToNode(v View, block netip.Prefix) bool {
 
 // AppAddresses hands out the stable addresses that are free in a view.
 type AppAddresses struct {
-	area  *Area
-	view  View
-	taken map[string]bool
-	full  map[netip.Prefix]bool
+	area   *Area
+	view   View
+	taken  map[string]bool
+	full   map[netip.Prefix]bool
+	former map[string]string // addresses of removed apps, by their paths
 }
 
 // AppAddresses returns the free addresses, for use within one mutation.
@@ -56,13 +60,22 @@ func (r *Area) AppAddresses(v View) *AppAddresses {
 	for a := range v.Apps() {
 		free.taken[a.Address] = true
 	}
+	free.former = map[string]string{}
+	for addr, freed := range freedAddresses.From(v, "") {
+		free.former[freed.App] = addr
+	}
 	return free
 }
 
-// Take returns an address for an app, or "" if none is free. The search within a block begins at the number of the app,
-// so that the address of a removed app stays unused for long: programs may have resolved it once.
-func (f *AppAddresses) Take(id model.AppID) string {
-	start := state.SequenceNumber(string(id)) - 1
+// Take returns an address for an app, or "" if none is free. Programs may have resolved the name of a removed app once,
+// so a new app with that name gets its address. For other apps, the search within a block begins at their number, which
+// leaves freed addresses unused for long.
+func (f *AppAddresses) Take(a *model.App) string {
+	if addr := f.former[core.AppPath(a)]; !f.taken[addr] && f.area.isUsable(f.view, addr) {
+		f.taken[addr] = true
+		return addr
+	}
+	start := state.SequenceNumber(string(a.ID)) - 1
 	for block := range blocksFromTop(f.area.Opts.InstanceNetwork) {
 		if f.full[block] || belongsToNode(f.view, block) {
 			continue

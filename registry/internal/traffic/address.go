@@ -41,7 +41,7 @@ func (r *Area) assignAddresses(v View, w *state.Writes) error {
 	free := r.network.AppAddresses(v)
 	for _, before := range r.appsWithoutAddress(v) {
 		a := before.Clone()
-		a.Address = free.Take(a.ID)
+		a.Address = free.Take(a)
 		switch a.Address {
 		case before.Address:
 		case "":

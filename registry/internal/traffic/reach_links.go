@@ -105,11 +105,20 @@ func (p *path) examineName(ctx context.Context) *model.Link {
 func (p *path) explainUnknownName() *model.Link {
 	a := p.elsewhere
 	shared := func(group string) bool { return slices.Contains(p.from.Groups, group) }
+	name, inDomain := strings.CutSuffix(p.host, "."+directory.Domain)
+	project, dot := p.from.Project, strings.LastIndexByte(name, '.')
+	if dot >= 0 {
+		project = name[dot+1:]
+	}
 	switch {
+	case a == nil && dot >= 0 && !inDomain:
+		link := broken(model.LinkName, "try it yourself, with muster exec "+p.owner(p.from),
+			"%s is no app or instance; nodes and other hosts are not examined", p.host)
+		link.Status = model.LinkUnknown
+		return link
 	case a == nil:
-		return broken(model.LinkName,
-			"see muster project show "+p.from.Project+"; hosts outside of the cluster are not examined",
-			"%s is no app, alias, service or instance of the project %s", p.host, p.from.Project)
+		return broken(model.LinkName, "see muster project show "+project,
+			"%s is no app, alias, service or instance of the project %s", p.host, project)
 	case a.Project == p.from.Project && !slices.ContainsFunc(a.Networks, shared):
 		return p.explainSeparateNetworks(model.LinkName, model.AppPath(a.Project, a.Name))
 	}

@@ -46,7 +46,11 @@ func (c *Review) separateAdvice(m replicaMount) string {
 				core.AppPath(c.app), own.FlagValue())
 		}
 	}
-	m.Name = model.ImageVolume(strings.ReplaceAll(core.AppPath(c.app), "/", "."), m.Path)
+	prefix := strings.ReplaceAll(core.AppPath(c.app), "/", ".")
+	if model.ImageVolume(prefix, m.Path) == m.Name {
+		prefix += "-own"
+	}
+	m.Name = model.ImageVolume(prefix, m.Path)
 	return fmt.Sprintf("give the app its own volume with muster deploy %s --volume %s",
 		core.AppPath(c.app), m.FlagValue())
 }

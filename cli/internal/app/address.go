@@ -18,14 +18,15 @@ import (
 // shownAddresses is the number of addresses after which a deployment only counts the others.
 const shownAddresses = 6
 
-const noAddress = "none; --publish PORT makes it reachable"
+const onlyInside = "for the apps of its project; --host NAME or --publish PORT makes it public"
 
 // printAddresses prints the links of an app's hosts, and its published ports.
 func printAddresses(w io.Writer, o outcome) {
 	for _, h := range o.Hosts {
 		_, _ = fmt.Fprintf(w, "address: %s\n", host.Describe(h))
 	}
-	if text := describeAddresses(o.Deployment, o.Addresses); text != "" && (text != noAddress || len(o.Hosts) == 0) {
+	text := describeAddresses(o.Deployment, o.Addresses)
+	if text != "" && (len(o.Hosts) == 0 || !strings.HasSuffix(text, onlyInside)) {
 		_, _ = fmt.Fprintf(w, "address: %s\n", output.OneLine(text))
 	}
 }
@@ -100,7 +101,7 @@ func describeAddresses(d *client.Deployment, addresses []string) string {
 	case len(ports) > 0:
 		return "assigned when a replica starts; see muster app show " + output.AppPath(d.App)
 	case spec.Port != 0:
-		return noAddress
+		return fmt.Sprintf("%s:%d %s", d.App.Name, spec.Port, onlyInside)
 	}
 	return ""
 }

@@ -144,7 +144,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 		}
 	}
 	if a.Address == "" {
-		a.Address = r.network.AppAddresses(v).Take(a.ID)
+		a.Address = r.network.AppAddresses(v).Take(a)
 	}
 	in, err := sealSecrets(v, w, before, in)
 	if err != nil {

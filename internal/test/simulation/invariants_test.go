@@ -289,6 +289,9 @@ func (c *cluster) judgeDisk(l *life) {
 // stored is the JSON of every object of the tables.
 func stored(s *model.State) map[string]string {
 	out := map[string]string{}
+	for _, o := range s.Objects {
+		out[o.ID] = o.Body
+	}
 	for _, n := range s.Nodes {
 		out[string(n.UID)] = encoded(n)
 	}

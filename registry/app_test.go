@@ -26,6 +26,7 @@ type farm struct {
 	disks    disks
 	dir      string
 	alter    func(*model.Node, *model.InstanceReportInput) // changes a report; may be nil
+	reports  []model.ReportInstancesInput                  // of the last round
 }
 
 // newFarm joins one node for each amount of memory.
@@ -54,6 +55,7 @@ func (f *farm) add(memory int) {
 
 func (f *farm) reportAll() {
 	f.sequence++
+	f.reports = nil
 	for _, n := range f.nodes {
 		if f.silent[n.UID] || !f.View().NodeByUID(n.UID).Live() {
 			continue
@@ -87,6 +89,8 @@ func (f *farm) reportAll() {
 			}
 		}
 		f.disks.work(wanted, &in)
+		in.Volumes = slices.DeleteFunc(in.Volumes, func(name string) bool { return name == "" }) // of host paths
+		f.reports = append(f.reports, in)
 		if _, _, err := f.ReportInstances(ctx, in); err != nil {
 			f.t.Fatal(err)
 		}

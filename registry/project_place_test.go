@@ -48,7 +48,6 @@ func TestApplyProject_AHostPathTiesItsGroup(t *testing.T) {
 			wantCode(t, err, "")
 			s.nodes = append(s.nodes, out.Node)
 		}
-		s.alter = nil
 		s.up(shopFile("a /srv/media"))
 		s.down(false, model.ProjectRemoved)
 		_, _, err := s.DrainNode(ctx, model.DrainNodeInput{ID: "n1"})

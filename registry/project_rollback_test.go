@@ -83,6 +83,25 @@ func TestRollbackProject_OutlastsManyVersionsThatNeverRan(t *testing.T) {
 	})
 }
 
+func TestRollbackProject_RestoresHostsAndDropsNoProtection(t *testing.T) {
+	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
+		first := shopFile("web")
+		first.Apps[0].App.Hosts = []model.HostInput{{Host: "shop.internal", Port: new(80)}}
+		s.up(first)
+		same(t, "the surge with a host", 1, s.View().AppAt("shop/web").Rollout.Surge)
+		second := shopFile("proxy", "web")
+		second.Apps[0].App.Hosts = []model.HostInput{{Host: "shop.internal", Port: new(81), AllowFrom: []string{"10.0.0.0/8"}}}
+		second.Apps[1].App.Hosts = []model.HostInput{
+			{Host: "new.internal", Port: new(80)}, {Host: "pinned.internal", Port: new(80), Pinned: new(true)},
+		}
+		s.up(second)
+		same(t, "the changes", []model.FieldChange{
+			{Field: "host", From: "new.internal (port 80)"},
+			{Field: "host", To: "shop.internal (port 80, only from 10.0.0.0/8)"},
+		}, s.rollBack(model.RollbackProjectInput{}).Apps[0].Plan.Changes)
+	})
+}
+
 func TestRemoveProject_TouchesOnlyWhatWasApplied(t *testing.T) {
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		s.runs(shopFile("web @earlier").Apps[0].App)

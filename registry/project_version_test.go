@@ -172,6 +172,12 @@ func (s *shop) refuses(in model.ApplyProjectInput, code model.Code, text string)
 func (s *shop) restartServer() {
 	s.stop()
 	s.world = open(s.t, setup{dir: s.dir})
+	s.sequence++
+	for _, in := range s.reports { // only a node that has reported gets assignments
+		in.Sequence = s.sequence
+		_, _, err := s.ReportInstances(ctx, in)
+		wantCode(s.t, err, "")
+	}
 }
 
 func TestApplyProject_FollowsDependenciesAcrossRestarts(t *testing.T) {

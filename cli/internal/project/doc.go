@@ -1,2 +1,2 @@
-// Package project has the commands that show projects and decide who may connect to them.
+// Package project has the commands for whole projects: their versions, their data, and who may connect to them.
 package project

@@ -32,9 +32,10 @@ func Command(cli *kit.CLI) *cobra.Command {
 	cli.SetCompletion("PROJECT", completeProjects)
 	closing := verbCommand(cli, "close", "Refuse connections from other projects", (*client.Client).CloseProject)
 	closing.Long = closeLong
-	return kit.NewGroup("project", "Projects: apps that find each other by name, and who may connect to them",
+	return kit.NewGroup("project", "Projects: apps that belong together, and who may connect to them",
 		listCommand(cli),
-		verbCommand(cli, "show", "Show the names and networks of a project, and who gets in", (*client.Client).Project),
+		verbCommand(cli, "show", "Show the status and names of a project, and who gets in", (*client.Client).Project),
+		historyCommand(cli), rollbackCommand(cli),
 		backupCommand(cli), recoverCommand(cli), moveCommand(cli),
 		closing,
 		verbCommand(cli, "open", "Accept connections from every instance again", (*client.Client).OpenProject),
@@ -66,9 +67,10 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 			}
 			return cli.PrintResult(all, func(w io.Writer) {
 				t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2}}
-				t.AddRow("NAME", "ACCESS", "APPS", "ALLOWED")
+				t.AddRow("NAME", "ACCESS", "APPS", "STATUS", "ALLOWED")
 				for _, p := range all {
-					t.AddRow(p.Name, access(p), strconv.Itoa(len(p.Apps)), strings.Join(p.Allowed, ", "))
+					status := cmp.Or(p.Applied, &model.AppliedProject{}).Status
+					t.AddRow(p.Name, access(p), strconv.Itoa(len(p.Apps)), string(status), strings.Join(p.Allowed, ", "))
 				}
 				t.Print(w)
 			})
@@ -137,6 +139,9 @@ func access(p *client.Project) string {
 }
 
 func printProject(cli *kit.CLI, w io.Writer, p *client.Project) {
+	if p.Applied != nil {
+		printApplied(cli, w, p)
+	}
 	callers := []string{"every instance of the cluster"}
 	if p.Closed {
 		callers = append([]string{"its own apps, within their networks"}, p.Allowed...)

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,10 +41,11 @@ func IsInVersion(v View, project string, release *model.Release) bool {
 // formerReleases returns the releases that a rollback of each project would restore.
 func formerReleases(v View) (all []*model.Release) {
 	for name, p := range Projects.From(v, "") {
-		if p.Applied == nil || p.Applied.FormerVersion == 0 {
+		if p.Applied == nil {
 			continue
 		}
-		for _, a := range ProjectVersions.Get(v, VersionKey(name, p.Applied.FormerVersion)).Apps {
+		former := ProjectVersions.Get(v, VersionKey(name, p.Applied.FormerVersion))
+		for _, a := range cmp.Or(former, &model.ProjectVersion{}).Apps {
 			if release := v.Release(a.AppID, a.Release); release != nil {
 				all = append(all, release)
 			}

@@ -57,7 +57,7 @@ func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput) (*
 			return nil, m.qualify(err)
 		}
 	}
-	return t, nil
+	return t, t.prepareHosts(r.core.View())
 }
 
 // parallelImages is the number of images that a plan looks up at a time.

@@ -166,7 +166,7 @@ func (c *change) linkMember(v View, w *Writes, m *member, out *model.PlannedApp)
 	link.OneShot = c.isOneShot(a.Name)
 	link.Node = cmp.Or(link.Node, runningNode(v, a), appliedOf(v, c.Name).Nodes[a.Name])
 	link.Waits = link.Waits || c.rolled[a.Name] && len(m.DependsOn) > 0
-	if c.rolled[a.Name] && m.ended && !c.runsOneShots {
+	if a.RollsOut() && m.ended && !c.runsOneShots {
 		link.CompletedRelease = a.TargetRelease
 		out.Reason = "a rollback does not run it again"
 	}

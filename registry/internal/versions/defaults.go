@@ -39,8 +39,6 @@ func (c *change) withDefaults(v View, m *member, before *model.App) *model.Deplo
 	return in
 }
 
-func hasHost(_ View, in *model.DeployAppInput, _ *model.App) bool { return len(in.Hosts) > 0 }
-
 func defaultSize(limit, reservation *int, small int) (*int, *int) {
 	if limit != nil && *limit > 0 {
 		small = min(small, *limit)

@@ -2,7 +2,6 @@ package versions
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -110,11 +109,11 @@ func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) er
 
 func versionApps(v View, project string) (all []model.VersionApp) {
 	for _, a := range projects.MembersOf(v, project) {
-		if a.Desired != model.WantTerminated {
+		if a.Desired != model.WantTerminated && a.TargetRelease > 0 {
 			all = append(all, model.VersionApp{
 				Name:      a.Name,
 				AppID:     a.ID,
-				Release:   cmp.Or(a.TargetRelease, a.LatestRelease),
+				Release:   a.TargetRelease,
 				Replicas:  a.Replicas,
 				DependsOn: a.Member.DependsOn,
 				Rollout:   a.Requested,

@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // PlanRemoval returns what Remove would do, or its error.
@@ -76,6 +77,9 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 
 func (r *Area) removeApps(v View, w *Writes, apps []*model.App, plan *model.ProjectPlan, reason string) error {
 	for _, a := range apps {
+		if err := volumes.CheckNotMoving(v, a); err != nil {
+			return err
+		}
 		plan.Apps = append(plan.Apps, model.PlannedApp{Name: a.Name, Action: model.ActionRemove})
 		if a.Desired != model.WantTerminated {
 			next := a.Clone()

@@ -72,7 +72,7 @@ func (r *Area) formerTarget(ctx context.Context, in model.RollbackProjectInput) 
 		t.members = append(t.members, m)
 	}
 	t.sortMembers()
-	return t, nil
+	return t, t.restoreHosts(v, version)
 }
 
 func formerMember(v View, project string, a model.VersionApp) *member {

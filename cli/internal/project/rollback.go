@@ -1,0 +1,138 @@
+package project
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/volume"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+const rollbackLong = `Return a project that muster up has deployed to the last earlier version that ran: its images,
+settings, variables, files and secrets. Apps that were added since are removed, and removed
+ones return. Volumes keep their data, so migrations and other one-shots do not run again,
+unless you give --run-one-shots. muster project history lists the versions.`
+
+// rollback is one run of `muster project rollback`.
+type rollback struct {
+	*kit.CLI
+	input    model.RollbackProjectInput
+	planOnly bool
+	wait     kit.WaitFlags
+}
+
+func rollbackCommand(cli *kit.CLI) *cobra.Command {
+	r := &rollback{CLI: cli}
+	c := &cobra.Command{
+		Use:     "rollback PROJECT",
+		Short:   "Return all apps of a project to its former version",
+		Long:    rollbackLong,
+		Example: "  muster project rollback shop --wait\n  muster project rollback shop --to 3 --plan",
+		Args:    kit.ExactArgs(1, "the name of a project"),
+		RunE: func(c *cobra.Command, args []string) error {
+			if c.Flags().Changed("to") && r.input.Version < 1 {
+				return model.InvalidField("--to", "versions are numbered from 1; see muster project history")
+			}
+			r.input.Name = args[0]
+			return r.run(c.Context())
+		},
+	}
+	f := c.Flags()
+	f.IntVar(&r.input.Version, "to", 0, "return to this `VERSION` instead")
+	f.BoolVar(&r.input.RunOneShots, "run-one-shots", false, "run one-shots again if they or their dependents change")
+	f.BoolVar(&r.planOnly, "plan", false, "only show what would change")
+	f.BoolVar(&r.wait.Wanted, "wait", false, "show each step until the project runs, or a release has failed")
+	f.DurationVar(&r.wait.Timeout, "wait-timeout", 30*time.Minute, "maximum time for --wait")
+	return c
+}
+
+func (r *rollback) run(ctx context.Context) error {
+	api, err := r.Connect()
+	if err != nil {
+		return err
+	}
+	call := api.RollbackProject
+	if r.planOnly {
+		call = api.PlanProjectRollback
+	}
+	plan, err := call(ctx, r.input)
+	if err != nil {
+		return err
+	}
+	if err := r.PrintResult(plan, func(w io.Writer) { r.printPlan(w, plan) }); err != nil {
+		return err
+	}
+	warnings := slices.Clone(plan.Warnings)
+	for _, a := range plan.Apps {
+		if a.Plan != nil && a.Action != model.ActionKeep {
+			warnings = append(warnings, a.Plan.Warnings...)
+		}
+	}
+	volume.PrintWarnings(r.CLI, warnings)
+	if r.planOnly || !r.wait.Wanted {
+		return nil
+	}
+	return r.awaitVersion(ctx, api, plan.Version)
+}
+
+func (r *rollback) printPlan(w io.Writer, plan *model.ProjectPlan) {
+	if !plan.Changed {
+		_, _ = fmt.Fprintf(w, "%s has the apps of version %d already\n", r.input.Name, plan.RollbackOf)
+		return
+	}
+	verb := "returns"
+	if r.planOnly {
+		verb = "would return"
+	}
+	_, _ = fmt.Fprintf(w, "%s %s to version %d, as version %d\n", r.input.Name, verb, plan.RollbackOf, plan.Version)
+	t := &output.Table{Paint: r.Painter(), Whole: []int{0, 1, 2}}
+	t.AddRow("APP", "ACTION", "CHANGES")
+	for _, a := range plan.Apps {
+		var fields []string // a command or a label can contain the value of a variable
+		if a.Action == model.ActionUpdate {
+			for _, change := range a.Plan.Changes {
+				fields = append(fields, change.Field)
+			}
+		}
+		text := strings.Join(slices.Compact(fields), ", ") + "; " + a.Reason
+		t.AddRow(a.Name, strings.ToLower(string(a.Action)), strings.Trim(text, "; "))
+	}
+	t.Print(w)
+	for _, left := range plan.Volumes {
+		_, _ = fmt.Fprintf(w, "The volume %s is kept.\n", left.Name)
+	}
+}
+
+func (r *rollback) awaitVersion(ctx context.Context, api *client.Client, version int) error {
+	ctx, cancel := context.WithTimeout(ctx, r.wait.Timeout)
+	defer cancel()
+	name, began := r.input.Name, time.Now()
+	show := func(text string) {
+		_, _ = fmt.Fprintf(r.Std.Err, "%4.0fs  %s\n", time.Since(began).Seconds(), output.OneLine(text))
+	}
+	switch p, err := api.WaitForProject(ctx, name, func(p *model.AppliedProject) { show(p.StatusReason) }); {
+	case errors.Is(err, context.DeadlineExceeded):
+		return &exit.WaitError{Text: fmt.Sprintf("%s has not settled after %s; the server continues, see muster "+
+			"project show %[1]s", name, output.FormatDuration(r.wait.Timeout))}
+	case err != nil:
+		return err
+	case p.Version != version:
+		return &exit.WaitError{Text: "a later request has changed " + name + "; see muster project history " + name}
+	case p.Status != model.ProjectRunning:
+		return &exit.WaitError{Text: describeApplied(name, p) + "; see muster why " + name}
+	default:
+		show(describeApplied(name, p))
+		return nil
+	}
+}

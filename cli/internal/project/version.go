@@ -1,0 +1,121 @@
+package project
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+func historyCommand(cli *kit.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use:   "history PROJECT",
+		Short: "List the versions of a project, newest first",
+		Args:  kit.ExactArgs(1, "the name of a project"),
+		RunE: func(c *cobra.Command, args []string) error {
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
+			all, err := api.ProjectVersions(c.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			if len(all) == 0 {
+				cli.Notify("%s has no versions: muster up creates them, and muster down deletes them", args[0])
+			}
+			return cli.PrintResult(all, func(w io.Writer) { printVersions(cli, w, all) })
+		},
+	}
+}
+
+func printVersions(cli *kit.CLI, w io.Writer, all []model.ProjectVersion) {
+	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2}}
+	t.AddRow("VERSION", "RAN", "CREATED", "BY", "CHANGES")
+	for k, version := range all {
+		ran, changes := "no", output.FormatCount(len(version.Apps), "app")
+		if version.Completed {
+			ran = "yes"
+		}
+		if version.RollbackOf > 0 {
+			changes = fmt.Sprint("rollback to version ", version.RollbackOf)
+		} else if k+1 < len(all) {
+			changes = compareVersions(all[k+1].Apps, version.Apps)
+		}
+		t.AddRow(strconv.Itoa(version.Number), ran, output.FormatTime(version.CreatedAt), version.Actor, changes)
+	}
+	t.Print(w)
+}
+
+// compareVersions marks the apps that were added (+), changed (~) and removed (-).
+func compareVersions(before, after []model.VersionApp) string {
+	find := func(apps []model.VersionApp, name string) int {
+		return slices.IndexFunc(apps, func(a model.VersionApp) bool { return a.Name == name })
+	}
+	var marked []string
+	for _, a := range after {
+		if k := find(before, a.Name); k < 0 {
+			marked = append(marked, "+"+a.Name)
+		} else if before[k].Release != a.Release || before[k].Replicas != a.Replicas {
+			marked = append(marked, "~"+a.Name)
+		}
+	}
+	for _, a := range before {
+		if find(after, a.Name) < 0 {
+			marked = append(marked, "-"+a.Name)
+		}
+	}
+	if len(marked) == 0 {
+		return "settings that replace no replica"
+	}
+	return strings.Join(marked, " ")
+}
+
+func describeApplied(name string, p *model.AppliedProject) string {
+	return strings.TrimSuffix(fmt.Sprintf("version %d of %s is %s: %s", p.Version, name, p.Status, p.StatusReason), ": ")
+}
+
+// printApplied prints the status of a project that muster up has deployed, and what each app waits for.
+func printApplied(cli *kit.CLI, w io.Writer, p *client.Project) {
+	printDetail := func(label, text string) {
+		if text != "" {
+			_, _ = fmt.Fprintln(w, output.OneLine("  "+label+": "+text))
+		}
+	}
+	_, _ = fmt.Fprintln(w, output.OneLine(describeApplied(p.Name, p.Applied)))
+	printDetail("source", p.Applied.Source)
+	printDetail("volumes", strings.Join(p.Applied.Volumes, ", "))
+	for _, b := range p.Applied.Binds {
+		printDetail("volume for "+b.Source, b.Volume)
+	}
+	if former := p.Applied.FormerVersion; former > 0 && p.Applied.Status == model.ProjectFailed {
+		printDetail("do", fmt.Sprintf("correct it and run muster up, or return to version %d with "+
+			"muster project rollback %s", former, p.Name))
+	}
+	_, _ = fmt.Fprintln(w)
+	if len(p.Apps) == 0 {
+		return
+	}
+	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1}}
+	t.AddRow("APP", "STATE", "AFTER", "REASON")
+	for _, a := range p.Apps {
+		after := []string{"(not from the file)"}
+		if a.Member != nil {
+			after = nil
+			for _, d := range a.Member.DependsOn {
+				after = append(after, d.App)
+			}
+		}
+		t.AddRow(a.Name, a.State, strings.Join(after, ", "), a.StatusReason)
+	}
+	t.Print(w)
+	_, _ = fmt.Fprintln(w)
+}

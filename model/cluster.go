@@ -105,6 +105,8 @@ const (
 	FilesDamaged ConditionName = "FILES_DAMAGED"
 	// ServersAtRisk: one of several servers is away or has a problem, or none would take over.
 	ServersAtRisk ConditionName = "SERVERS_AT_RISK"
+	// AuthorityExpiring: the certificate authority of the cluster expires within a year.
+	AuthorityExpiring ConditionName = "AUTHORITY_EXPIRING"
 	// DiskLow: the disk of the server's data is almost full; everything still works.
 	DiskLow ConditionName = "DISK_LOW"
 	// DiskFailed: the database cannot be written because its disk is full, read-only or broken.

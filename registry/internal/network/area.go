@@ -1,6 +1,7 @@
 package network
 
 import (
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -16,11 +17,13 @@ type Area struct {
 
 	networkDigest uint64 // of Opts.InstanceNetwork
 	PeerLog       peerLog
+	paths         pathReports
 }
 
 // New returns the area. It starts nothing.
 func New(c *core.Core) *Area {
 	r := &Area{Core: c}
+	r.paths.byNode = map[model.NodeUID]*pathReport{}
 	r.networkDigest = state.PeerDigest(c.Opts.InstanceNetwork.String())
 	return r
 }

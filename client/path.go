@@ -1,0 +1,41 @@
+package client
+
+import (
+	"context"
+
+	"github.com/Khan/genqlient/graphql"
+
+	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
+)
+
+// NodePaths returns the paths from a node (id or uid) to the others. An older server or agent has none.
+func (c *Client) NodePaths(ctx context.Context, id string) ([]model.NodePath, error) {
+	answer, err := repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.NodePathsResponse, error) {
+		return operations.NodePaths(ctx, api, id)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if answer.Node == nil {
+		return nil, missing("there is no node %q: see the list of nodes", id)
+	}
+	return answer.Node.Paths, nil
+}
+
+// ReportPaths sends the results of a node's probes, for its agent.
+func (c *Client) ReportPaths(ctx context.Context, input model.ReportPathsInput) error {
+	_, err := once(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.ReportPathsResponse, error) {
+		return operations.ReportPaths(ctx, api, input)
+	})
+	return err
+}
+
+// FollowPathPlans passes each encoded plan of a node's paths to each, for its agent. It returns the first error of
+// each, and UNAVAILABLE if the connection fails.
+func (c *Client) FollowPathPlans(
+	ctx context.Context, uid model.NodeUID, incarnation int64, each func([]byte) error,
+) error {
+	variables := map[string]any{"uid": uid, "incarnation": incarnation}
+	return c.followUpdates(ctx, operation{"PathPlans", operations.PathPlans_Operation, variables, ""}, each)
+}

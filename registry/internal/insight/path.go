@@ -1,0 +1,23 @@
+package insight
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// NodePaths returns the paths from a node to the others. The past has none.
+func (r *Area) NodePaths(ctx context.Context, n *model.Node) []*model.NodePath {
+	if r.past != nil {
+		return []*model.NodePath{}
+	}
+	return r.network.Paths(ctx, n)
+}
+
+// withPaths adds the paths of a node to its explanation.
+func (r *Area) withPaths(ctx context.Context, n *model.Node, why *model.Why) *model.Why {
+	if r.past == nil {
+		why.Because = append(why.Because, r.network.DescribePaths(ctx, n)...)
+	}
+	return why
+}

@@ -191,6 +191,7 @@ models:
       role: {resolver: true}
   Node:
     fields:
+      paths: {resolver: true}
       why: {resolver: true}
       lastSeen: {resolver: true}
       desiredRevision: {resolver: true}

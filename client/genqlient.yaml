@@ -144,6 +144,10 @@ bindings:
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalRegisterServiceInput
   ReportCheckInput:
     type: github.com/muster-cloud/muster/model.ReportCheckInput
+  NodePath:
+    type: github.com/muster-cloud/muster/model.NodePath
+  ReportPathsInput:
+    type: github.com/muster-cloud/muster/model.ReportPathsInput
   PeerChanges:
     type: github.com/muster-cloud/muster/model.PeerChanges
   Peers:

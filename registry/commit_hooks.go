@@ -48,6 +48,7 @@ func (h commitHooks) Committed(b *state.Batch) {
 	if len(b.Peers) > 0 {
 		r.network.PeerLog.Add(r.network.PeersTag(r.View()), b.Peers)
 	}
+	r.network.UpdatePaths(b.Changes)
 	if b.KeysChanged() {
 		r.keysChanged()
 	}

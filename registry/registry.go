@@ -151,6 +151,7 @@ func (r *Registry) reload(ctx context.Context) error {
 		return err
 	}
 	r.network.PeerLog.Reset(r.network.PeersTag(r.View()))
+	r.network.UpdatePaths(nil)
 	r.Hub.Reset(state.Epoch, state.Head, state.Floor)
 	return r.nodesync.SettleRestore(ctx)
 }

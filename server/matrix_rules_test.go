@@ -227,6 +227,7 @@ func mutations() map[string]rule {
 		"removeHostCertificate": none(admin+operator, plain(`removeHostCertificate(input: {name: "none"}) { revision }`)),
 		"renewHostCertificate":  none(admin+operator, plain(`renewHostCertificate(input: {name: "none"}) { revision }`)),
 		"setConsoleHost":        only(admin, plain(`setConsoleHost(input: {name: ""}) { revision }`)),
+		"reportPaths":           ofAgents(`reportPaths(input: {uid: %q, incarnation: 1, data: "eyJrZXkiOiJrIn0="}) { accepted }`),
 		"reportIngress":         ofAgents(`reportIngress(input: {uid: %q, incarnation: 1, sequence: 1, applied: 0, problem: ""}) { revision }`),
 		"closeProject":          only(admin+operator, plain(`closeProject(input: {name: "empty"}) { revision }`)),
 		"openProject":           only(admin+operator, plain(`openProject(input: {name: "main"}) { revision }`)),
@@ -295,6 +296,7 @@ func subscriptions() map[string]rule {
 		"projectChanges":      reading(plain(`projectChanges { type }`), nil, ""),
 		"hostChanges":         reading(plain(`hostChanges { type }`), nil, ""),
 		"routes":              ofAgents(`routes(uid: %q, incarnation: 1) { more }`),
+		"pathPlans":           ofAgents(`pathPlans(uid: %q, incarnation: 1) { more }`),
 		"directory":           ofAgents(`directory(uid: %q, incarnation: 1) { more }`),
 		"agentRequests":       ofAgents(`agentRequests(uid: %q, incarnation: 1) { id }`),
 	}

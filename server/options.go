@@ -51,6 +51,7 @@ type Options struct {
 	TombstoneTTL      time.Duration // how long a pruned node can return with its identity; default: 72 h
 
 	InstanceNetwork netip.Prefix  // network of all instances, a /24 for each node; default: 10.213.0.0/16
+	EncryptPaths    bool          // nodes use tunnels also where direct routes work; default: they do not
 	AddressRest     time.Duration // how long the address of a removed instance is not reused; default: 2 min
 	CPUOvercommit   float64       // CPU that can be reserved for each existing CPU; default: 2
 	PublishFrom     int           // first node port assigned automatically to published services; default: 30000
@@ -115,6 +116,7 @@ func (o Options) registry() registry.Options {
 		ReplaceAfter:    o.ReplaceAfter,
 		Scheduler:       scheduler.Options{CPUOvercommit: o.CPUOvercommit},
 		InstanceNetwork: o.InstanceNetwork,
+		EncryptPaths:    o.EncryptPaths,
 		AddressRest:     o.AddressRest,
 		SweepInterval:   o.SweepInterval,
 		Tombstone:       o.TombstoneTTL,

@@ -39,7 +39,7 @@ func encodeJSON(v any) []byte {
 // mayBeLarge reports whether the operation carries the inventory of a node, a log, or the settings of a workload.
 func mayBeLarge(operation *graphql.OperationContext) bool {
 	large := []string{
-		"registerNode", "reportInstances", "answerAgentRequest", "reportIngress",
+		"registerNode", "reportInstances", "answerAgentRequest", "reportIngress", "reportPaths",
 		"launchInstance", "deployService", "deployApp", "planApp",
 	}
 	for _, selection := range operation.Operation.SelectionSet {

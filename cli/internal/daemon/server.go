@@ -97,6 +97,8 @@ func serverFlags(f *pflag.FlagSet, o *server.Options) {
 	livenessFlags(f, o)
 	f.Var(&flagvalue.Network{Prefix: &o.InstanceNetwork}, "instance-network",
 		"`NETWORK` of the instances; each node gets a /24 of it")
+	f.BoolVar(&o.EncryptPaths, "encrypt-paths", false,
+		"connect the instances of all nodes through WireGuard, also where direct routes work")
 	f.DurationVar(&o.AddressRest, "address-rest", o.AddressRest,
 		"time before the address of a terminated instance, or an assigned node port, is used again")
 	f.Float64Var(&o.CPUOvercommit, "cpu-overcommit", o.CPUOvercommit,

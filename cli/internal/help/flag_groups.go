@@ -32,7 +32,8 @@ func daemonSubjects() []subject {
 		{"access and certificates", "tls* acme-* insecure keyless new-* allowed-*"},
 		{"several servers", "advertise join-server server-name election-timeout vote-only"},
 		{"instances", "*cpu* *memory* allow-host-path drop-capability cgroup-prefix launcher stop-grace queue-max"},
-		{"the network", "advertise-* address-rest instance-network publish-* masquerade node-routes resolv-conf"},
+		{"the network", "advertise-* address-rest instance-network publish-* masquerade node-routes resolv-conf " +
+			"encrypt-paths tunnel-port"},
 		{"lost nodes", "heartbeat-interval unhealthy-after replace-after prune-after brake-max"},
 		{"backups", "*backup*"},
 		{"images and uploads", "*image* default-registry artifact-* max-upload"},

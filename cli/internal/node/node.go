@@ -108,10 +108,7 @@ func nodeShowCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "show NODE", Short: "Show a node, by id or uid", Args: kit.ExactArgs(1, "a node's id or uid"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return withNode(c.Context(), cli, printNode,
-				func(ctx context.Context, api *client.Client) (*client.Node, error) {
-					return api.Node(ctx, args[0])
-				})
+			return showNode(c.Context(), cli, args[0])
 		},
 	}
 }

@@ -45,6 +45,7 @@ type Options struct {
 	MaxPending      int           // instances that may wait for a node; 0: DefaultMaxPending
 	RequestTTL      time.Duration // retention of requestIds; 0: DefaultRequestTTL
 	TerminatedTTL   time.Duration // retention of terminated instances and removed services; 0: DefaultTerminatedTTL
+	EncryptPaths    bool          // nodes use tunnels also where direct routes work
 	AddressRest     time.Duration // how long a terminated instance's address stays reserved; 0: DefaultAddressRest
 	KeepChanges     int           // retained changes; 0: DefaultKeepChanges
 	KeepChangesFor  time.Duration // maximum age of retained changes; 0: DefaultKeepChangesFor

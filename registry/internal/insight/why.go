@@ -99,7 +99,7 @@ func (f facts) ChangedAt(id string, revision int64) time.Time {
 
 // WhyNode explains the state of a node.
 func (r *Area) WhyNode(ctx context.Context, n *model.Node) *model.Why {
-	return r.explainer(ctx, false).Node(n)
+	return r.withPaths(ctx, n, r.explainer(ctx, false).Node(n))
 }
 
 // WhyInstance explains the state of an instance.
@@ -144,7 +144,7 @@ func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Wh
 		return e.App(a), nil
 	}
 	if n := e.View.LiveNode(given); n != nil {
-		return e.Node(n), nil
+		return r.withPaths(ctx, n, e.Node(n)), nil
 	}
 	if n := e.LostNode(model.NodeID(given)); n != nil {
 		return e.Node(n), nil

@@ -171,6 +171,10 @@ func (p *path) examineRoute(ctx context.Context) *model.Link {
 		return failed
 	}
 	arrives := working(kind, "%s leads to %s, at %s", p.host, p.describe(to), to.Address)
+	between := p.area.network.PathBetween(ctx, p.nodeOf(p.from), p.nodeOf(to))
+	if between != nil {
+		arrives.Text += "; the path between the nodes: " + between.Text
+	}
 	if got == model.ProbeRefused {
 		if p.listener = p.findMissingListener(ctx, direct); p.listener != nil {
 			return arrives
@@ -186,14 +190,17 @@ func (p *path) examineRoute(ctx context.Context) *model.Link {
 		}
 	}
 	if got != model.ProbeConnected {
-		return broken(kind, p.routeAdvice(), "the connection from %s to %s, at %s, failed: %s",
+		return broken(kind, p.routeAdvice(between), "the connection from %s to %s, at %s, failed: %s",
 			p.describe(p.from), p.describe(to), direct, got)
 	}
 	return arrives
 }
 
 // routeAdvice names a known problem of the two nodes, or where to look for one.
-func (p *path) routeAdvice() string {
+func (p *path) routeAdvice(between *model.NodePath) string {
+	if between != nil && between.Kind == model.PathNone {
+		return "the nodes have " + between.Text
+	}
 	codes := []string{
 		model.ForwardingDropped, model.NetworkNotRepaired, model.DirectoryNotApplied, model.AddressUnreachable,
 	}

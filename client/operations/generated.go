@@ -3659,6 +3659,32 @@ type NodeName struct {
 // GetID returns NodeName.ID, and is useful for accessing the field via an interface.
 func (v *NodeName) GetID() model.NodeID { return v.ID }
 
+// NodePathsNode includes the requested fields of the GraphQL type Node.
+// The GraphQL type's documentation follows.
+//
+// A machine with an agent.
+type NodePathsNode struct {
+	// The name of the node, chosen by its agent; the hostname by default.
+	Id string `json:"id"`
+	// The present paths from its instances to those of each other node, sorted by node. Empty for an older agent.
+	Paths []model.NodePath `json:"paths"`
+}
+
+// GetId returns NodePathsNode.Id, and is useful for accessing the field via an interface.
+func (v *NodePathsNode) GetId() string { return v.Id }
+
+// GetPaths returns NodePathsNode.Paths, and is useful for accessing the field via an interface.
+func (v *NodePathsNode) GetPaths() []model.NodePath { return v.Paths }
+
+// NodePathsResponse is returned by NodePaths on success.
+type NodePathsResponse struct {
+	// Returns a node, or null if it does not exist.
+	Node *NodePathsNode `json:"node"`
+}
+
+// GetNode returns NodePathsResponse.Node, and is useful for accessing the field via an interface.
+func (v *NodePathsResponse) GetNode() *NodePathsNode { return v.Node }
+
 // NodeRef includes the requested fields of the GraphQL type Node.
 // The GraphQL type's documentation follows.
 //
@@ -3823,6 +3849,15 @@ func (v *PageInfo) GetStartCursor() *string { return v.StartCursor }
 
 // GetEndCursor returns PageInfo.EndCursor, and is useful for accessing the field via an interface.
 func (v *PageInfo) GetEndCursor() *string { return v.EndCursor }
+
+// PathPlansResponse is returned by PathPlans on success.
+type PathPlansResponse struct {
+	// For agents, after `reportPaths`: streams the paths that a node is to use. Each plan is complete.
+	PathPlans *model.DirectoryPart `json:"pathPlans"`
+}
+
+// GetPathPlans returns PathPlansResponse.PathPlans, and is useful for accessing the field via an interface.
+func (v *PathPlansResponse) GetPathPlans() *model.DirectoryPart { return v.PathPlans }
 
 // PauseRolloutPauseRolloutPauseRolloutPayload includes the requested fields of the GraphQL type PauseRolloutPayload.
 // The GraphQL type's documentation follows.
@@ -5546,6 +5581,29 @@ type ReportInstancesResponse struct {
 
 // GetReportInstances returns ReportInstancesResponse.ReportInstances, and is useful for accessing the field via an interface.
 func (v *ReportInstancesResponse) GetReportInstances() *ReportAnswer { return v.ReportInstances }
+
+// ReportPathsReportPathsReportPathsPayload includes the requested fields of the GraphQL type ReportPathsPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `reportPaths`.
+type ReportPathsReportPathsReportPathsPayload struct {
+	// False if a later report has arrived before.
+	Accepted bool `json:"accepted"`
+}
+
+// GetAccepted returns ReportPathsReportPathsReportPathsPayload.Accepted, and is useful for accessing the field via an interface.
+func (v *ReportPathsReportPathsReportPathsPayload) GetAccepted() bool { return v.Accepted }
+
+// ReportPathsResponse is returned by ReportPaths on success.
+type ReportPathsResponse struct {
+	// For agents: reports a node's paths to other nodes and the results of its probes. Nothing is stored.
+	ReportPaths *ReportPathsReportPathsReportPathsPayload `json:"reportPaths"`
+}
+
+// GetReportPaths returns ReportPathsResponse.ReportPaths, and is useful for accessing the field via an interface.
+func (v *ReportPathsResponse) GetReportPaths() *ReportPathsReportPathsReportPathsPayload {
+	return v.ReportPaths
+}
 
 // RestartAppResponse is returned by RestartApp on success.
 type RestartAppResponse struct {
@@ -9680,6 +9738,14 @@ type __NodeByIDInput struct {
 // GetId returns __NodeByIDInput.Id, and is useful for accessing the field via an interface.
 func (v *__NodeByIDInput) GetId() string { return v.Id }
 
+// __NodePathsInput is used internally by genqlient
+type __NodePathsInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __NodePathsInput.Id, and is useful for accessing the field via an interface.
+func (v *__NodePathsInput) GetId() string { return v.Id }
+
 // __OpenProjectInput is used internally by genqlient
 type __OpenProjectInput struct {
 	Name string `json:"name"`
@@ -9687,6 +9753,18 @@ type __OpenProjectInput struct {
 
 // GetName returns __OpenProjectInput.Name, and is useful for accessing the field via an interface.
 func (v *__OpenProjectInput) GetName() string { return v.Name }
+
+// __PathPlansInput is used internally by genqlient
+type __PathPlansInput struct {
+	Uid         string `json:"uid"`
+	Incarnation int64  `json:"incarnation"`
+}
+
+// GetUid returns __PathPlansInput.Uid, and is useful for accessing the field via an interface.
+func (v *__PathPlansInput) GetUid() string { return v.Uid }
+
+// GetIncarnation returns __PathPlansInput.Incarnation, and is useful for accessing the field via an interface.
+func (v *__PathPlansInput) GetIncarnation() int64 { return v.Incarnation }
 
 // __PauseRolloutInput is used internally by genqlient
 type __PauseRolloutInput struct {
@@ -10533,6 +10611,14 @@ type __ReportInstancesInput struct {
 
 // GetInput returns __ReportInstancesInput.Input, and is useful for accessing the field via an interface.
 func (v *__ReportInstancesInput) GetInput() model.ReportInstancesInput { return v.Input }
+
+// __ReportPathsInput is used internally by genqlient
+type __ReportPathsInput struct {
+	Input model.ReportPathsInput `json:"input"`
+}
+
+// GetInput returns __ReportPathsInput.Input, and is useful for accessing the field via an interface.
+func (v *__ReportPathsInput) GetInput() model.ReportPathsInput { return v.Input }
 
 // __RestartAppInput is used internally by genqlient
 type __RestartAppInput struct {
@@ -16731,6 +16817,47 @@ func NodeByID(
 	return data_, err_
 }
 
+// The query executed by NodePaths.
+const NodePaths_Operation = `
+query NodePaths ($id: ID!) {
+	node(id: $id) {
+		id
+		paths {
+			to
+			kind
+			via
+			mtu
+			text
+		}
+	}
+}
+`
+
+func NodePaths(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *NodePathsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "NodePaths",
+		Query:  NodePaths_Operation,
+		Variables: &__NodePathsInput{
+			Id: id,
+		},
+	}
+
+	data_ = &NodePathsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by OpenProject.
 const OpenProject_Operation = `
 mutation OpenProject ($name: String!) {
@@ -16809,6 +16936,63 @@ func OpenProject(
 	)
 
 	return data_, err_
+}
+
+// The subscription executed by PathPlans.
+const PathPlans_Operation = `
+subscription PathPlans ($uid: ID!, $incarnation: Int64!) {
+	pathPlans(uid: $uid, incarnation: $incarnation) {
+		data
+		more
+	}
+}
+`
+
+// To unsubscribe, use [graphql.WebSocketClient.Unsubscribe]
+func PathPlans(
+	ctx_ context.Context,
+	client_ graphql.WebSocketClient,
+	uid string,
+	incarnation int64,
+) (dataChan_ chan PathPlansWsResponse, subscriptionID_ string, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "PathPlans",
+		Query:  PathPlans_Operation,
+		Variables: &__PathPlansInput{
+			Uid:         uid,
+			Incarnation: incarnation,
+		},
+	}
+
+	dataChan_ = make(chan PathPlansWsResponse)
+	subscriptionID_, err_ = client_.Subscribe(req_, dataChan_, PathPlansForwardData)
+
+	return dataChan_, subscriptionID_, err_
+}
+
+type PathPlansWsResponse graphql.BaseResponse[*PathPlansResponse]
+
+func PathPlansForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessage) error {
+	var gqlResp graphql.Response
+	var wsResp PathPlansWsResponse
+	err := json.Unmarshal(jsonRawMsg, &gqlResp)
+	if err != nil {
+		return err
+	}
+	if len(gqlResp.Errors) == 0 {
+		err = json.Unmarshal(jsonRawMsg, &wsResp)
+		if err != nil {
+			return err
+		}
+	} else {
+		wsResp.Errors = gqlResp.Errors
+	}
+	dataChan_, ok := interfaceChan.(chan PathPlansWsResponse)
+	if !ok {
+		return errors.New("failed to cast interface into 'chan PathPlansWsResponse'")
+	}
+	dataChan_ <- wsResp
+	return nil
 }
 
 // The mutation executed by PauseRollout.
@@ -20008,6 +20192,40 @@ func ReportInstances(
 	}
 
 	data_ = &ReportInstancesResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by ReportPaths.
+const ReportPaths_Operation = `
+mutation ReportPaths ($input: ReportPathsInput!) {
+	reportPaths(input: $input) {
+		accepted
+	}
+}
+`
+
+func ReportPaths(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.ReportPathsInput,
+) (data_ *ReportPathsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReportPaths",
+		Query:  ReportPaths_Operation,
+		Variables: &__ReportPathsInput{
+			Input: input,
+		},
+	}
+
+	data_ = &ReportPathsResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(

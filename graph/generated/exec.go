@@ -1062,6 +1062,7 @@ type ComplexityRoot struct {
 		ReportCheck                func(childComplexity int, input model.ReportCheckInput) int
 		ReportIngress              func(childComplexity int, input model.ReportIngressInput) int
 		ReportInstances            func(childComplexity int, input model.ReportInstancesInput) int
+		ReportPaths                func(childComplexity int, input model.ReportPathsInput) int
 		RestartApp                 func(childComplexity int, input model.RestartAppInput) int
 		RestartInstance            func(childComplexity int, input RestartInstanceInput) int
 		RestartService             func(childComplexity int, input RestartServiceInput) int
@@ -1112,6 +1113,7 @@ type ComplexityRoot struct {
 		Labels           func(childComplexity int) int
 		LastSeen         func(childComplexity int) int
 		MemoryMB         func(childComplexity int) int
+		Paths            func(childComplexity int) int
 		Port             func(childComplexity int) int
 		RegisteredAt     func(childComplexity int) int
 		Revision         func(childComplexity int) int
@@ -1165,6 +1167,14 @@ type ComplexityRoot struct {
 	NodeEdge struct {
 		Cursor func(childComplexity int) int
 		Node   func(childComplexity int) int
+	}
+
+	NodePath struct {
+		Kind func(childComplexity int) int
+		MTU  func(childComplexity int) int
+		Text func(childComplexity int) int
+		To   func(childComplexity int) int
+		Via  func(childComplexity int) int
 	}
 
 	OCIImage struct {
@@ -1671,6 +1681,10 @@ type ComplexityRoot struct {
 		Revision func(childComplexity int) int
 	}
 
+	ReportPathsPayload struct {
+		Accepted func(childComplexity int) int
+	}
+
 	RequestStats struct {
 		ClientErrors func(childComplexity int) int
 		Count        func(childComplexity int) int
@@ -2024,6 +2038,7 @@ type ComplexityRoot struct {
 		InstanceLogs        func(childComplexity int, id string, after *string, tail *int, follow *bool) int
 		NodeChanges         func(childComplexity int, since *model.Cursor, initial *bool, filter *model.NodeFilter) int
 		Overview            func(childComplexity int, after *model.Cursor, at *time.Time) int
+		PathPlans           func(childComplexity int, uid string, incarnation int64) int
 		ProjectChanges      func(childComplexity int, since *model.Cursor, initial *bool) int
 		ProjectMoveChanges  func(childComplexity int, since *model.Cursor, initial *bool) int
 		RegistrationChanges func(childComplexity int, since *model.Cursor, initial *bool, filter *model.RegistrationFilter) int
@@ -2406,9 +2421,12 @@ type MutationResolver interface {
 	RenewCertificate(ctx context.Context, input RenewCertificateInput) (*model.Certificates, error)
 	CreateSignIn(ctx context.Context, input CreateSignInInput) (*CreateSignInPayload, error)
 	ReportInstances(ctx context.Context, input model.ReportInstancesInput) (*ReportInstancesPayload, error)
+	ReportPaths(ctx context.Context, input model.ReportPathsInput) (*ReportPathsPayload, error)
 	AnswerAgentRequest(ctx context.Context, input model.AgentAnswerInput) (*AnswerAgentRequestPayload, error)
 }
 type NodeResolver interface {
+	Paths(ctx context.Context, obj *model.Node) ([]*model.NodePath, error)
+
 	UnhealthyBecause(ctx context.Context, obj *model.Node) (*model.Evidence, error)
 
 	LastSeen(ctx context.Context, obj *model.Node) (*time.Time, error)
@@ -2548,6 +2566,7 @@ type SubscriptionResolver interface {
 	AgentRequests(ctx context.Context, uid string, incarnation int64) (<-chan *model.AgentRequest, error)
 	HostChanges(ctx context.Context, since *model.Cursor, initial *bool) (<-chan *model.Event, error)
 	Routes(ctx context.Context, uid string, incarnation int64) (<-chan *model.DirectoryPart, error)
+	PathPlans(ctx context.Context, uid string, incarnation int64) (<-chan *model.DirectoryPart, error)
 	Directory(ctx context.Context, uid string, incarnation int64, known string) (<-chan *model.DirectoryPart, error)
 }
 type VolumeResolver interface {
@@ -6970,6 +6989,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.ReportInstances(childComplexity, args["input"].(model.ReportInstancesInput)), true
+	case "Mutation.reportPaths":
+		if e.ComplexityRoot.Mutation.ReportPaths == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_reportPaths_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.ReportPaths(childComplexity, args["input"].(model.ReportPathsInput)), true
 	case "Mutation.restartApp":
 		if e.ComplexityRoot.Mutation.RestartApp == nil {
 			break
@@ -7398,6 +7428,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Node.MemoryMB(childComplexity), true
+	case "Node.paths":
+		if e.ComplexityRoot.Node.Paths == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Node.Paths(childComplexity), true
 	case "Node.port":
 		if e.ComplexityRoot.Node.Port == nil {
 			break
@@ -7648,6 +7684,37 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.NodeEdge.Node(childComplexity), true
+
+	case "NodePath.kind":
+		if e.ComplexityRoot.NodePath.Kind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.NodePath.Kind(childComplexity), true
+	case "NodePath.mtu":
+		if e.ComplexityRoot.NodePath.MTU == nil {
+			break
+		}
+
+		return e.ComplexityRoot.NodePath.MTU(childComplexity), true
+	case "NodePath.text":
+		if e.ComplexityRoot.NodePath.Text == nil {
+			break
+		}
+
+		return e.ComplexityRoot.NodePath.Text(childComplexity), true
+	case "NodePath.to":
+		if e.ComplexityRoot.NodePath.To == nil {
+			break
+		}
+
+		return e.ComplexityRoot.NodePath.To(childComplexity), true
+	case "NodePath.via":
+		if e.ComplexityRoot.NodePath.Via == nil {
+			break
+		}
+
+		return e.ComplexityRoot.NodePath.Via(childComplexity), true
 
 	case "OCIImage.architectures":
 		if e.ComplexityRoot.OCIImage.Architectures == nil {
@@ -9947,6 +10014,13 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.ReportInstancesPayload.Revision(childComplexity), true
 
+	case "ReportPathsPayload.accepted":
+		if e.ComplexityRoot.ReportPathsPayload.Accepted == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReportPathsPayload.Accepted(childComplexity), true
+
 	case "RequestStats.clientErrors":
 		if e.ComplexityRoot.RequestStats.ClientErrors == nil {
 			break
@@ -11533,6 +11607,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Subscription.Overview(childComplexity, args["after"].(*model.Cursor), args["at"].(*time.Time)), true
+	case "Subscription.pathPlans":
+		if e.ComplexityRoot.Subscription.PathPlans == nil {
+			break
+		}
+
+		args, err := ec.field_Subscription_pathPlans_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Subscription.PathPlans(childComplexity, args["uid"].(string), args["incarnation"].(int64)), true
 	case "Subscription.projectChanges":
 		if e.ComplexityRoot.Subscription.ProjectChanges == nil {
 			break
@@ -12668,6 +12753,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("ReportCheckInput", ec.unmarshalInputReportCheckInput),
 			graphql.NewInputUnmarshaler("ReportIngressInput", ec.unmarshalInputReportIngressInput),
 			graphql.NewInputUnmarshaler("ReportInstancesInput", ec.unmarshalInputReportInstancesInput),
+			graphql.NewInputUnmarshaler("ReportPathsInput", ec.unmarshalInputReportPathsInput),
 			graphql.NewInputUnmarshaler("RequestCountInput", ec.unmarshalInputRequestCountInput),
 			graphql.NewInputUnmarshaler("RestartAppInput", ec.unmarshalInputRestartAppInput),
 			graphql.NewInputUnmarshaler("RestartInstanceInput", ec.unmarshalInputRestartInstanceInput),
@@ -13811,6 +13897,12 @@ type Mutation {
     input: ReportInstancesInput!
   ): ReportInstancesPayload @auth(requires: NODE)
 
+  "For agents: reports a node's paths to other nodes and the results of its probes. Nothing is stored."
+  reportPaths(
+    "The report."
+    input: ReportPathsInput!
+  ): ReportPathsPayload @auth(requires: NODE)
+
   "For agents: responds to a request from ` + "`" + `agentRequests` + "`" + `."
   answerAgentRequest(
     "The response."
@@ -13996,6 +14088,14 @@ type Subscription {
     incarnation: Int64!
   ): DirectoryPart @auth(requires: NODE)
 
+  "For agents, after ` + "`" + `reportPaths` + "`" + `: streams the paths that a node is to use. Each plan is complete."
+  pathPlans(
+    "The uid of the node."
+    uid: ID!
+    "The incarnation that the agent registered with."
+    incarnation: Int64!
+  ): DirectoryPart @auth(requires: NODE)
+
   "For agents: streams the directory of names, addresses and allowed callers. First all of it, then what changes."
   directory(
     "The uid of the node."
@@ -14040,6 +14140,8 @@ type Node {
   id: ID!
   "The unique identity that the server issued to the node; never reused."
   uid: ID!
+  "The present paths from its instances to those of each other node, sorted by node. Empty for an older agent."
+  paths: [NodePath!]!
   "The hostname of the machine."
   hostname: String!
   "The IP address at which the server and other nodes reach the node."
@@ -18179,6 +18281,8 @@ enum ConditionName {
   CERTIFICATE_FAILING
   "There are hosts, but no node answers for them."
   NO_INGRESS
+  "The certificate authority of the cluster expires within a year."
+  AUTHORITY_EXPIRING
 }
 
 "Whether a condition is active."
@@ -20323,6 +20427,52 @@ type CreateVolumePayload {
   "The revision at which the change was committed."
   revision: Int64!
 }
+
+"The path from the instances of a node to those of another. A missing one is also the condition ` + "`" + `PATH_MISSING` + "`" + `."
+type NodePath {
+  "The id of the other node."
+  to: ID!
+  "How packets travel."
+  kind: PathKind!
+  "The id of the node that relays the packets; empty for other kinds."
+  via: ID!
+  "The size of the largest packet, in bytes; 0 if only the node's interface limits it."
+  mtu: Int!
+  "The path in words, with the remedy if it is missing."
+  text: String!
+}
+
+"How packets travel between the instances of two nodes."
+enum PathKind {
+  "Without a tunnel, and not encrypted."
+  DIRECT
+  "Through a WireGuard tunnel between the two nodes."
+  WIREGUARD
+  "Through a third node, which sees the plain packets."
+  RELAY
+  "By routes that muster does not manage."
+  OPERATOR
+  "No path works."
+  NONE
+  "Probes have no result yet, or an agent is stopped or too old. The last path stays in use."
+  UNKNOWN
+}
+
+"A node's report about its paths."
+input ReportPathsInput {
+  "The uid of the node."
+  uid: ID!
+  "The incarnation that the agent registered with."
+  incarnation: Int64!
+  "The report, in the agents' own format."
+  data: Bytes!
+}
+
+"The result of ` + "`" + `reportPaths` + "`" + `."
+type ReportPathsPayload {
+  "False if a later report has arrived before."
+  accepted: Boolean!
+}
 `, BuiltIn: false},
 }
 var parsedSchema = gqlparser.MustLoadSchema(sources...)
@@ -22241,6 +22391,8 @@ func (ec *executionContext) childFields_Node(ctx context.Context, field graphql.
 		return ec.fieldContext_Node_id(ctx, field)
 	case "uid":
 		return ec.fieldContext_Node_uid(ctx, field)
+	case "paths":
+		return ec.fieldContext_Node_paths(ctx, field)
 	case "hostname":
 		return ec.fieldContext_Node_hostname(ctx, field)
 	case "addr":
@@ -22385,6 +22537,22 @@ func (ec *executionContext) childFields_NodeEdge(ctx context.Context, field grap
 		return ec.fieldContext_NodeEdge_node(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type NodeEdge", field.Name)
+}
+
+func (ec *executionContext) childFields_NodePath(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "to":
+		return ec.fieldContext_NodePath_to(ctx, field)
+	case "kind":
+		return ec.fieldContext_NodePath_kind(ctx, field)
+	case "via":
+		return ec.fieldContext_NodePath_via(ctx, field)
+	case "mtu":
+		return ec.fieldContext_NodePath_mtu(ctx, field)
+	case "text":
+		return ec.fieldContext_NodePath_text(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type NodePath", field.Name)
 }
 
 func (ec *executionContext) childFields_OCIImage(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -23279,6 +23447,14 @@ func (ec *executionContext) childFields_ReportInstancesPayload(ctx context.Conte
 		return ec.fieldContext_ReportInstancesPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ReportInstancesPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_ReportPathsPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "accepted":
+		return ec.fieldContext_ReportPathsPayload_accepted(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ReportPathsPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_RequestStats(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -25357,6 +25533,20 @@ func (ec *executionContext) field_Mutation_reportInstances_args(ctx context.Cont
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_reportPaths_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.ReportPathsInput, error) {
+			return ec.unmarshalNReportPathsInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReportPathsInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_restartApp_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -27348,6 +27538,28 @@ func (ec *executionContext) field_Subscription_overview_args(ctx context.Context
 		return nil, err
 	}
 	args["at"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_Subscription_pathPlans_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "uid",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["uid"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "incarnation",
+		func(ctx context.Context, v any) (int64, error) {
+			return ec.unmarshalNInt642int64(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["incarnation"] = arg1
 	return args, nil
 }
 
@@ -48549,6 +48761,69 @@ func (ec *executionContext) fieldContext_Mutation_reportInstances(ctx context.Co
 	return fc, nil
 }
 
+func (ec *executionContext) _Mutation_reportPaths(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_reportPaths(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().ReportPaths(ctx, fc.Args["input"].(model.ReportPathsInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
+				if err != nil {
+					var zeroVal *ReportPathsPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *ReportPathsPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *ReportPathsPayload) graphql.Marshaler {
+			return ec.marshalOReportPathsPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReportPathsPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_reportPaths(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ReportPathsPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_reportPaths_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Mutation_answerAgentRequest(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -48658,6 +48933,39 @@ func (ec *executionContext) _Node_uid(ctx context.Context, field graphql.Collect
 
 func (ec *executionContext) fieldContext_Node_uid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "ID")
+}
+
+func (ec *executionContext) _Node_paths(ctx context.Context, field graphql.CollectedField, obj *model.Node) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Node_paths(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Node().Paths(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.NodePath) graphql.Marshaler {
+			return ec.marshalNNodePath2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodePathᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Node_paths(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Node",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_NodePath(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _Node_hostname(ctx context.Context, field graphql.CollectedField, obj *model.Node) (ret graphql.Marshaler) {
@@ -50224,6 +50532,126 @@ func (ec *executionContext) fieldContext_NodeEdge_node(_ context.Context, field 
 		},
 	}
 	return fc, nil
+}
+
+func (ec *executionContext) _NodePath_to(ctx context.Context, field graphql.CollectedField, obj *model.NodePath) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_NodePath_to(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.To, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_NodePath_to(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("NodePath", field, false, false, "ID")
+}
+
+func (ec *executionContext) _NodePath_kind(ctx context.Context, field graphql.CollectedField, obj *model.NodePath) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_NodePath_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Kind, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.PathKind) graphql.Marshaler {
+			return ec.marshalNPathKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPathKind(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_NodePath_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("NodePath", field, false, false, "PathKind")
+}
+
+func (ec *executionContext) _NodePath_via(ctx context.Context, field graphql.CollectedField, obj *model.NodePath) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_NodePath_via(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Via, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_NodePath_via(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("NodePath", field, false, false, "ID")
+}
+
+func (ec *executionContext) _NodePath_mtu(ctx context.Context, field graphql.CollectedField, obj *model.NodePath) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_NodePath_mtu(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.MTU, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_NodePath_mtu(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("NodePath", field, false, false, "Int")
+}
+
+func (ec *executionContext) _NodePath_text(ctx context.Context, field graphql.CollectedField, obj *model.NodePath) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_NodePath_text(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Text, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_NodePath_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("NodePath", field, false, false, "String")
 }
 
 func (ec *executionContext) _OCIImage_reference(ctx context.Context, field graphql.CollectedField, obj *model.OCIImage) (ret graphql.Marshaler) {
@@ -60915,6 +61343,30 @@ func (ec *executionContext) fieldContext_ReportInstancesPayload_revision(_ conte
 	return graphql.NewScalarFieldContext("ReportInstancesPayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _ReportPathsPayload_accepted(ctx context.Context, field graphql.CollectedField, obj *ReportPathsPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReportPathsPayload_accepted(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Accepted, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReportPathsPayload_accepted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReportPathsPayload", field, false, false, "Boolean")
+}
+
 func (ec *executionContext) _RequestStats_count(ctx context.Context, field graphql.CollectedField, obj *model.RequestStats) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -68184,6 +68636,69 @@ func (ec *executionContext) fieldContext_Subscription_routes(ctx context.Context
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Subscription_routes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Subscription_pathPlans(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_pathPlans(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().PathPlans(ctx, fc.Args["uid"].(string), fc.Args["incarnation"].(int64))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
+				if err != nil {
+					var zeroVal *model.DirectoryPart
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.DirectoryPart
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.DirectoryPart) graphql.Marshaler {
+			return ec.marshalODirectoryPart2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDirectoryPart(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_pathPlans(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_DirectoryPart(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_pathPlans_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -79526,6 +80041,62 @@ func UnmarshalReportInstancesInput(ctx context.Context, raw any) (model.ReportIn
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputReportPathsInput(ctx context.Context, obj any) (model.ReportPathsInput, error) {
+	var it model.ReportPathsInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"uid", "incarnation", "data"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "uid":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("uid"))
+			data, err := ec.unmarshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeUID(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.UID = data
+		case "incarnation":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("incarnation"))
+			data, err := ec.unmarshalNInt642int64(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Incarnation = data
+		case "data":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("data"))
+			data, err := ec.unmarshalNBytes2ᚕbyte(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Data = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalReportPathsInput unmarshals raw into the ReportPathsInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalReportPathsInput(ctx context.Context, raw any) (model.ReportPathsInput, error) {
+	var out model.ReportPathsInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "ReportPathsInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputRequestCountInput(ctx context.Context, obj any) (model.RequestCountInput, error) {
 	var it model.RequestCountInput
 	if obj == nil {
@@ -88893,6 +89464,13 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "reportPaths":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_reportPaths(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		case "answerAgentRequest":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_answerAgentRequest(ctx, field)
@@ -88938,6 +89516,12 @@ func (ec *executionContext) _Node(ctx context.Context, sel ast.SelectionSet, obj
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
+		case "paths":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Node_paths(ctx, field, obj)
+				})
 		case "hostname":
 			out.Values[i] = ec._Node_hostname(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
@@ -89352,6 +89936,59 @@ func (ec *executionContext) _NodeEdge(ctx context.Context, sel ast.SelectionSet,
 			}
 		case "node":
 			out.Values[i] = ec._NodeEdge_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var nodePathImplementors = []string{"NodePath"}
+
+func (ec *executionContext) _NodePath(ctx context.Context, sel ast.SelectionSet, obj *model.NodePath) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, nodePathImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("NodePath")
+		case "to":
+			out.Values[i] = ec._NodePath_to(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "kind":
+			out.Values[i] = ec._NodePath_kind(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "via":
+			out.Values[i] = ec._NodePath_via(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "mtu":
+			out.Values[i] = ec._NodePath_mtu(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "text":
+			out.Values[i] = ec._NodePath_text(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -92704,6 +93341,39 @@ func (ec *executionContext) _ReportInstancesPayload(ctx context.Context, sel ast
 	return out
 }
 
+var reportPathsPayloadImplementors = []string{"ReportPathsPayload"}
+
+func (ec *executionContext) _ReportPathsPayload(ctx context.Context, sel ast.SelectionSet, obj *ReportPathsPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, reportPathsPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ReportPathsPayload")
+		case "accepted":
+			out.Values[i] = ec._ReportPathsPayload_accepted(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var requestStatsImplementors = []string{"RequestStats"}
 
 func (ec *executionContext) _RequestStats(ctx context.Context, sel ast.SelectionSet, obj *model.RequestStats) graphql.Marshaler {
@@ -94981,6 +95651,8 @@ func (ec *executionContext) _Subscription(ctx context.Context, sel ast.Selection
 		return ec._Subscription_hostChanges(ctx, fields[0])
 	case "routes":
 		return ec._Subscription_routes(ctx, fields[0])
+	case "pathPlans":
+		return ec._Subscription_pathPlans(ctx, fields[0])
 	case "directory":
 		return ec._Subscription_directory(ctx, fields[0])
 	default:
@@ -98972,6 +99644,30 @@ func (ec *executionContext) marshalNNodeEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋ
 	return ec._NodeEdge(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalNNodePath2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodePathᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.NodePath) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNNodePath2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodePath(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNNodePath2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodePath(ctx context.Context, sel ast.SelectionSet, v *model.NodePath) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "NodePath!")
+		return graphql.Null
+	}
+	return ec._NodePath(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalNNodeRole2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeRole(ctx context.Context, v any) (model.NodeRole, error) {
 	tmp, err := graphql.UnmarshalString(v)
 	res := model.NodeRole(tmp)
@@ -99013,6 +99709,21 @@ func (ec *executionContext) marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋ
 		return graphql.Null
 	}
 	return ec._PageInfo(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNPathKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPathKind(ctx context.Context, v any) (model.PathKind, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.PathKind(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNPathKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPathKind(ctx context.Context, sel ast.SelectionSet, v model.PathKind) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "PathKind!")
+	}
+	return res
 }
 
 func (ec *executionContext) unmarshalNPauseRolloutInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPauseRolloutInput(ctx context.Context, v any) (PauseRolloutInput, error) {
@@ -99561,6 +100272,11 @@ func (ec *executionContext) unmarshalNReportIngressInput2githubᚗcomᚋmuster�
 
 func (ec *executionContext) unmarshalNReportInstancesInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReportInstancesInput(ctx context.Context, v any) (model.ReportInstancesInput, error) {
 	res, err := ec.unmarshalInputReportInstancesInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNReportPathsInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐReportPathsInput(ctx context.Context, v any) (model.ReportPathsInput, error) {
+	res, err := ec.unmarshalInputReportPathsInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
@@ -102540,6 +103256,13 @@ func (ec *executionContext) marshalOReportInstancesPayload2ᚖgithubᚗcomᚋmus
 		return graphql.Null
 	}
 	return ec._ReportInstancesPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOReportPathsPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReportPathsPayload(ctx context.Context, sel ast.SelectionSet, v *ReportPathsPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ReportPathsPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) unmarshalORequestCountInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRequestCountInputᚄ(ctx context.Context, v any) ([]model.RequestCountInput, error) {

@@ -586,6 +586,12 @@ type ReportInstancesPayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `reportPaths`.
+type ReportPathsPayload struct {
+	// False if a later report has arrived before.
+	Accepted bool `json:"accepted"`
+}
+
 // The result of `restartApp`.
 type RestartAppPayload struct {
 	// The app.

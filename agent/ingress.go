@@ -96,7 +96,8 @@ func (a *Agent) runIngress(ctx context.Context) error {
 	group.Go(func() { a.followStream(ctx, "routes", s.followDue, s.receiveRoutes) })
 	group.Go(func() { a.reportIngress(ctx) })
 	s.client.Run(ctx, a.ingressSettings, a.observeIngress)
-	if a.o.Ingress.EndsWithAgent {
+	// A node that has left the cluster must not keep its private keys.
+	if a.o.Ingress.EndsWithAgent || model.CodeOf(context.Cause(ctx)) == model.Forbidden {
 		s.client.Stop()
 	}
 	return nil
@@ -140,6 +141,9 @@ func (a *Agent) observeIngress(now ingress.Status) {
 		!slices.Equal(now.Unreachable, before.Unreachable) {
 		s.reportDue.raise()
 	}
+	if now.HasHosts != before.HasHosts {
+		a.storeDue.raise()
+	}
 	for _, more := range now.Requests {
 		sum := s.requests[more.App]
 		if sum == nil {
@@ -150,6 +154,16 @@ func (a *Agent) observeIngress(now ingress.Status) {
 		addCounts(sum.Latencies, more.Latencies)
 		sum.Seconds += more.Seconds
 	}
+}
+
+// hasHosts reports whether the node answers for hosts. It then needs its routes to other nodes after a boot.
+func (a *Agent) hasHosts() bool {
+	if a.ingress == nil {
+		return false
+	}
+	a.ingress.mu.Lock()
+	defer a.ingress.mu.Unlock()
+	return a.ingress.status.HasHosts
 }
 
 func addCounts(sum, more []int64) {

@@ -142,7 +142,8 @@ func (c *Client) Run(ctx context.Context, settings func() Settings, observe func
 }
 
 // deliver brings file and process up to date.
-func (c *Client) deliver(ctx context.Context, wanted state, changes []*directory.Update) (status Status) {
+func (c *Client) deliver(ctx context.Context, wanted state, changes []*directory.Update) Status {
+	status := Status{HasHosts: true}
 	if err := c.storeState(wanted); err != nil {
 		status.setFailure("the ingress cannot store its routes, and would lack them after a boot", err)
 	}

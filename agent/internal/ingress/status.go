@@ -11,6 +11,7 @@ import (
 
 // Status describes the ingress, and its requests since the previous Status.
 type Status struct {
+	HasHosts    bool
 	Table       *routing.Table // in use; nil: the ingress does not run although it should
 	Problem     string         // why it does not listen for HTTPS
 	Unreachable []string       // replicas, as ADDRESS:PORT

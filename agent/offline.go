@@ -71,7 +71,7 @@ func (a *Agent) storeOfflinePlan(path string) {
 		return
 	}
 	plan := offlinePlan{Node: is.UID, BootID: a.o.BootID, Assignments: offlinePart(desired), Peers: peers}
-	if len(plan.Assignments.Instances) == 0 {
+	if len(plan.Assignments.Instances) == 0 && !a.hasHosts() {
 		a.deleteOfflinePlan(path)
 		return
 	}

@@ -40,6 +40,7 @@ func rules() []rule {
 		newRule(all, "upgrades from the first release and of three servers", e2e+`\.TestUpgrade_.*`, "root"),
 		newRule(all, "a change among 10,000 replicas", e2e+`\.TestDirectory_AmongManyReplicas`, "root"),
 		newRule(all, "the larger Compose stacks", e2e+`\.TestStack_(WordPress|APIWithWorker)`, "root"),
+		newRule(all, "transfers of over a minute", `agent/internal/proxy\.TestSlowTransfers`),
 		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, "root"),
 		newRule(ci, "backups of volumes in S3", e2e+`\.TestOCI_VolumeBackupsInS3`, "root", "weed"),
 		newRule(ci, "end-to-end scenarios", e2e+`\..*`, "root"),
@@ -59,7 +60,7 @@ func rules() []rule {
 		newRule(quick, "backups with restic",
 			`internal/test/compat/data\.TestBackup_OfAVolume|agent/internal/restic\..*`, "restic"),
 		newRule(quick, "real instances, networks and file owners",
-			`(archive|registry/images|agent/(nspawn|nspawn/cgroup|network|image|internal/netd)|`+
+			`(archive|registry/images|agent/(nspawn|nspawn/cgroup|network|image|internal/(netd|ingress))|`+
 				`internal/test/isolate)\..*`,
 			"root"),
 		newRule(quick, "mounted file systems",

@@ -68,5 +68,23 @@ func TestApplyProject_ReplicasOfALostNodeStartTogetherAndInOrder(t *testing.T) {
 		delete(s.acts, "cache")
 		s.reach(model.ProjectRunning, "")
 		s.running("cache n2, web n2")
+		s.down(true, "")
+	})
+}
+
+func TestApplyProject_ARenamedAppWaitsForItsVolume(t *testing.T) {
+	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
+		s.up(shopFile("db @data"))
+		renamed := shopFile("postgres @data")
+		same(t, "the warning without pruning", model.WarnVolumeShared, func() string {
+			plan, _ := s.Versions().Plan(ctx, renamed, model.InspectMissing)
+			return plan.Apps[0].Plan.Warnings[0].Code
+		}())
+		renamed.Prune = true
+		s.apply(renamed)
+		time.Sleep(3 * time.Second) // the node has not confirmed the end of db
+		s.running("")
+		s.reach(model.ProjectRunning, "")
+		s.running("postgres n1")
 	})
 }

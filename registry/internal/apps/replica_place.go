@@ -79,6 +79,9 @@ func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*
 	if reason := cmp.Or(volumes.WhyAwaited(v, p.app, i), p.r.formerReplica(v, release, i)); reason != "" {
 		return nil, notRoom + reason
 	}
+	if reason := formerWriter(v, p.app, i); reason != "" {
+		return nil, notRoom + reason
+	}
 	for _, path := range release.OwnVolumes() {
 		if _, err := catalog.ImageVolume(v, volumes.ReplicaPrefix(p.app, number), path); err != nil && number > 0 {
 			return nil, notRoom + err.Error()

@@ -113,7 +113,9 @@ func (w answer) explainDependencies(a *model.App) {
 			continue
 		}
 		if v := w.AppVerdict(other); v.Severity != model.SeverityOK && v.State != string(model.AppCompleted) {
-			w.because("its dependency %s is %s: %s", other.Name, v.State, other.StatusReason)
+			if w.failedRelease(a) == nil { // otherwise the reason of the release names the cause
+				w.because("its dependency %s is %s: %s", other.Name, v.State, other.StatusReason)
+			}
 			w.lookAtApp(other)
 		}
 	}

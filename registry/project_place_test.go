@@ -68,7 +68,11 @@ func TestApplyProject_ReplicasOfALostNodeStartTogetherAndInOrder(t *testing.T) {
 		delete(s.acts, "cache")
 		s.reach(model.ProjectRunning, "")
 		s.running("cache n2, web n2")
-		s.down(true, "")
+		s.down(true, model.ProjectRemoving)
+		s.reach(model.ProjectRemoving, "muster node remove n1")
+		_, _, err := s.RetireNode(ctx, "n1")
+		wantCode(t, err, "")
+		s.reach("", "")
 	})
 }
 

@@ -102,6 +102,29 @@ func TestRollbackProject_RestoresHostsAndDropsNoProtection(t *testing.T) {
 	})
 }
 
+func TestRollbackProject_RetainsTheImageOfARemovedApp(t *testing.T) {
+	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
+		put := func(digit int, check *model.Check) {
+			_, _, err := s.PutImage(ctx, model.Image{Name: "db", Digest: fmt.Sprintf("sha256:%064d", digit), OCI: &model.OCIImage{
+				Architectures: []string{"amd64", "arm64"}, Config: model.ImageConfig{Check: check},
+			}})
+			wantCode(t, err, "")
+		}
+		put(1, &model.Check{Name: "image", Kind: model.HealthCheck, Command: []string{"ping"}})
+		first, second := shopFile("db"), shopFile("other")
+		first.Apps[0].App.Image = new("db")
+		first.Apps[0].App.Checks = []model.Check{{Name: "own", Kind: model.HealthCheck, FailAfter: 200}}
+		second.Prune = true
+		s.up(first)
+		s.up(second)
+		put(2, nil)
+		s.rollBack(model.RollbackProjectInput{})
+		r := s.View().Release(s.View().AppAt("shop/db").ID, 1)
+		same(t, "the image", fmt.Sprintf("sha256:%064d", 1), r.ImageDigest)
+		same(t, "the check", "[ping] 200", fmt.Sprint(r.Spec.Checks[0].Command, r.Spec.Checks[0].FailAfter))
+	})
+}
+
 func TestRemoveProject_TouchesOnlyWhatWasApplied(t *testing.T) {
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		s.runs(shopFile("web @earlier").Apps[0].App)

@@ -37,7 +37,7 @@ func newDirectory() *directory.Directory {
 	add("shop", "app", 1)
 	add("blog", "db", 1)
 	add("main", "many", 200)
-	u.Apps[0].Aliases = []string{"my_sql"}
+	u.Apps[0].Aliases = []string{"my_sql", "db.example"}
 	u.Members[1].State = directory.Running
 	d := new(directory.Directory)
 	d.Apply(u)
@@ -68,6 +68,8 @@ func TestAnswer(t *testing.T) {
 		"i-3 A db":                           "10.9.255.1",
 		"i-3 A db.internal":                  "10.9.255.1",
 		"i-3 A Db.SHOP.internal":             "10.9.255.1",
+		"i-3 A db.example":                   "10.9.255.1",
+		"i-4 A db.example":                   "unknown",
 		"i-3 A my_sql":                       "10.9.255.1",
 		"i-4 A db.internal":                  "10.9.255.3",
 		"outside A db.shop.internal":         "10.9.255.1",

@@ -153,6 +153,9 @@ func (o *observedApp) awaited(v View) string {
 		} else if r.Ending && o.state.Exclusive && !r.Fenced {
 			return describe(s,
 				"its node has to confirm the removal; if it is off, run muster app recover "+core.AppPath(o.app))
+		} else if r.Ending && o.app.Member != nil && o.app.Desired == model.WantTerminated {
+			return describe(s, "its node has to confirm the removal; if it will not return, run muster node remove "+
+				string(nodeName(v, s)))
 		} else if r.Ending {
 			return describe(s, "its node has to confirm the removal")
 		}

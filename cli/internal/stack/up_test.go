@@ -1,0 +1,161 @@
+package stack_test
+
+import (
+	"io"
+	"log"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"bytes"
+	"net/http"
+	"os"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	"github.com/google/go-containerregistry/pkg/registry"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/random"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
+)
+
+const shop = `x-base: &base
+  image: minimal
+  command: [serve, $PASSWORD]
+  x-muster: {stable_for: 0s, drain_for: 0s}
+services:
+  web:
+    <<: *base
+    ports: ["81:80"]
+    depends_on: [db]
+  db:
+    <<: *base
+    environment: [PASSWORD]
+    volumes: ["data:/data"]
+volumes: {data: }
+`
+
+func TestUp_FromPlanToDown(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", shop)
+	c.muster(2, "deploy -f compose.yaml", "muster up -f compose.yaml")
+	c.muster(0, "up --plan", "2 to create", "+ web minimal on n0, publishes 81:80, after db", "+ shop.data new")
+	c.muster(0, "up --plan -o json", `"field": "command"`)
+	c.muster(0, "deploy other -- serve")
+	c.muster(0, "ps", "other", "not shop")
+	c.muster(0, "up -d --wait", "shop/web RUNNING", "address of web")
+	c.muster(0, "up", "no changes: it keeps version 1")
+	c.muster(0, "ps", "shop/db", "not other")
+	c.muster(0, "ps -a", "shop/db", "other")
+
+	c.env["PASSWORD"] = secret + "2"
+	c.muster(0, "up --wait", "version 2: 2 to update", "~ command", "~ env.PASSWORD", "stops first")
+	c.write("compose.override.yaml", "services: {web: !reset null}")
+	c.muster(0, "up --plan", "--prune removes it")
+	c.muster(0, "up --prune --wait", "1 to remove", "not shop/web RUNNING")
+	c.muster(0, "down", "shop.data is kept", "shop was removed")
+	c.muster(0, "down --volumes", "shop.data is deleted")
+	c.muster(0, "down")
+	c.muster(0, "ps -a", "other", "not shop")
+}
+
+func TestUp_NeedsConsent(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", shop)
+	c.muster(0, "deploy shop/manual -- serve")
+	c.muster(4, "up", "needs --yes", "--open")
+	c.muster(0, "up --open")
+	c.muster(0, "project list", "shop open")
+
+	c.enter("shop", shop)
+	c.muster(4, "up", "needs --yes", "-p chooses another")
+	c.muster(4, "down", "another directory")
+	c.muster(0, "up --yes")
+	c.muster(0, "down")
+	c.muster(0, "ps", "shop/manual", "not shop/db")
+
+	c.enter("large", "services: {web: {image: stand-in, volumes: ['./data:/data']}}\n-- data/file --")
+	check(t, os.Truncate("data/file", 101_000_000))
+	c.muster(4, "up", "./data is no longer the live copy", "of ./data are copied")
+}
+
+func TestUp_RefusesBeforeAnyChange(t *testing.T) {
+	c := newCluster(t, 1)
+	c.muster(0, "deploy other -p 82:80 -- serve")
+	c.enter("shop", shop)
+	for override, code := range map[string]int{
+		"image: $PASSWORD":                 3,
+		"image: other, pull_policy: never": 3,
+		"ports: ['82:80']":                 5,
+		"privileged: true":                 2,
+	} {
+		c.write("compose.override.yaml", "services:\n  web: {"+override+"}")
+		c.muster(code, "up", "compose.override.yaml:2", "services.web")
+	}
+	c.muster(0, "ps -a", "not shop")
+}
+
+func TestUp_TwoAtOnce(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", shop)
+	target, err := url.Parse(c.env["MUSTER_SERVER"])
+	check(t, err)
+	overtake := sync.OnceFunc(func() { c.try("up -f compose.yaml") })
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if r.Body = io.NopCloser(bytes.NewReader(body)); bytes.Contains(body, []byte("applyProject")) {
+			overtake()
+		}
+		httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	c.write("compose.override.yaml", "services: {web: {scale: 2}}")
+	c.muster(4, "up --server "+proxy.URL, "version")
+	c.muster(0, "up -f compose.yaml", "it keeps version 1")
+}
+
+func TestUp_RemembersHosts(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", shop)
+	c.muster(2, "up --host shop.localhost", "SERVICE=NAME", "db and web")
+	c.muster(0, "up --host web=shop.localhost", "serves shop.localhost")
+	c.muster(0, "up", "no changes")
+	c.muster(0, "host list", "shop.localhost")
+	c.muster(0, "up --remove-host web=shop.localhost")
+	c.muster(0, "host list", "not shop.localhost")
+}
+
+func TestUp_PullPolicy(t *testing.T) {
+	c := newCluster(t, 1)
+	s := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
+	defer s.Close()
+	tag, err := name.NewTag(strings.TrimPrefix(s.URL, "http://") + "/web:1")
+	check(t, err)
+	push := func() {
+		image, err := random.Image(10, 1)
+		check(t, err)
+		config, err := image.ConfigFile()
+		check(t, err)
+		image, err = mutate.ConfigFile(image, &v1.ConfigFile{OS: "linux", Architecture: runtime.GOARCH, RootFS: config.RootFS})
+		check(t, err)
+		check(t, remote.Write(tag, image))
+	}
+	c.enter("shop", "services: {web: {scale: 0, command: serve, pull_policy: $POLICY, image: '"+tag.String()+"'}}")
+	for _, step := range [][3]string{
+		{"missing", "up --plan", "1 to create"},
+		{"missing", "image list", "not web:1"},
+		{"missing", "up", "1 to create"},
+		{"missing", "up", "no changes"},
+		{"daily", "up", "no changes"},
+		{"never", "up --pull", "no changes"},
+		{"missing", "up --pull", "~ image"},
+		{"always", "up", "~ image"},
+	} {
+		push()
+		c.env["POLICY"] = step[0]
+		c.muster(0, step[1], step[2])
+	}
+}

@@ -2,7 +2,7 @@
 services:
   page:
     image: minimal
-    command: httpd -f -v -p 8080 -h /www
+    command: httpd -f -vv -p 8080 -h /www
     environment:
       TITLE: ${TITLE:-Welcome}
     ports:
@@ -17,13 +17,14 @@ services:
       interval: 5s
     x-muster:
       stable_for: 1s
+      drain_for: 1s
       hosts:
         - host: counter.localhost
           allow_http: true
 
   store:
     image: minimal
-    command: httpd -f -p 8080 -h /www
+    command: httpd -f -vv -p 8080 -h /www
     configs:
       - source: count
         target: /www/cgi-bin/index.cgi
@@ -33,6 +34,7 @@ services:
     healthcheck: *listens
     x-muster:
       stable_for: 1s
+      drain_for: 1s
 
 volumes:
   visits:

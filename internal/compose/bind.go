@@ -1,7 +1,9 @@
 package compose
 
 import (
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -167,9 +169,9 @@ func (p *Project) chooseVolume(b *Bind) {
 		}
 	}
 	if b.Volume == "" {
-		name := "bind-" + strings.TrimPrefix(b.Source, "./")
-		if _, taken := p.spec.Volumes[name]; taken {
-			name += "/" // gets a checksum
+		name := "bind-" + path.Base(b.Source)
+		if _, taken := p.spec.Volumes[name]; taken || b.Source != "./"+path.Base(b.Source) {
+			name += fmt.Sprintf("-%.3x", sha256.Sum256([]byte(b.Source)))
 		}
 		b.Volume = model.ProjectVolumeName(p.spec.Name, name)
 	}

@@ -136,7 +136,11 @@ func (p *Project) readSecret(at keyPath, from types.FileObjectConfig) []byte {
 		return value
 	}
 	if _, set := p.spec.Environment[from.Environment]; !set && from.Environment != "" && from.Content == "" {
-		p.Files.Refuse(at.To("environment"), "the variable %s is required; set it in the environment or in .env",
+		report := p.Files.Refuse
+		if p.options.Preview {
+			report = p.Files.Note
+		}
+		report(at.To("environment"), "the variable %s is required to deploy; set it in the environment or in .env",
 			from.Environment)
 	}
 	return []byte(from.Content)

@@ -18,6 +18,8 @@ type Options struct {
 	Binds []model.Bind
 	// NoBuild accepts missing build contexts.
 	NoBuild bool
+	// Preview only notes the secrets whose variables are missing, for a result that will not be applied.
+	Preview bool
 }
 
 // Project is a translated project. It is incomplete if Files has refusals.

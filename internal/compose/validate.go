@@ -82,6 +82,7 @@ func (s *Service) keysOf(setting string) (keys []keyPath) {
 		"diskLimitMb":      "storage_opt",
 		"dnsOptions":       "dns_opt",
 		"env":              "environment env_file",
+		"host":             "x-muster.hosts labels deploy.labels",
 		"hosts":            "labels deploy.labels",
 		"image":            "build",
 		"memLimitMb":       "mem_limit deploy.resources.limits.memory",

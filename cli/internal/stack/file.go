@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"sync"
 
@@ -24,7 +25,9 @@ func (u *up) prepareFills(ctx context.Context) error {
 			continue
 		}
 		fill, err := volumefill.Prepare(ctx, u.api, b.Volume, b.Local)
-		if err != nil {
+		if from := u.base.Source; model.CodeOf(err) == model.Conflict && from != "" && from != u.input().Source {
+			return fmt.Errorf("%s was deployed from %s (-p chooses another project): %w", u.result.Project, from, err)
+		} else if err != nil {
 			return err
 		}
 		u.fills[b] = fill

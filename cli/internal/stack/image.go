@@ -3,7 +3,9 @@ package stack
 import (
 	"cmp"
 	"context"
+	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/cli/internal/image"
@@ -34,8 +36,12 @@ func (u *up) prepareImages(ctx context.Context) error {
 	if u.flags.plan || !slices.ContainsFunc(u.project.Services, isBuilt) {
 		return nil
 	}
-	// A port in use should not cost a build. Other refusals may be due to the images of the last build.
-	if _, err := u.planProject(ctx); err != nil && model.CodeOf(err) != model.Invalid {
+	// Neither a port in use nor a "no" should cost a build. INVALID may be due to the images of the last build.
+	plan, err := u.planProject(ctx)
+	if err == nil {
+		err = u.askConsent(ctx, plan)
+	}
+	if err != nil && model.CodeOf(err) != model.Invalid {
 		return err
 	}
 	return u.buildImages(ctx, commonPlatform(nodes))
@@ -88,9 +94,24 @@ func (u *up) applyPullPolicy(ctx context.Context, s *compose.Service, pulled map
 		}
 		return nil
 	}
-	err = image.PullAgain(ctx, u.CLI, u.api, name)
+	cli := *u.CLI
+	if shown := s.Hide("image", name); shown != name {
+		cli.Std.Err = replacingWriter{strings.NewReplacer(name, shown), u.Std.Err}
+	}
+	err = image.PullAgain(ctx, &cli, u.api, name)
 	pulled[name] = err == nil
 	return err
+}
+
+// replacingWriter replaces text within each write.
+type replacingWriter struct {
+	replacer *strings.Replacer
+	to       io.Writer
+}
+
+func (w replacingWriter) Write(p []byte) (int, error) {
+	_, err := w.replacer.WriteString(w.to, string(p))
+	return len(p), err
 }
 
 // isDue reports whether the server's copy of an image is to be pulled again. An imported one never is.

@@ -162,7 +162,7 @@ func describeChanges(a model.PlannedApp) (lines []string) {
 		case c.From == "":
 			lines = append(lines, strings.TrimSuffix("+ "+c.Field+": "+c.To, ": (a value)"))
 		case c.To == "":
-			lines = append(lines, "- "+c.Field)
+			lines = append(lines, strings.TrimSuffix("- "+c.Field+": "+c.From, ": (a value)"))
 		default:
 			lines = append(lines, fmt.Sprintf("~ %s: %s -> %s", c.Field, c.From, c.To))
 		}

@@ -26,7 +26,8 @@ type up struct {
 
 	api     *client.Client
 	project *compose.Project
-	base    int // the version of the project whose binds were read
+	base    model.AppliedProject // before this run
+	asked   []string
 	fills   map[*compose.Bind]*volumefill.Plan
 	result  Result
 }
@@ -96,7 +97,7 @@ func (u *up) readProject(ctx context.Context) error {
 	}
 	source.Profiles = u.flags.profiles
 	files := composefile.Load(ctx, source)
-	options := compose.Options{NoBuild: u.flags.noBuild}
+	options := compose.Options{NoBuild: u.flags.noBuild, Preview: u.flags.check || u.flags.plan}
 	var unreachable error
 	if !u.flags.check && files.Refusals() == 0 {
 		options.Binds, unreachable = u.readBinds(ctx, files.Name)
@@ -123,7 +124,7 @@ func (u *up) readBinds(ctx context.Context, project string) (_ []model.Bind, err
 	if applied == nil {
 		return nil, explainOlderServer(err)
 	}
-	u.base = applied.Version
+	u.base = *applied
 	return applied.Binds, nil
 }
 
@@ -167,7 +168,7 @@ func (u *up) input() model.ApplyProjectInput {
 	in := u.project.Input()
 	in.Source = projectdir.Canonical(in.Source)
 	in.Prune = u.flags.prune
-	in.BaseVersion = &u.base
+	in.BaseVersion = &u.base.Version
 	if u.flags.open {
 		in.Close = new(false)
 	}
@@ -190,6 +191,13 @@ func (u *up) questions(plan *model.ProjectPlan) (all []string) {
 	return all
 }
 
+// askConsent asks each question once in a run.
+func (u *up) askConsent(ctx context.Context, plan *model.ProjectPlan) error {
+	open := slices.DeleteFunc(u.questions(plan), func(q string) bool { return u.flags.yes || slices.Contains(u.asked, q) })
+	u.asked = append(u.asked, open...)
+	return confirm(ctx, u.CLI, open)
+}
+
 // confirm returns CONFLICT unless the user consents to all effects.
 func confirm(ctx context.Context, cli *kit.CLI, effects []string) error {
 	for _, effect := range effects {
@@ -208,10 +216,8 @@ func confirm(ctx context.Context, cli *kit.CLI, effects []string) error {
 
 // applyPlan also applies a plan without changes, whose uploads replace copies that the server has lost.
 func (u *up) applyPlan(ctx context.Context, plan *model.ProjectPlan) error {
-	if !u.flags.yes {
-		if err := confirm(ctx, u.CLI, u.questions(plan)); err != nil {
-			return err
-		}
+	if err := u.askConsent(ctx, plan); err != nil {
+		return err
 	}
 	if err := u.sendFiles(ctx); err != nil {
 		return err

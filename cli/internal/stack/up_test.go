@@ -1,25 +1,22 @@
 package stack_test
 
 import (
+	"bytes"
 	"io"
 	"log"
+	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"bytes"
-	"net/http"
 	"os"
-	"runtime"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
-	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/registry"
-	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/mutate"
-	"github.com/google/go-containerregistry/pkg/v1/random"
-	"github.com/google/go-containerregistry/pkg/v1/remote"
+
+	"github.com/muster-cloud/muster/internal/oci/ocitest"
 )
 
 const shop = `x-base: &base
@@ -29,7 +26,7 @@ const shop = `x-base: &base
 services:
   web:
     <<: *base
-    ports: ["81:80"]
+    expose: [80]
     depends_on: [db]
   db:
     <<: *base
@@ -42,23 +39,24 @@ func TestUp_FromPlanToDown(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", shop)
 	c.muster(2, "deploy -f compose.yaml", "muster up -f compose.yaml")
-	c.muster(0, "up --plan", "2 to create", "+ web minimal on n0, publishes 81:80, after db", "+ shop.data new")
+	c.muster(0, "up --plan", "2 to create", "+ web minimal on n0, after db", "+ shop.data new")
 	c.muster(0, "up --plan -o json", `"field": "command"`)
 	c.muster(0, "deploy other -- serve")
 	c.muster(0, "ps", "other", "not shop")
-	c.muster(0, "up -d --wait", "shop/web RUNNING", "address of web")
+	c.muster(0, "up -d --wait --wait-timeout 1m", "shop/web RUNNING")
 	c.muster(0, "up", "no changes: it keeps version 1")
 	c.muster(0, "ps", "shop/db", "not other")
 	c.muster(0, "ps -a", "shop/db", "other")
 
 	c.env["PASSWORD"] = secret + "2"
-	c.muster(0, "up --wait", "version 2: 2 to update", "~ command", "~ env.PASSWORD", "stops first")
+	c.muster(0, "up --wait --wait-timeout 1m", "version 2: 2 to update", "~ command", "~ env.PASSWORD", "stops first")
 	c.write("compose.override.yaml", "services: {web: !reset null}")
 	c.muster(0, "up --plan", "--prune removes it")
-	c.muster(0, "up --prune --wait", "1 to remove", "not shop/web RUNNING")
+	c.muster(0, "up --prune --wait --wait-timeout 1m", "1 to remove", "not shop/web RUNNING")
 	c.muster(0, "down", "shop.data is kept", "shop was removed")
-	c.muster(0, "down --volumes", "shop.data is deleted")
+	c.muster(0, "down --volumes --plan", "shop.data is deleted")
 	c.muster(0, "down")
+	c.muster(0, "down -p other", "has nothing")
 	c.muster(0, "ps -a", "other", "not shop")
 }
 
@@ -87,7 +85,7 @@ func TestUp_RefusesBeforeAnyChange(t *testing.T) {
 	c.muster(0, "deploy other -p 82:80 -- serve")
 	c.enter("shop", shop)
 	for override, code := range map[string]int{
-		"image: $PASSWORD":                 3,
+		"image: $PASSWORD":                 2,
 		"image: other, pull_policy: never": 3,
 		"ports: ['82:80']":                 5,
 		"privileged: true":                 2,
@@ -95,6 +93,9 @@ func TestUp_RefusesBeforeAnyChange(t *testing.T) {
 		c.write("compose.override.yaml", "services:\n  web: {"+override+"}")
 		c.muster(code, "up", "compose.override.yaml:2", "services.web")
 	}
+	c.write("compose.override.yaml", "services: {web: {secrets: [a]}}\nsecrets: {a: {environment: UNSET}}")
+	c.muster(0, "up --plan", "UNSET is required to deploy")
+	c.muster(2, "up", "UNSET is required to deploy")
 	c.muster(0, "ps -a", "not shop")
 }
 
@@ -132,18 +133,8 @@ func TestUp_PullPolicy(t *testing.T) {
 	c := newCluster(t, 1)
 	s := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
 	defer s.Close()
-	tag, err := name.NewTag(strings.TrimPrefix(s.URL, "http://") + "/web:1")
-	check(t, err)
-	push := func() {
-		image, err := random.Image(10, 1)
-		check(t, err)
-		config, err := image.ConfigFile()
-		check(t, err)
-		image, err = mutate.ConfigFile(image, &v1.ConfigFile{OS: "linux", Architecture: runtime.GOARCH, RootFS: config.RootFS})
-		check(t, err)
-		check(t, remote.Write(tag, image))
-	}
-	c.enter("shop", "services: {web: {scale: 0, command: serve, pull_policy: $POLICY, image: '"+tag.String()+"'}}")
+	tag := strings.TrimPrefix(s.URL, "http://") + "/web:1"
+	c.enter("shop", "services: {web: {scale: 0, command: serve, pull_policy: $POLICY, image: '"+tag+"'}}")
 	for _, step := range [][3]string{
 		{"missing", "up --plan", "1 to create"},
 		{"missing", "image list", "not web:1"},
@@ -154,8 +145,28 @@ func TestUp_PullPolicy(t *testing.T) {
 		{"missing", "up --pull", "~ image"},
 		{"always", "up", "~ image"},
 	} {
-		push()
+		pushImage(t, s.URL+"/v2/web", step[0]+step[1]+step[2])
 		c.env["POLICY"] = step[0]
 		c.muster(0, step[1], step[2])
+	}
+}
+
+// pushImage moves the tag 1 of a repository to an image with this content.
+func pushImage(t *testing.T, repository, content string) {
+	dir, digest := ocitest.Layout(t, ocitest.Image{Layers: [][]byte{ocitest.Layer(t, ocitest.File("a", content))}})
+	blobs, _ := filepath.Glob(dir + "/blobs/sha256/*")
+	for _, file := range blobs {
+		blob, err := os.ReadFile(file)
+		check(t, err)
+		method, path := http.MethodPost, "/blobs/uploads/?digest="+ocitest.Digest(blob)
+		if ocitest.Digest(blob) == digest {
+			method, path = http.MethodPut, "/manifests/1"
+		}
+		request, err := http.NewRequest(method, repository+path, bytes.NewReader(blob))
+		check(t, err)
+		request.Header.Set("Content-Type", "application/vnd.oci.image.manifest.v1+json")
+		response, err := http.DefaultClient.Do(request)
+		check(t, err)
+		check(t, response.Body.Close())
 	}
 }

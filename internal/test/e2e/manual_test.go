@@ -197,7 +197,7 @@ func (c *checkout) subscribe(document string) {
 	for {
 		_, message, err := conn.ReadMessage()
 		check(c.t, err)
-		if bytes.Contains(message, []byte(`"objectId":"i-4","status":"RUNNING"`)) {
+		if bytes.Contains(message, []byte(`"objectId":"i-6","status":"RUNNING"`)) {
 			return
 		}
 	}

@@ -28,10 +28,10 @@ setup: ## get this machine ready for the tests of TIER: as root install, else sa
 	@internal/build/setup.sh $(TIER)
 	@[ $(TIER) = quick ] || internal/build/console-check.sh --install
 
-run: ## build, start a one-machine cluster with an instance and an app; stays until Ctrl-C
+run: ## build, start a one-machine cluster with examples; stays until Ctrl-C
 	@internal/build/setup.sh run
 	@$(MAKE) --no-print-directory $(BIN)
-	@exec $(BIN) dev --launch --deploy --publish-address 127.0.0.1
+	@exec $(BIN) dev --launch --deploy --up examples/counter/compose.yaml --publish-address 127.0.0.1
 
 build: ## build bin/muster
 	@internal/build/setup.sh run

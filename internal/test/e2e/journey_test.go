@@ -27,6 +27,7 @@ func TestJourney(t *testing.T) {
 	if testing.Short() {
 		return
 	}
+	j.step("a Compose file", j.tryComposeFile)
 	j.step("more ports", j.addPorts)
 	j.step("mount a file", j.mountVersionFile)
 	j.step("harden", j.hardenShop)

@@ -50,6 +50,7 @@ func rules() []rule {
 		newRule(ci, "templates in real programs", `cli/render/tooltest\..*`, "nginx", "haproxy", "promtool"),
 		newRule(ci, "backups in S3", `internal/backup/targettest\..*`, "weed"),
 		newRule(ci, "the feed in Debian's NATS", `registration/natstest\..*`, "nats-server"),
+		newRule(ci, "builds of Compose services", `cli/internal/stack\.TestBuild_.*`, "root", "buildah"),
 		newRule(ci, "JavaScript clients", `graph/transport/audit\..*`, "node"),
 		newRule(ci, "the hosts of the tests", `internal/test/testhost\..*`, "root"),
 		newRule(ci, "a comparison with runc", `agent/nspawn\.TestDocker_.*`, "root", "runc", "gcc"),

@@ -6,11 +6,15 @@ import (
 	"path"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/net/idna"
 )
 
-var pathPattern = regexp.MustCompile(`^[A-Za-z0-9/._~@+-]{0,255}$`)
+var (
+	namePattern = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+$`)
+	pathPattern = regexp.MustCompile(`^[A-Za-z0-9/._~@+-]{0,255}$`)
+)
 
 // ParseName returns a host name in ASCII and lower case. It accepts internationalised names, and a wildcard.
 func ParseName(text string) (string, error) {
@@ -21,10 +25,13 @@ func ParseName(text string) (string, error) {
 		return "", fmt.Errorf("%.80q has a port; give only the name, and the port of the replicas separately", text)
 	}
 	bare, wildcard := strings.CutPrefix(strings.TrimSuffix(text, "."), "*.")
-	name, err := idna.New(idna.MapForLookup(), idna.BidiRule(), idna.VerifyDNSLength(true)).ToASCII(bare)
+	// The library's check of hyphens would refuse names that browsers accept, such as pr--12.
+	profile := idna.New(idna.MapForLookup(), idna.CheckHyphens(false), idna.BidiRule(), idna.VerifyDNSLength(true))
+	name, err := profile.ToASCII(bare)
 	last := name[strings.LastIndex(name, ".")+1:]
 	switch {
-	case err != nil || strings.Trim(last, "0123456789") == "":
+	case err != nil || !utf8.ValidString(text) || !namePattern.MatchString(name+".") ||
+		strings.Trim(last, "0123456789") == "":
 		return "", fmt.Errorf("%.80q is not a host name; use letters, digits and hyphens, as in shop.example", text)
 	case last == name && wildcard:
 		return "", fmt.Errorf("%.80q is too wide; browsers accept only wildcards such as *.shop.%s", text, name)

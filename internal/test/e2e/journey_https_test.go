@@ -1,0 +1,24 @@
+package e2e_test
+
+import "strings"
+
+// nameShop gives the shop a host, although the blog has port 80 of both machines.
+func (j *journey) nameShop() {
+	const url = "https://shop.internal/"
+	j.muster("deploy", j.shop.web, "--host", "shop.internal")
+	says(j.t, j.muster("why", url), "publishes its port 80")
+	j.muster("app", "stop", j.blog.web, "--wait")
+	root := j.muster("cert", "root")
+	for _, m := range []*machine{j.first, j.second} {
+		until(j.t, m.name+" answers for the shop", func() bool {
+			page, _ := visitHTTPS(transportToIngress(j.net, laptop, m.number, root), url)
+			return strings.HasPrefix(page, "200 shop "+j.shop.version)
+		})
+	}
+	j.muster("app", "start", j.blog.web)
+	until(j.t, "the blog is told how to get its port", func() bool {
+		why, _ := j.try("why", j.blog.web)
+		return strings.Contains(why, "ingress=off")
+	})
+	j.muster("deploy", j.shop.web, "--remove-host", "shop.internal")
+}

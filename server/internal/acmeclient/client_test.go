@@ -1,0 +1,61 @@
+package acmeclient_test
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/hostcert"
+	"github.com/muster-cloud/muster/server/internal/acmeclient"
+)
+
+// orderFromBusyAuthority orders from an authority that refuses every request, and returns their number.
+func orderFromBusyAuthority(t *testing.T, resolver string) (int64, error) {
+	var requests atomic.Int64
+	authority := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.Header().Set("Retry-After", "36000")
+		w.WriteHeader(http.StatusTooManyRequests)
+		_, _ = fmt.Fprint(w, `{"type": "urn:ietf:params:acme:error:rateLimited", "detail": "too many"}`)
+	}))
+	defer authority.Close()
+	roots := x509.NewCertPool()
+	roots.AddCert(authority.Certificate())
+	c := acmeclient.New(acmeclient.Options{Directory: authority.URL, Roots: roots, Resolver: resolver})
+	key, _, err := c.NewAccount()
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = c.Order(t.Context(), hostcert.Order{Name: "shop.example", AccountKey: key})
+	return requests.Load(), err
+}
+
+func TestClient_ConnectsToNothingWithoutTheResolverOfTheTest(t *testing.T) {
+	for _, resolver := range []string{"", acmeclient.SystemResolver} {
+		requests, err := orderFromBusyAuthority(t, resolver)
+		if requests > 0 || !strings.Contains(fmt.Sprint(err), "no --acme-resolver") {
+			t.Errorf("the resolver %q gives %d requests and %v", resolver, requests, err)
+		}
+	}
+}
+
+func TestOrder_ReportsRetryAfter(t *testing.T) {
+	resolver, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resolver.Close()
+	requests, err := orderFromBusyAuthority(t, resolver.LocalAddr().String())
+	hold, ok := errors.AsType[*hostcert.HoldError](err)
+	if !ok || requests != 1 || hold.Error() != "too many" || time.Until(hold.Until).Round(time.Hour) != 10*time.Hour {
+		t.Errorf("%d requests give %#v", requests, err)
+	}
+}

@@ -126,6 +126,14 @@ func TestHostCertificates_OfTheUser(t *testing.T) {
 		same(t, "orders and conditions", []any{0, ""}, []any{len(f.orders), f.hostConditions()})
 		f.giveHost("api", "v2.api.shop.example")
 		same(t, "orders for a name that it does not cover", 1, len(f.orders))
+		ordered := f.table.Site("v2.api.shop.example").Chain
+		ending, _ := f.root.Issue(f.now().Add(time.Minute-90*24*time.Hour), "v2.api.shop.example")
+		_, _, err = f.Hosts().AddCertificate(ctx, ending.Chain, ending.Key)
+		same(t, "the error", nil, err)
+		for _, want := range []string{ending.Chain, ordered} {
+			f.wait(31 * time.Second)
+			same(t, "the chain", want, f.table.Site("v2.api.shop.example").Chain)
+		}
 		f.skipDays(80)
 		same(t, "conditions before its end", "CERTIFICATE_FAILING", f.hostConditions())
 		f.skipDays(11)

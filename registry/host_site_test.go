@@ -65,8 +65,7 @@ func (f *ingressFarm) restartServer() {
 		opts:   registry.Options{Now: f.now, Liveness: patient, SweepInterval: time.Minute},
 		opened: func(r *registry.Registry) { r.ACME, r.Keyless = f, f.keyless },
 	})
-	f.sequence++
-	f.report(f.t, f.nodes[0], f.sequence, nil)
+	f.returns(f.t, f.nodes[0])
 	connected, hangUp := context.WithCancel(untilEnd(f.test))
 	f.hangUp = hangUp
 	area, n := f.Hosts(), f.nodes[0]

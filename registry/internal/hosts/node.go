@@ -47,7 +47,7 @@ func claimedPort(n *model.Node, s *model.Service) int {
 
 // awaitsReplacement keeps the ingress from taking a port between the end of a replica and the start of the next one.
 func awaitsReplacement(v View, n *model.Node, s *model.Service) bool {
-	if s.Replica == nil {
+	if s.Replica == nil || !s.Replica.Replaced {
 		return false
 	}
 	a := v.App(s.Replica.AppID)
@@ -55,7 +55,7 @@ func awaitsReplacement(v View, n *model.Node, s *model.Service) bool {
 		return false
 	}
 	for other := range v.ReplicasOf(a.ID) {
-		if other.Replica.Number == s.Replica.Number && !other.Gone() {
+		if other.Replica.Number == s.Replica.Number && (!other.Gone() || other.CreatedAt.After(s.CreatedAt)) {
 			return false
 		}
 	}

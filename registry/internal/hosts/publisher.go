@@ -16,6 +16,7 @@ import (
 type publisher struct {
 	*Area
 	queue controller.Queue[string]
+	due   time.Time // of the next table without a change
 }
 
 func (p *publisher) publishChanges(ctx context.Context) time.Duration {
@@ -25,12 +26,19 @@ func (p *publisher) publishChanges(ctx context.Context) time.Duration {
 		return isOwnKind(c) || len(published.table.Sites) > 0 &&
 			(c.App != nil || c.Node != nil || c.Service != nil && c.Service.RequestsFixedPort())
 	}
-	if work.All || slices.ContainsFunc(work.Changes, matters) {
+	now := p.now()
+	if work.All || !now.Before(p.due) || slices.ContainsFunc(work.Changes, matters) {
 		p.publishTable()
 		p.requests.forgetRemovedApps(p.core.View())
 		p.core.CommitIfChanged(ctx, deleteOrphanedHosts)
+		p.due = now.Add(controller.FullPassEvery)
+		for _, c := range newStock(p.core.View(), now).own { // at its end, another certificate may take its place
+			if c.validAt(now) && c.NotAfter.Before(p.due) {
+				p.due = *c.NotAfter
+			}
+		}
 	}
-	return controller.FullPassEvery
+	return p.due.Sub(now)
 }
 
 func (r *Area) publishTable() {

@@ -166,6 +166,8 @@ type Replica struct {
 	Abandoned bool `json:"abandoned,omitempty"`
 	// StartFailed reports that the replica was removed because its node could not start it.
 	StartFailed bool `json:"startFailed,omitempty"`
+	// Replaced reports that the app still wanted a replica with this number when its removal began.
+	Replaced bool `json:"replaced,omitempty"`
 }
 
 // ReplicaName returns the name of a replica's service and instance.

@@ -34,7 +34,8 @@ if [ $# -gt 0 ]; then
 	if [ -n "${MUSTER:-}" ]; then
 		cp "$MUSTER" "$work/v2/muster"
 	else
-		go -C "$here/../../.." build -o "$work/v2/muster" ./cmd/muster
+		go -C "$here/../../.." build -o "$work/v2/muster" \
+			-ldflags=-X=github.com/muster-cloud/muster/server/internal/acmeclient.forTests=true ./cmd/muster
 	fi
 fi
 mke2fs -q -t ext4 -d "$work/v2" "$work/disk" 4G >/dev/null

@@ -32,6 +32,7 @@ func TestJourney(t *testing.T) {
 	j.step("mount a file", j.mountVersionFile)
 	j.step("harden", j.hardenShop)
 	j.step("a wrong size and port", j.misjudgeAnApp)
+	j.outage("a host and port 80", j.nameShop)
 	j.outage("work on a stopped database", j.maintainDatabase)
 	j.outage("reboot", func() { j.reboot(j.first, true) })
 	j.outage("power failure", j.bootWithoutServer)

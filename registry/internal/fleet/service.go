@@ -370,6 +370,11 @@ func (r *Area) BeginRemoval(v View, w *Writes, s *model.Service, cause string) *
 	next := s.Clone()
 	next.Desired, next.Health, next.HealthReason = model.WantTerminated, model.HealthUnknown, ""
 	i := v.Instance(s.InstanceID)
+	if s.Replica != nil {
+		a := v.App(s.Replica.AppID)
+		next.Replica = new(*s.Replica)
+		next.Replica.Replaced = a != nil && a.Desired == model.WantRunning && s.Replica.Number <= a.Replicas
+	}
 	if reason := comesBack(v, s, i, cause); reason == "" {
 		r.MarkRemoved(next, cause)
 		w.Service(next, next.StatusReason)

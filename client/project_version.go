@@ -80,8 +80,8 @@ func (c *Client) WatchProjects(ctx context.Context, o WatchOptions, each func(Ev
 
 var errProjectSettled = errors.New("the project has settled")
 
-// WaitForProject returns the state of a project once it is neither DEPLOYING nor REMOVING. One that is not applied
-// counts as REMOVED. progress, unless nil, gets each state before that.
+// WaitForProject returns the state of a project once it is neither DEPLOYING nor REMOVING. A project that is not
+// applied counts as REMOVED. progress, unless nil, gets each state before that.
 func (c *Client) WaitForProject(
 	ctx context.Context, name string, progress func(*model.AppliedProject),
 ) (*model.AppliedProject, error) {

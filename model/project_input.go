@@ -58,7 +58,7 @@ type RollbackProjectInput struct {
 // RemoveProjectInput removes the apps that were applied with a project.
 type RemoveProjectInput struct {
 	Name string `json:"name"`
-	// Volumes also deletes the volumes that the project has created and nobody else uses.
+	// Volumes also deletes the volumes that the project has created, unless they are shared.
 	Volumes   bool   `json:"volumes,omitzero"`
 	RequestID string `json:"requestId,omitzero"`
 }

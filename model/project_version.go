@@ -64,7 +64,7 @@ type Dependency struct {
 	Restart bool `json:"restart,omitempty"`
 }
 
-// DependencyCondition is what a dependent waits for.
+// DependencyCondition is the state for which a dependent waits.
 type DependencyCondition string
 
 // The conditions of dependencies.

@@ -69,8 +69,8 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 				t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2}}
 				t.AddRow("NAME", "ACCESS", "APPS", "STATUS", "ALLOWED")
 				for _, p := range all {
-					status := cmp.Or(p.Applied, &model.AppliedProject{}).Status
-					t.AddRow(p.Name, access(p), strconv.Itoa(len(p.Apps)), string(status), strings.Join(p.Allowed, ", "))
+					status := string(cmp.Or(p.Applied, &model.AppliedProject{}).Status)
+					t.AddRow(p.Name, access(p), strconv.Itoa(len(p.Apps)), status, strings.Join(p.Allowed, ", "))
 				}
 				t.Print(w)
 			})

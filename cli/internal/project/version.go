@@ -80,7 +80,8 @@ func compareVersions(before, after []model.VersionApp) string {
 }
 
 func describeApplied(name string, p *model.AppliedProject) string {
-	return strings.TrimSuffix(fmt.Sprintf("version %d of %s is %s: %s", p.Version, name, p.Status, p.StatusReason), ": ")
+	text := fmt.Sprintf("version %d of %s is %s: %s", p.Version, name, p.Status, p.StatusReason)
+	return strings.TrimSuffix(text, ": ")
 }
 
 // printApplied prints the status of a project that muster up has deployed, and what each app waits for.

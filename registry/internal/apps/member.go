@@ -11,7 +11,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// observedMember is what the rules of an applied project add to the state of an app.
+// observedMember has the additional state of an app in an applied project.
 type observedMember struct {
 	awaits   string // the other app for which it waits, as a reason
 	failure  string // why its dependencies fail its rollout

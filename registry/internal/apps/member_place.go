@@ -86,7 +86,7 @@ func outgoingWriter(v View, a *model.App, writes func(model.VolumeMount) bool) *
 		return nil
 	}
 	for s := range v.ReplicasOf(a.ID) {
-		if i := v.AnyInstance(s.InstanceID); !s.Gone() && !s.Replica.Abandoned && slices.ContainsFunc(i.Volumes, writes) {
+		if !s.Gone() && !s.Replica.Abandoned && slices.ContainsFunc(v.AnyInstance(s.InstanceID).Volumes, writes) {
 			return s
 		}
 	}

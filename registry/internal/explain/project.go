@@ -85,7 +85,12 @@ func (w answer) explainApps(apps []*model.App) {
 
 func (w answer) lookAtApp(a *model.App) {
 	path := model.AppPath(a.Project, a.Name)
-	w.advise(model.Remedy{Title: "Look at " + path, Text: "see %s", Command: "muster why " + path, Object: string(a.ID)})
+	w.advise(model.Remedy{
+		Title:   "Look at " + path,
+		Text:    "see %s",
+		Command: "muster why " + path,
+		Object:  string(a.ID),
+	})
 }
 
 // adviseOnVersion advises on a project whose latest version has failed.

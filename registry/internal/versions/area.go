@@ -47,7 +47,7 @@ func newPlan() *model.ProjectPlan {
 	return &model.ProjectPlan{Apps: []model.PlannedApp{}, Volumes: []model.LeftVolume{}, Warnings: []model.Warning{}}
 }
 
-// resultFormat is what a requestId stores of its plan.
+// resultFormat has the parts of a plan that are stored with a requestId.
 const resultFormat = "version %d after %d (restores: %d, changed: %t)"
 
 // commitOnce commits a change of a project, at most once per requestId. write fills in the plan.

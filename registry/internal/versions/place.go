@@ -11,7 +11,7 @@ import (
 	"github.com/muster-cloud/muster/registry/scheduler"
 )
 
-// demand is what a group requires of one node.
+// demand has the requirements of a group for one node.
 type demand struct {
 	apps     []*model.App
 	tied     model.NodeUID // empty: any node

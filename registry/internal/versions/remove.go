@@ -90,7 +90,7 @@ func (r *Area) removeApps(v View, w *Writes, apps []*model.App, plan *model.Proj
 	return nil
 }
 
-// finishRemoval writes a project whose apps are gone. It forgets one that has lost all its volumes on request.
+// finishRemoval writes a project whose apps are gone. If all its volumes were deleted too, it is forgotten.
 func finishRemoval(v View, w *Writes, p model.Project) error {
 	const reason = "its removal has completed"
 	applied := new(*p.Applied)

@@ -59,13 +59,17 @@ func TestApplyProject_AHostPathTiesItsGroup(t *testing.T) {
 
 func TestApplyProject_ReplicasOfALostNodeStartTogetherAndInOrder(t *testing.T) {
 	inShop(t, []int{4096, 4096, 4096}, func(t *testing.T, s *shop) {
-		s.up(shopFile("migrate", "cache", "web cache:HEALTHY migrate:COMPLETED"))
+		in := shopFile("migrate", "cache", "web cache:HEALTHY migrate:COMPLETED")
+		in.Apps[1].App.StableFor = new(10 * time.Second)
+		s.up(in)
 		s.started("migrate cache web")
 		s.silent[s.nodes[0].UID] = true
 		s.acts["cache"] = "sick"
 		s.pass(70 * time.Second)
 		s.started("cache")
 		delete(s.acts, "cache")
+		s.pass(4 * time.Second) // a release that has run before need not be stable first
+		s.started("web")
 		s.reach(model.ProjectRunning, "")
 		s.running("cache n2, web n2")
 		s.down(true, model.ProjectRemoving)

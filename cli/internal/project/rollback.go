@@ -96,13 +96,14 @@ func (r *rollback) printPlan(w io.Writer, plan *model.ProjectPlan) {
 		verb = "would return"
 	}
 	_, _ = fmt.Fprintf(w, "%s %s to version %d, as version %d\n", r.input.Name, verb, plan.RollbackOf, plan.Version)
+	plainNames := strings.NewReplacer("volumeFills", "files from local paths", "mountFiles", "mounted files")
 	t := &output.Table{Paint: r.Painter(), Whole: []int{0, 1, 2}}
 	t.AddRow("APP", "ACTION", "CHANGES")
 	for _, a := range plan.Apps {
 		var fields []string // a command or a label can contain the value of a variable
 		if a.Action == model.ActionUpdate {
 			for _, change := range a.Plan.Changes {
-				fields = append(fields, change.Field)
+				fields = append(fields, plainNames.Replace(change.Field))
 			}
 		}
 		text := strings.Join(slices.Compact(fields), ", ") + "; " + a.Reason

@@ -71,7 +71,7 @@ func observeDependency(v View, a *model.App, condition model.DependencyCondition
 		case condition == model.DependencyStarted:
 			met = met || s.StartedAt != nil || s.ExitCode != nil
 		case condition == model.DependencyHealthy:
-			met = met || !a.RollsOut() && discovery.WhyUnstable(v, s) == ""
+			met = met || !a.RollsOut() && discovery.WhyUnhealthy(v, s) == ""
 		}
 	}
 	return met, served

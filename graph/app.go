@@ -11,7 +11,7 @@ import (
 type appResolver struct{ *Resolver }
 
 // App returns the resolvers of an app's fields.
-func (r *Resolver) App() generated.AppResolver { return partialApp{appResolver: &appResolver{r}} }
+func (r *Resolver) App() generated.AppResolver { return &appResolver{r} }
 
 func (r *appResolver) Releases(ctx context.Context, a *model.App) ([]*model.Release, error) {
 	return r.at(ctx).Releases(a), nil

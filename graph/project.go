@@ -15,9 +15,7 @@ type (
 )
 
 // Project returns the resolvers of a project's computed fields.
-func (r *Resolver) Project() generated.ProjectResolver {
-	return partialProject{projectResolver: &projectResolver{r}}
-}
+func (r *Resolver) Project() generated.ProjectResolver { return &projectResolver{r} }
 
 // ProjectChange returns the resolver of a change's project.
 func (r *Resolver) ProjectChange() generated.ProjectChangeResolver { return &projectChangeResolver{r} }

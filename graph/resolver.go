@@ -16,7 +16,7 @@ type Resolver struct{ registry *registry.Registry }
 func NewSchema(r *registry.Registry) graphql.ExecutableSchema {
 	return generated.NewExecutableSchema(generated.Config{
 		Schema:     portable(generated.NewExecutableSchema(generated.Config{}).Schema()),
-		Resolvers:  partialRoot{Resolver: &Resolver{r}},
+		Resolvers:  &Resolver{r},
 		Directives: generated.DirectiveRoot{Auth: gate{r}.auth},
 	})
 }

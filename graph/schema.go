@@ -3,19 +3,13 @@ package graph
 import "github.com/muster-cloud/muster/graph/generated"
 
 // Query returns the resolvers of queries.
-func (r *Resolver) Query() generated.QueryResolver {
-	return partialQuery{queryResolver: &queryResolver{r}}
-}
+func (r *Resolver) Query() generated.QueryResolver { return &queryResolver{r} }
 
 // Mutation returns the resolvers of mutations.
-func (r *Resolver) Mutation() generated.MutationResolver {
-	return partialMutation{mutationResolver: &mutationResolver{r}}
-}
+func (r *Resolver) Mutation() generated.MutationResolver { return &mutationResolver{r} }
 
 // Subscription returns the resolvers of subscriptions.
-func (r *Resolver) Subscription() generated.SubscriptionResolver {
-	return partialSubscription{subscriptionResolver: &subscriptionResolver{r}}
-}
+func (r *Resolver) Subscription() generated.SubscriptionResolver { return &subscriptionResolver{r} }
 
 // Node returns the resolvers of a node's computed fields.
 func (r *Resolver) Node() generated.NodeResolver { return &nodeResolver{r} }

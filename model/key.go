@@ -2,11 +2,12 @@ package model
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 // KeyID is the id of an access key, such as k-1. It is never reused.
@@ -312,14 +313,14 @@ type Certificates struct {
 }
 
 // secretText matches access keys, join tokens and sign-in codes, even if the end is missing.
-var secretText = regexp.MustCompile(`muster(?:-join)?_[a-z0-9-]{1,32}_[0-9A-Za-z_]{16,}`)
+var secretText = lazy.Regexp(`muster(?:-join)?_[a-z0-9-]{1,32}_[0-9A-Za-z_]{16,}`)
 
 // Redacted replaces access keys and tokens in s with "[secret]". People sometimes paste them instead of an id.
-func Redacted(s string) string { return secretText.ReplaceAllString(s, "[secret]") }
+func Redacted(s string) string { return secretText().ReplaceAllString(s, "[secret]") }
 
 // checkNoSecret refuses an access key or token in place of an id or name. The error does not repeat it.
 func checkNoSecret(field, s string) error {
-	if secretText.MatchString(s) {
+	if secretText().MatchString(s) {
 		return InvalidField(field, "this is a full access key or token, which is a secret; use its id, the part between the first two underscores, and rotate it if others may have seen it")
 	}
 	return nil

@@ -3,6 +3,8 @@ package model
 import (
 	"regexp"
 	"strings"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 const (
@@ -84,8 +86,8 @@ func CheckProjectName(field, name string) error {
 }
 
 var (
-	aliasPattern   = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_-]{0,62}(\.[A-Za-z0-9_-]{1,63}){0,7}$`)
-	networkPattern = regexp.MustCompile(`^(external:)?[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
+	aliasPattern   = lazy.Regexp(`^[A-Za-z0-9_][A-Za-z0-9_-]{0,62}(\.[A-Za-z0-9_-]{1,63}){0,7}$`)
+	networkPattern = lazy.Regexp(`^(external:)?[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
 )
 
 // parseName returns a parser for checkEntries that accepts the names of a pattern, whatever their case.

@@ -54,8 +54,8 @@ func (r Runtime) validateLists() error {
 		checkEntries("dns", r.DNS, want("an IP address, such as 10.0.0.53", isPlainAddress)),
 		checkEntries("dnsSearch", r.DNSSearch, want("a domain, such as example.org", isDomain)),
 		checkEntries("dnsOptions", r.DNSOptions, want("an option, such as ndots:2", dnsOptionPattern.MatchString)),
-		checkEntries("aliases", r.Aliases, parseName(aliasPattern)),
-		checkEntries("networks", r.Networks, parseName(networkPattern)),
+		checkEntries("aliases", r.Aliases, parseName(aliasPattern())),
+		checkEntries("networks", r.Networks, parseName(networkPattern())),
 		checkEntries("tmpfs", r.Tmpfs, func(text string) (string, error) {
 			at, _, err := ParseTmpfs(text)
 			return at, err

@@ -69,7 +69,7 @@ type JobVolume struct {
 	VolumeID string `json:"volumeId,omitempty"`
 	// ExpectsBackups fails a scan that finds no backup, because the target may not be mounted.
 	ExpectsBackups bool `json:"expectsBackups,omitempty"`
-	// Joint marks a backup for several apps, which follows the settings of all that mount its volumes.
+	// Joint marks a backup or restore that is for all apps that mount its volumes.
 	Joint bool `json:"joint,omitempty"`
 }
 
@@ -131,7 +131,7 @@ type VolumeTask struct {
 	Key     string    // of the repositories; empty for RenameTask
 	Now     time.Time // by the server's clock, which dates the backups
 
-	// Images is for ReceiveTask: the images to download before the apps stop, as by ImageRef.
+	// Images is for ReceiveTask: the images to download before the apps stop, as NAME@DIGEST.
 	Images []string
 
 	// The other fields are for BackupTask.

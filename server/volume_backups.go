@@ -9,11 +9,11 @@ import (
 	"io"
 	"net/http"
 	"path"
-	"regexp"
 	"syscall"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -21,7 +21,7 @@ import (
 const maxRepositoryFile = 160 << 20
 
 // repositoryPath matches the paths of restic's REST protocol: the repository, its config, a kind of files, or a file.
-var repositoryPath = regexp.MustCompile(`^(?:|config|(data|index|keys|locks|snapshots)/([0-9a-f]{64})?)$`)
+var repositoryPath = lazy.Regexp(`^(?:|config|(data|index|keys|locks|snapshots)/([0-9a-f]{64})?)$`)
 
 func (s *Server) openRepositories() (err error) {
 	if to := s.options.VolumeBackupTo; to != "" {
@@ -54,7 +54,7 @@ func (t *term) volumeBackups() http.Handler {
 func (t *term) serveRepository(w http.ResponseWriter, r *http.Request, control *http.ResponseController) error {
 	ctx, volume, rest := r.Context(), r.PathValue("name"), r.PathValue("path")
 	write, err := t.registry.RepositoryAccess(ctx, r.PathValue("job"), volume)
-	parts := repositoryPath.FindStringSubmatch(rest)
+	parts := repositoryPath().FindStringSubmatch(rest)
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
 	switch {
 	case err != nil:

@@ -11,18 +11,18 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/internal/replace"
 	"github.com/muster-cloud/muster/model"
 )
 
 // digest matches the names of cached artifacts.
-var digest = regexp.MustCompile(`^[0-9a-f]{64}$`)
+var digest = lazy.Regexp(`^[0-9a-f]{64}$`)
 
 // halfway is the prefix of files that are being added to the cache.
 const halfway = ".new-"
@@ -64,7 +64,7 @@ func (f *Fetcher) Tidy(used map[string]bool) error {
 		return nil
 	}
 	for _, entry := range entries {
-		if !entry.Type().IsRegular() || !digest.MatchString(entry.Name()) {
+		if !entry.Type().IsRegular() || !digest().MatchString(entry.Name()) {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(f.o.Dir, entry.Name())))
 		}
 	}
@@ -98,7 +98,7 @@ func (f *Fetcher) Release(used map[string]bool) (freed int64, err error) {
 
 // Keeps reports whether an artifact is cached. Only Fetch verifies the copy.
 func (f *Fetcher) Keeps(checksum string) bool {
-	if !f.keeps() || !digest.MatchString(checksum) {
+	if !f.keeps() || !digest().MatchString(checksum) {
 		return false
 	}
 	_, err := os.Lstat(f.place(checksum))
@@ -124,7 +124,7 @@ func (f *Fetcher) copies() ([]keptCopy, error) {
 	}
 	var all []keptCopy
 	for _, entry := range entries {
-		if !digest.MatchString(entry.Name()) {
+		if !digest().MatchString(entry.Name()) {
 			continue
 		}
 		info, err := entry.Info()
@@ -187,7 +187,7 @@ func (f *Fetcher) name(got *Fetched) error {
 
 // kept opens the cached copy of an artifact; nil: there is none, or it was damaged and has been removed.
 func (f *Fetcher) kept(ctx context.Context, checksum string) (*Fetched, error) {
-	if !f.keeps() || !digest.MatchString(checksum) {
+	if !f.keeps() || !digest().MatchString(checksum) {
 		return nil, nil
 	}
 	file, err := os.OpenFile(f.place(checksum), os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)

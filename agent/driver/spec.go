@@ -8,18 +8,19 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/model"
 )
 
 var (
-	hostLabel = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+	hostLabel = lazy.Regexp(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 	variable  = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z0-9_-]+)*$`)
 )
 
 // Validate returns an INVALID error that names the field, if no driver could launch the machine.
 func (s *Spec) Validate() error {
 	for field, name := range map[string]string{"machine": s.Machine, "disk": s.Disk} {
-		if !hostLabel.MatchString(name) {
+		if !hostLabel().MatchString(name) {
 			return model.InvalidField(field, "%.80q is not a valid name; use 1 to 63 of a-z, 0-9 and hyphens", name)
 		}
 	}

@@ -6,12 +6,12 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -158,7 +158,7 @@ func (r rootfs) complete(launch record) error {
 }
 
 // machineID matches the contents of /etc/machine-id that systemd-nspawn accepts, and one of only zeros.
-var machineID = regexp.MustCompile(`^(|[0-9a-f]{32}\n?)$`)
+var machineID = lazy.Regexp(`^(|[0-9a-f]{32}\n?)$`)
 
 // completeContainer creates the files that Docker adds to an image, and empties a machine ID that systemd-nspawn would
 // refuse.
@@ -175,7 +175,7 @@ func (r rootfs) completeContainer() error {
 		_ = etc.Close()
 	}
 	id, err := r.text("/etc/machine-id", 64)
-	if err != nil || !machineID.MatchString(id) || strings.HasPrefix(id, strings.Repeat("0", 32)) {
+	if err != nil || !machineID().MatchString(id) || strings.HasPrefix(id, strings.Repeat("0", 32)) {
 		return r.replaceFile("/etc", "machine-id", "", 0o444)
 	}
 	return nil

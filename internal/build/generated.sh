@@ -10,6 +10,9 @@ tree=$PWD
 
 generate() {
 	go tool gqlgen generate
+	# gqlgen parses the schema at each start of the program, and has no option to defer that.
+	sed -i -E 's/^(var parsedSchema = )(.*)/\1sync.OnceValue(func() *ast.Schema { return \2 })/
+		s/\bparsedSchema(,?)$/parsedSchema()\1/; s|^\t"sync/atomic"|\t"sync"\n&|' graph/generated/exec.go
 	(cd client && go tool genqlient)
 	go tool gofumpt -w graph/generated/*.go client/operations/generated.go
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 // MaxBytes is the maximum length of a reference.
@@ -36,7 +38,7 @@ func Parse(text string) (Ref, error) {
 }
 
 func parse(text string) (ref Ref, err error) {
-	if len(text) > MaxBytes || bareID.MatchString(text) {
+	if len(text) > MaxBytes || bareID().MatchString(text) {
 		return Ref{}, problem(text)
 	}
 	rest := text
@@ -80,10 +82,10 @@ var (
 
 	scheme      = regexp.MustCompile(`^[a-z]+://`)
 	hubPage     = regexp.MustCompile(`^hub\.docker\.com/[_r]/`)
-	bareDigest  = regexp.MustCompile(`[:@](?:sha256[:@-])?([0-9a-f]{64})$`)
+	bareDigest  = lazy.Regexp(`[:@](?:sha256[:@-])?([0-9a-f]{64})$`)
 	separators  = regexp.MustCompile(`\s*([:/@])[\s:/]*`)
-	digestAtEnd = regexp.MustCompile(`@sha256:[0-9a-f]{64}$`)
-	bareID      = regexp.MustCompile(`^[0-9a-f]{64}$`)
+	digestAtEnd = lazy.Regexp(`@sha256:[0-9a-f]{64}$`)
+	bareID      = lazy.Regexp(`^[0-9a-f]{64}$`)
 )
 
 // problem says what is wrong with a text that does not parse.
@@ -97,9 +99,9 @@ func problem(text string) error {
 		return errors.New("a reference has no scheme")
 	case strings.ContainsAny(text, " \t\r\n"):
 		return errors.New("it contains white space")
-	case bareID.MatchString(text):
+	case bareID().MatchString(text):
 		return errors.New("it is a digest without a repository")
-	case strings.Contains(text, "@") && !digestAtEnd.MatchString(text):
+	case strings.Contains(text, "@") && !digestAtEnd().MatchString(text):
 		return errDigest
 	case text != strings.ToLower(text):
 		if _, err := parse(strings.ToLower(text)); err == nil {
@@ -117,7 +119,7 @@ func closest(text string) string {
 	text = strings.TrimPrefix(strings.Trim(text, " \t\r\n\ufeff\"'"), "docker pull ")
 	text = hubPage.ReplaceAllString(scheme.ReplaceAllString(text, ""), "")
 	text = strings.Trim(separators.ReplaceAllString(text, "$1"), ":/@")
-	text = bareDigest.ReplaceAllString(strings.Join(strings.Fields(text), ":"), "@sha256:$1")
+	text = bareDigest().ReplaceAllString(strings.Join(strings.Fields(text), ":"), "@sha256:$1")
 	if name, tag, ok := strings.Cut(text, "@"); ok && !strings.HasPrefix(tag, "sha256") {
 		text = name + ":" + tag
 	}

@@ -9,11 +9,13 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/net/idna"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 var (
 	namePattern = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+$`)
-	pathPattern = regexp.MustCompile(`^[A-Za-z0-9/._~@+-]{0,255}$`)
+	pathPattern = lazy.Regexp(`^[A-Za-z0-9/._~@+-]{0,255}$`)
 )
 
 // ParseName returns a host name in ASCII and lower case. It accepts internationalised names, and a wildcard.
@@ -53,7 +55,7 @@ func ParseHost(text string) (name, prefix string, err error) {
 		return name, "", err
 	}
 	prefix = "/" + strings.TrimSuffix(prefix, "/")
-	if !pathPattern.MatchString(prefix) || path.Clean(prefix) != prefix || prefix == "/" {
+	if !pathPattern().MatchString(prefix) || path.Clean(prefix) != prefix || prefix == "/" {
 		return "", "", fmt.Errorf("%.80q has no valid path; use a prefix such as /api, without a pattern", text)
 	}
 	return name, prefix, nil

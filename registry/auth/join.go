@@ -3,10 +3,10 @@ package auth
 import (
 	"net"
 	"net/netip"
-	"regexp"
 	"strconv"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -70,7 +70,7 @@ func (j Join) Address() string { return net.JoinHostPort(j.Host, strconv.Itoa(j.
 func (j Join) Text() string { return j.Token.Text() + "@" + j.Address() }
 
 // hostForm matches DNS names.
-var hostForm = regexp.MustCompile(`^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,251}[A-Za-z0-9.])?$`)
+var hostForm = lazy.Regexp(`^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,251}[A-Za-z0-9.])?$`)
 
 // ParseJoin parses TOKEN@HOST[:PORT]. INVALID, field join: the address is missing or malformed. For an invalid token it
 // returns the errors of ParseJoinToken.
@@ -121,7 +121,7 @@ func noHost(text string) error {
 func isHost(text string) bool {
 	ip, err := netip.ParseAddr(text)
 	if err != nil {
-		return hostForm.MatchString(text)
+		return hostForm().MatchString(text)
 	}
-	return ip.Zone() == "" || hostForm.MatchString(ip.Zone())
+	return ip.Zone() == "" || hostForm().MatchString(ip.Zone())
 }

@@ -1,9 +1,9 @@
 package auth
 
 import (
-	"regexp"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -18,7 +18,7 @@ const anAccessKey, aJoinToken = "an access key", "a join token"
 const maxText = 256
 
 // idForm matches the ids of keys and tokens, for example k-1.
-var idForm = regexp.MustCompile(`^[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$`)
+var idForm = lazy.Regexp(`^[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$`)
 
 // Key is an access key with its id and its secret.
 type Key struct {
@@ -58,7 +58,7 @@ func open(text, prefix, what string) (id, rest string, err error) {
 		return "", "", damaged(what)
 	}
 	id, rest, ok = strings.Cut(strings.TrimPrefix(body, prefix), "_")
-	if !ok || !idForm.MatchString(id) {
+	if !ok || !idForm().MatchString(id) {
 		return "", "", damaged(what)
 	}
 	return id, rest, nil

@@ -11,11 +11,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/internal/routing"
 )
 
 var (
-	challengeToken = regexp.MustCompile(`^[A-Za-z0-9_-]{1,256}$`)
+	challengeToken = lazy.Regexp(`^[A-Za-z0-9_-]{1,256}$`)
 	pathParameters = regexp.MustCompile(`;[^/]*`)
 )
 
@@ -95,7 +96,7 @@ func (x *exchange) answerChallenge() bool {
 	if site := x.table.Site(x.host); site == nil || !site.ACME {
 		return false
 	}
-	if challengeToken.MatchString(token) {
+	if challengeToken().MatchString(token) {
 		x.writeText(http.StatusOK, "text/plain", token+"."+x.table.Thumbprint)
 	} else {
 		x.writePage(http.StatusNotFound)

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/internal/textfile"
 )
 
@@ -17,7 +18,7 @@ var (
 	validName  = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 	exported   = regexp.MustCompile(`^export[ \t]+`)
 	// fullBase64 and lastBase64 match the lines of a wrapped value. openssl wraps at 64 characters, base64 at 76.
-	fullBase64 = regexp.MustCompile(`^["']?([A-Za-z0-9+/]{64}|[A-Za-z0-9+/]{76})$`)
+	fullBase64 = lazy.Regexp(`^["']?([A-Za-z0-9+/]{64}|[A-Za-z0-9+/]{76})$`)
 	lastBase64 = regexp.MustCompile(`^([A-Za-z0-9]{4})*([A-Za-z0-9]{2}==|[A-Za-z0-9]{3}=)$`)
 )
 
@@ -79,7 +80,7 @@ func continues(above, line string) bool {
 	if quoteIsOpen(above) && strings.HasSuffix(line, above[:1]) && strings.Count(line, above[:1]) == 1 {
 		return true
 	}
-	return fullBase64.MatchString(above) && lastBase64.MatchString(line) && line != strings.ToUpper(line)
+	return fullBase64().MatchString(above) && lastBase64.MatchString(line) && line != strings.ToUpper(line)
 }
 
 func isQuoted(value string) bool {

@@ -8,18 +8,18 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/model"
 )
 
 // layerFile matches the paths at which OCI layouts and docker save have layers.
-var layerFile = regexp.MustCompile(`^(blobs/sha256/[0-9a-f]{64}|[0-9a-f]{64}(\.tar|\.tar\.gz|/layer\.tar))$`)
+var layerFile = lazy.Regexp(`^(blobs/sha256/[0-9a-f]{64}|[0-9a-f]{64}(\.tar|\.tar\.gz|/layer\.tar))$`)
 
 // minLayerFile is the size below which a layer is sent without asking whether the server has it.
 const minLayerFile = 64 << 10
@@ -29,7 +29,7 @@ const minLayerFile = 64 << 10
 func storedFiles(ctx context.Context, api *client.Client, from string) map[string]bool {
 	layers := map[string]string{} // digests by path
 	add := func(name string, size int64, content io.Reader) {
-		if size < minLayerFile || !layerFile.MatchString(name) || len(layers) == model.MaxReported {
+		if size < minLayerFile || !layerFile().MatchString(name) || len(layers) == model.MaxReported {
 			return
 		}
 		if made, err := archive.CheckLayer(ctx, content, archive.Limits{Size: size}); err == nil {

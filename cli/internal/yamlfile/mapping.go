@@ -3,18 +3,18 @@ package yamlfile
 import (
 	"cmp"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/agnivade/levenshtein"
 	"github.com/goccy/go-yaml/ast"
 
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/internal/units"
 )
 
 // keyLike matches the keys that a message may repeat.
-var keyLike = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_./-]{0,31}$`)
+var keyLike = lazy.Regexp(`^[A-Za-z_][A-Za-z0-9_./-]{0,31}$`)
 
 // pair is one KEY: VALUE.
 type pair struct {
@@ -26,7 +26,7 @@ type pair struct {
 
 // shown returns the key for a message. A missing blank or quote can turn part of a secret into a key.
 func (p pair) shown() string {
-	if p.bare || !keyLike.MatchString(p.key) {
+	if p.bare || !keyLike().MatchString(p.key) {
 		return "…"
 	}
 	return p.key
@@ -162,7 +162,7 @@ func fieldsOf(t reflect.Type) (names []string, fields map[string][]int) {
 
 // closest returns the name that key most likely misspells, or "".
 func closest(key string, names []string) string {
-	if !keyLike.MatchString(key) {
+	if !keyLike().MatchString(key) {
 		return ""
 	}
 	best, least := "", min(3, len(key)/2+1)

@@ -106,7 +106,7 @@ func areaLayers() (rows []layer) {
 		"registry/watch", "registry/scheduler", "registry/liveness", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 	}
-	for area := range strings.FieldsSeq(`controller core network volumes heartbeats access catalog agentcalls fleet
+	for area := range strings.FieldsSeq(`controller core hosts network volumes heartbeats access catalog agentcalls fleet
 		discovery projects traffic apps backups versions nodesync insight`) {
 		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})
 		below = append(below, "registry/internal/"+area)
@@ -123,8 +123,8 @@ func commandLayers() (rows []layer) {
 		"internal/backup", "internal/naming", "internal/phrase", "internal/textfile", "internal/units", "internal/upload",
 		"internal/imageref", "internal/distro", "internal/agentport", "internal/applog",
 	}
-	for name := range strings.FieldsSeq(`output exit flagvalue kit help spec access image discovery volume inspect
-		session instance service app project node cluster daemon`) {
+	for name := range strings.FieldsSeq(`output exit flagvalue kit help spec access image discovery volume host inspect
+		session instance service app project stack node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
 			below = append(below, "server", "agent")
 		}
@@ -135,7 +135,7 @@ func commandLayers() (rows []layer) {
 }
 
 // anywhere lists the packages of a few lines that every other may import.
-var anywhere = []string{"internal/delay", "internal/loopback", "internal/cors", "agent/internal/workers"}
+var anywhere = []string{"internal/delay", "internal/lazy", "internal/loopback", "internal/cors", "agent/internal/workers"}
 
 // ban forbids what a package reaches, however many imports away.
 type ban struct {
@@ -270,9 +270,10 @@ func reach(p *packages.Package) map[string][]string {
 
 func TestImports_RootIsStandardLibraryOnly(t *testing.T) {
 	ours := load(t)
-	for _, name := range []string{"model", "internal/units", "internal/imageref"} {
+	vocabulary := []string{"model", "internal/units", "internal/imageref", "internal/lazy"}
+	for _, name := range vocabulary {
 		for path, imported := range ours[name].Imports {
-			if imported.Module != nil && relative(path) != "internal/units" && relative(path) != "internal/imageref" {
+			if imported.Module != nil && !slices.Contains(vocabulary, relative(path)) {
 				t.Errorf("%s imports %s, but whoever imports the vocabulary must get nothing else", name, path)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 )
@@ -25,7 +26,7 @@ const (
 )
 
 var (
-	userPattern = regexp.MustCompile(`^[\pL\pN._@+-]{1,64}$`)
+	userPattern = lazy.Regexp(`^[\pL\pN._@+-]{1,64}$`)
 	hashPattern = regexp.MustCompile(`^(\$(apr1|[156y]|2[a-z]?|argon2\w+)\$|\{S?SHA\})`)
 )
 
@@ -156,7 +157,7 @@ func hashLogins(logins []string, stored map[string]string) ([]string, error) {
 		user, password, _ := strings.Cut(login, ":")
 		cost, noBcrypt := bcrypt.Cost([]byte(password))
 		switch {
-		case !userPattern.MatchString(user) || password == "":
+		case !userPattern().MatchString(user) || password == "":
 			return nil, fmt.Errorf("login %d does not have the form USER:PASSWORD", k+1)
 		case seen[user]:
 			return nil, fmt.Errorf("the user %s is given twice", user)

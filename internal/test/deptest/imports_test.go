@@ -42,7 +42,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
 	{"server/internal/zone", []string{"model", "internal/directory", "internal/nameserver"}, "it answers from what it is given"},
-	{"server", []string{"model", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub"}, "the one place where the control plane is put together"},
+	{"server", []string{"model", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
 	{"client", []string{"model", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
 	{"agent/driver", []string{"model"}, "the seam: it knows no way to run an instance"},
@@ -51,15 +51,17 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/network", []string{"model", "agent/driver", "agent/network/...", "internal/thread", "internal/directory"}, "a leaf like the others, which enters namespaces"},
 	{"agent/network/internal/ruleset", nil, "it writes tables, and knows no rule"},
 	{"agent/network/internal/traffic", []string{"agent/network/internal/ruleset", "internal/directory"}, "it turns the directory into rules"},
-	{"agent/nspawn", []string{"model", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/netd", "internal/directory", "internal/nameserver", "internal/applog"}, "a driver is put together from parts that know neither it nor each other"},
+	{"agent/nspawn", []string{"model", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/netd", "internal/directory", "internal/nameserver", "internal/applog", "agent/internal/ingress", "internal/volumedir"}, "a driver is put together from parts that know neither it nor each other"},
 	{"agent/deploy", []string{"model", "agent/driver", "agent/proc", "agent/check", "agent/artifact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{"model", "internal/replace"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/thread"}, "it runs a program, and knows neither jobs nor instances"},
-	{"agent/internal/netd", []string{"model", "internal/directory", "internal/nameserver", "internal/textfile", "internal/thread"}, "it outlives the agent, and knows instances only as network namespaces"},
+	{"agent/internal/netd", []string{"model", "internal/directory", "internal/nameserver", "internal/textfile", "internal/thread", "agent/internal/companion"}, "it outlives the agent, and knows instances only as network namespaces"},
 	{"agent/internal/pid1/init", []string{"agent/internal/pid1"}, "it is in every instance: small, static, and without decisions"},
 	{"agent/internal/mountcache", []string{"model", "internal/upload", "internal/replace"}, "a cache of files, which knows no instance"},
+	{"agent/internal/ingress", []string{"model", "agent/internal/companion", "agent/internal/proxy", "internal/applog", "internal/directory", "internal/replace", "internal/routing", "registry/auth"}, "it outlives the agent, and knows no instance"},
+	{"agent/internal/proxy", []string{"internal/directory", "internal/routing"}, "it forwards requests by the tables that it is given"},
 	{"agent/...", []string{"model", "agent/driver"}, "leaves never import each other: the agent connects them"},
-	{"agent", []string{"model", "internal/directory", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog"}, "a node needs the API and its driver, nothing of the control plane"},
+	{"agent", []string{"model", "internal/directory", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog", "internal/mailbox", "internal/routing", "internal/volumefill"}, "a node needs the API and its driver, nothing of the control plane"},
 	{"cli/render", []string{"model", "client", "internal/replace", "internal/textfile", "cli/internal/yamlfile"}, "an output that reads the API"},
 	{"cli/render/tooltest", nil, "only a test"},
 	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
@@ -96,6 +98,11 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/applog", []string{"model", "internal/replace"}, "supervisors write it, agents read it and the server parses its records"},
 	{"internal/volumedir", []string{"model", "internal/replace"}, "it stores ids with directories, and knows neither the server nor instances"},
 	{"internal/test/runner", []string{"internal/test/load", "internal/test/program"}, "it sets the variables that tests read"},
+	{"internal/compose", []string{"model", "internal/compose/composefile", "internal/routing", "internal/units", "internal/upload"}, "it translates a project, and calls no server"},
+	{"internal/compose/composefile", []string{"model", "internal/textfile"}, "a file format knows no command"},
+	{"internal/mailbox", []string{"model"}, "server and agents share it"},
+	{"internal/volumefill", []string{"model", "internal/upload"}, "commands and agents share it"},
+	{"server/internal/acmeclient", []string{"internal/hostcert", "internal/routing"}, "it orders certificates, and stores nothing"},
 	{"internal/...", nil, "tools of the repository"},
 })
 
@@ -103,6 +110,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 func areaLayers() (rows []layer) {
 	below := []string{
 		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
+		"internal/hostcert", "internal/mailbox", "internal/routing",
 		"registry/watch", "registry/scheduler", "registry/liveness", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 	}
@@ -122,8 +130,9 @@ func commandLayers() (rows []layer) {
 		"cli/internal/buildversion", "cli/internal/envfile", "cli/internal/filecopy", "cli/internal/yamlfile",
 		"internal/backup", "internal/naming", "internal/phrase", "internal/textfile", "internal/units", "internal/upload",
 		"internal/imageref", "internal/distro", "internal/agentport", "internal/applog",
+		"internal/compose", "internal/compose/composefile", "internal/routing", "internal/volumefill",
 	}
-	for name := range strings.FieldsSeq(`output exit flagvalue kit help spec access image discovery volume host inspect
+	for name := range strings.FieldsSeq(`output exit flagvalue kit help projectdir spec access image discovery volume host inspect
 		session instance service app project stack node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
 			below = append(below, "server", "agent")

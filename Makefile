@@ -28,10 +28,10 @@ setup: ## get this machine ready for the tests of TIER: as root install, else sa
 	@internal/build/setup.sh $(TIER)
 	@[ $(TIER) = quick ] || internal/build/console-check.sh --install
 
-run: ## build, start a one-machine cluster with an instance and an app; stays until Ctrl-C
+run: ## build, start a one-machine cluster with examples; stays until Ctrl-C
 	@internal/build/setup.sh run
 	@$(MAKE) --no-print-directory $(BIN)
-	@exec $(BIN) dev --launch --deploy --publish-address 127.0.0.1
+	@exec $(BIN) dev --launch --deploy --up examples/counter/compose.yaml --publish-address 127.0.0.1
 
 build: ## build bin/muster
 	@internal/build/setup.sh run
@@ -91,7 +91,7 @@ proof: ## run the long proofs, or one of them with ONLY=NAME: minutes to hours, 
 race: ## run the tests where goroutines matter under the race detector
 	@internal/build/setup.sh ci
 	go test -race -timeout=15m $(RACE)
-	go build -race -o bin/race/muster ./cmd/muster
+	go build -race -o bin/race/muster -ldflags=-X=github.com/muster-cloud/muster/server/internal/acmeclient.forTests=true ./cmd/muster
 	TEST_PROGRAM=$(CURDIR)/bin/race/muster GORACE=halt_on_error=1 go test -race -count=1 -timeout=15m -run='^Test(Watch|Server)_' ./internal/test/e2e
 
 fuzz: ## run each fuzz target for FUZZTIME (10s)

@@ -59,14 +59,40 @@ func TestApplyProject_AHostPathTiesItsGroup(t *testing.T) {
 
 func TestApplyProject_ReplicasOfALostNodeStartTogetherAndInOrder(t *testing.T) {
 	inShop(t, []int{4096, 4096, 4096}, func(t *testing.T, s *shop) {
-		s.up(shopFile("migrate", "cache", "web cache:HEALTHY migrate:COMPLETED"))
+		in := shopFile("migrate", "cache", "web cache:HEALTHY migrate:COMPLETED")
+		in.Apps[1].App.StableFor = new(10 * time.Second)
+		s.up(in)
 		s.started("migrate cache web")
 		s.silent[s.nodes[0].UID] = true
 		s.acts["cache"] = "sick"
 		s.pass(70 * time.Second)
 		s.started("cache")
 		delete(s.acts, "cache")
+		s.pass(4 * time.Second) // a release that has run before need not be stable first
+		s.started("web")
 		s.reach(model.ProjectRunning, "")
 		s.running("cache n2, web n2")
+		s.down(true, model.ProjectRemoving)
+		s.reach(model.ProjectRemoving, "muster node remove n1")
+		_, _, err := s.RetireNode(ctx, "n1")
+		wantCode(t, err, "")
+		s.reach("", "")
+	})
+}
+
+func TestApplyProject_ARenamedAppWaitsForItsVolume(t *testing.T) {
+	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
+		s.up(shopFile("db @data"))
+		renamed := shopFile("postgres @data")
+		same(t, "the warning without pruning", model.WarnVolumeShared, func() string {
+			plan, _ := s.Versions().Plan(ctx, renamed, model.InspectMissing)
+			return plan.Apps[0].Plan.Warnings[0].Code
+		}())
+		renamed.Prune = true
+		s.apply(renamed)
+		time.Sleep(3 * time.Second) // the node has not confirmed the end of db
+		s.running("")
+		s.reach(model.ProjectRunning, "")
+		s.running("postgres n1")
 	})
 }

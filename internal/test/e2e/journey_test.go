@@ -27,10 +27,12 @@ func TestJourney(t *testing.T) {
 	if testing.Short() {
 		return
 	}
+	j.step("a Compose file", j.tryComposeFile)
 	j.step("more ports", j.addPorts)
 	j.step("mount a file", j.mountVersionFile)
 	j.step("harden", j.hardenShop)
 	j.step("a wrong size and port", j.misjudgeAnApp)
+	j.outage("a host and port 80", j.nameShop)
 	j.outage("work on a stopped database", j.maintainDatabase)
 	j.outage("reboot", func() { j.reboot(j.first, true) })
 	j.outage("power failure", j.bootWithoutServer)

@@ -85,7 +85,12 @@ func (w answer) explainApps(apps []*model.App) {
 
 func (w answer) lookAtApp(a *model.App) {
 	path := model.AppPath(a.Project, a.Name)
-	w.advise(model.Remedy{Title: "Look at " + path, Text: "see %s", Command: "muster why " + path, Object: string(a.ID)})
+	w.advise(model.Remedy{
+		Title:   "Look at " + path,
+		Text:    "see %s",
+		Command: "muster why " + path,
+		Object:  string(a.ID),
+	})
 }
 
 // adviseOnVersion advises on a project whose latest version has failed.
@@ -113,7 +118,9 @@ func (w answer) explainDependencies(a *model.App) {
 			continue
 		}
 		if v := w.AppVerdict(other); v.Severity != model.SeverityOK && v.State != string(model.AppCompleted) {
-			w.because("its dependency %s is %s: %s", other.Name, v.State, other.StatusReason)
+			if w.failedRelease(a) == nil { // otherwise the reason of the release names the cause
+				w.because("its dependency %s is %s: %s", other.Name, v.State, other.StatusReason)
+			}
 			w.lookAtApp(other)
 		}
 	}

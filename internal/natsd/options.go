@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -18,6 +19,8 @@ type Options struct {
 	Dir    string // directory of JetStream's files
 	Listen string // host:port for other processes; "": none. A member of a cluster ignores it.
 	Secret string // token of this program's own connections
+	// Secrets replaces Secret if the tokens change while the server runs. It is optional.
+	Secrets func() []string
 	// Token and Users (passwords by name) are the credentials of other clients. Both are optional.
 	Token    string
 	Users    map[string]string
@@ -107,7 +110,12 @@ func (d doorkeeper) Check(c server.ClientAuthentication) bool {
 		return false
 	}
 	given := c.GetOpts()
-	if same(given.Token, d.Secret) || d.Token != "" && same(given.Token, d.Token) {
+	own := []string{d.Secret}
+	if d.Secrets != nil {
+		own = d.Secrets()
+	}
+	isGiven := func(token string) bool { return same(given.Token, token) }
+	if slices.ContainsFunc(own, isGiven) || d.Token != "" && isGiven(d.Token) {
 		return true
 	}
 	password, ok := d.Users[given.Username]

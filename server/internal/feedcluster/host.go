@@ -35,7 +35,7 @@ type Host struct {
 	plans   atomic.Uint64 // number of the last plan that this server has made
 
 	mu       sync.Mutex
-	secret   string        // token of the servers' own connections
+	secret   string        // token of a single server's own connections
 	single   *natsd.Server // nil: the server is one of several, or has no port for clients
 	group    *quorum.Group // nil: the server is the only one
 	listener net.Listener  // nil: the same, or it has no port for clients
@@ -62,7 +62,7 @@ func NewHost(o Options) *Host {
 func (h *Host) Listens() bool { return h.o.Listen != "" }
 
 func (h *Host) serverOptions(dir string) natsd.Options {
-	return natsd.Options{Dir: dir, Secret: h.Token(), Token: h.o.Token, Durable: true, Logger: h.o.Logger}
+	return natsd.Options{Dir: dir, Secrets: h.ownTokens, Token: h.o.Token, Durable: true, Logger: h.o.Logger}
 }
 
 // Alone starts the NATS server of a single server, if the Host listens.
@@ -103,7 +103,6 @@ func (h *Host) Join(g *quorum.Group) (err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.single, h.group, h.listener = nil, g, listener
-	h.secret = fmt.Sprintf("%x", sha256.Sum256(append([]byte("feed "), g.Self().Key...)))
 	h.running.Go(h.follow)
 	if listener != nil {
 		h.running.Go(func() { h.accept(listener) })
@@ -121,10 +120,18 @@ func (h *Host) state() (*natsd.Server, plan) {
 }
 
 // Token returns the token for InProcessConn.
-func (h *Host) Token() string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.secret
+func (h *Host) Token() string { return h.ownTokens()[0] }
+
+// ownTokens returns the tokens of the servers' own connections. They change with the key that the servers share.
+func (h *Host) ownTokens() (tokens []string) {
+	g := h.joined()
+	if g == nil {
+		return []string{h.secret}
+	}
+	for _, key := range g.Self().Accepted() {
+		tokens = append(tokens, fmt.Sprintf("%x", sha256.Sum256(append([]byte("feed "), key...))))
+	}
+	return tokens
 }
 
 // Replicas returns the number of replicas of a stream in the current layout.

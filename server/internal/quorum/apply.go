@@ -72,9 +72,11 @@ func (g *Group) awaitApplied(ctx context.Context, index uint64) bool {
 func (g *Group) applyLog() {
 	p := &g.progress
 	next := p.applied.Load() + 1
+	backoff := g.newBackoff()
 	for p.changed.await(g.life, func() bool { return next <= p.committed.Load() }) && g.life.Err() == nil {
 		err := g.applyEntry(next)
 		if err == nil {
+			backoff.Reset()
 			p.applied.Store(g.Database.Applied())
 			if next = max(next, p.applied.Load()) + 1; p.failure.Swap(nil) != nil {
 				g.Logger.Info("this server applies the replicated log again")
@@ -86,7 +88,11 @@ func (g *Group) applyLog() {
 			g.Logger.Warn("this server cannot apply the replicated log; retrying", "err", err)
 		}
 		p.changed.raise()
-		delay.Sleep(g.life, retryPause)
+		pause := retryPause
+		if _, costly := errors.AsType[failedCopy](err); costly {
+			pause = backoff.Next()
+		}
+		delay.Sleep(g.life, pause)
 	}
 }
 

@@ -11,6 +11,9 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// failedCopy is the error of an attempt that has cost another member a copy of its database.
+type failedCopy struct{ error }
+
 // copyDatabase replaces the database by that of the member that is furthest, if that one has an entry.
 func (g *Group) copyDatabase(index uint64) error {
 	var from Peer
@@ -38,11 +41,12 @@ func (g *Group) copyDatabase(index uint64) error {
 		return err
 	}
 	defer os.Remove(f.Name())
-	if err := errors.Join(g.download(g.life, from, databasePath, f), f.Close()); err != nil {
-		return fmt.Errorf("copy the database of %s: %w", from.ID.Name(), err)
+	fits := func(size int64) error { return g.checkRoom(2*size, 0) } // installing writes it once more
+	if err := errors.Join(g.download(g.life, from, databasePath, f, fits), f.Close()); err != nil {
+		return failedCopy{fmt.Errorf("copy the database of %s: %w", from.ID.Name(), err)}
 	}
 	if err := g.Database.Install(g.life, f.Name()); err != nil {
-		return err
+		return failedCopy{err}
 	}
 	g.Logger.Info("this server has copied the database of another", "from", from.ID.Name())
 	return nil

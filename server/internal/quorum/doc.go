@@ -9,5 +9,6 @@
 // a server that cannot apply, because its disk is full or its version is old, still votes. Raft's snapshots contain
 // only an index, and a server that lacks entries copies the database of another one.
 //
-// Members call each other on the port of the API, by TLS with a key that all of them share.
+// Members call each other on the port of the API, by TLS with a key that all of them share. The leader
+// replaces that key after a member was removed: see decision 0089.
 package quorum

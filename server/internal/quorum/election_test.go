@@ -64,3 +64,15 @@ func TestElection_ALeaderThatIsCutOffCommitsNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestElection_AServerThatIsNotReachedSaysSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newVirtualCluster(t, "s1", "s2", "s3")
+		c.members["s3"].stop()
+		c.members["s3"].firewalled.Store(true)
+		m := c.restart("s3")
+		c.await("s3 names its address", func() bool {
+			return strings.Contains(m.NoLeader().Message, "the leader s1 does not reach s3 at s3:1")
+		})
+	})
+}

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -89,6 +90,7 @@ func (g *Group) mirrorFiles(ctx context.Context, leader Peer, needs scrub.Needs)
 	if err != nil {
 		return err
 	}
+	var failed error
 	for _, f := range g.Folders {
 		own, leaders := here[f.Name()], there[f.Name()]
 		var differing []string
@@ -97,16 +99,18 @@ func (g *Group) mirrorFiles(ctx context.Context, leader Peer, needs scrub.Needs)
 				differing = append(differing, name)
 			}
 		}
-		if err := g.fetchFiles(ctx, leader, f, differing); err != nil {
-			return err
-		}
+		failed = cmp.Or(failed, g.fetchFiles(ctx, leader, f, differing, leaders))
+		// Also after a failure, because this makes room for the next attempt.
 		if objects, known := needs[f.Name()]; known && leaders != nil {
 			if err := deleteUnneeded(ctx, f, objects, own, leaders); err != nil {
 				return err
 			}
 		}
 	}
-	return nil
+	if failed == nil {
+		g.lacksRoom.Store(false)
+	}
+	return failed
 }
 
 func deleteUnneeded(ctx context.Context, f *scrub.Folder, objects []string, own, leaders map[string]int64) error {

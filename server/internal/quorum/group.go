@@ -48,10 +48,12 @@ type Options struct {
 	Database Database        // nil: the member only votes
 	Folders  []*scrub.Folder // every server needs their files
 	Version  string
-	Settings map[string]string // by flag; they should be the same on all servers
-	Hosts    []string          // the names under which clients reach this server
-	Timeout  time.Duration     // without the leader, after which a member starts an election
-	Disk     func() error      // returns an error while the disk is full
+	Settings map[string]string     // by flag; they should be the same on all servers
+	Hosts    []string              // the names under which clients reach this server
+	Timeout  time.Duration         // without the leader, after which a member starts an election
+	Disk     func() error          // returns an error while the disk is full
+	Free     func() (int64, error) // returns the free space of the disk, in bytes
+	Reserve  int64                 // bytes that copies of files leave free
 	Now      func() time.Time
 	Logger   *slog.Logger
 	// Needs returns the objects in Folders that the database uses, or nil if this server does not know them.
@@ -69,15 +71,15 @@ type DialFunc func(ctx context.Context, network, address string) (net.Conn, erro
 // Group is one server's part of several. Its methods are safe for concurrent use.
 type Group struct {
 	Options
-	self      Member
-	run       string // random; it tells this start of the member from others
-	config    *tls.Config
-	transport *http.Transport
-	streams   *streams
-	store     *logStore
-	log       *raft.LogCache
-	raft      *raft.Raft
-	started   chan struct{} // closed when raft is set
+	self    Member // without its keys
+	run     string // random; it tells this start of the member from others
+	config  *tls.Config
+	keys    atomic.Pointer[credentials]
+	streams *streams
+	store   *logStore
+	log     *raft.LogCache
+	raft    *raft.Raft
+	started chan struct{} // closed when raft is set
 
 	life    context.Context // ends at Close, or with the reason why the server must stop
 	end     context.CancelCauseFunc
@@ -86,11 +88,16 @@ type Group struct {
 
 	progress   progress
 	stalled    atomic.Bool // a write to the disk hangs
+	lacksRoom  atomic.Bool // a file of another member does not fit
 	changed    signal      // at each change of the leader, of its lease or of the members
 	leadership atomic.Pointer[Leadership]
 	contact    atomic.Pointer[contact]
 	changing   sync.Mutex // held while the members are changed
 	copying    sync.Mutex // held while files are copied to this server
+
+	keySerial    uint64     // of the last keyOrder that this member has issued; guarded by changing
+	saving       sync.Mutex // held while the membership is stored
+	lastKeyOrder keyOrder   // guarded by saving
 
 	mu      sync.Mutex
 	reports map[ID]*report
@@ -102,7 +109,7 @@ func Found(ctx context.Context, self Peer, cluster string, o Options) (*Group, *
 		return nil, nil, err
 	}
 	self.Votes = true
-	m := &Member{Peer: self, Cluster: cluster, Key: newKey(), Peers: []Peer{self}, Founder: true}
+	m := &Member{Peer: self, Cluster: cluster, Keys: Keys{Key: newKey()}, Peers: []Peer{self}, Founder: true}
 	if err := m.Begin(o.DataDir); err != nil {
 		return nil, nil, err
 	}
@@ -121,7 +128,8 @@ func Found(ctx context.Context, self Peer, cluster string, o Options) (*Group, *
 func Open(m *Member, o Options) (_ *Group, err error) {
 	g := &Group{Options: o, self: *m, reports: map[ID]*report{}, started: make(chan struct{})}
 	g.run = rand.Text()
-	if g.config, err = sharedTLS(m.Key); err != nil {
+	g.self.Keys = Keys{}
+	if err := g.openTLS(m.Keys); err != nil {
 		return nil, err
 	}
 	if g.store, err = openLog(g.path(logFile)); err != nil {
@@ -132,11 +140,7 @@ func Open(m *Member, o Options) (_ *Group, err error) {
 			"recover on one with data", g.path(logFile), err, joinAgain), g.store.close())
 	}
 	g.removeCopies()
-	g.transport = newTransport(g.config)
-	if o.Dial != nil {
-		g.transport.DialContext = o.Dial
-	}
-	g.streams = newStreams(m.Peer, g.config, g.transport.DialContext, g.memberAt)
+	g.streams = newStreams(m.Peer, g.config, g.keys.Load().transport.DialContext, g.memberAt)
 	g.life, g.end = context.WithCancelCause(context.Background())
 	g.contact.Store(newContact(g.life, Peer{}))
 	if g.Database != nil {
@@ -192,7 +196,11 @@ func (l debugLog) Write(line []byte) (int, error) {
 }
 
 // Self returns this member.
-func (g *Group) Self() Member { return g.self }
+func (g *Group) Self() Member {
+	m := g.self
+	m.Keys = g.keys.Load().Keys
+	return m
+}
 
 // Term returns raft's term, as far as this member knows.
 func (g *Group) Term() uint64 { return g.raft.CurrentTerm() }
@@ -201,7 +209,7 @@ func (g *Group) Term() uint64 { return g.raft.CurrentTerm() }
 func (g *Group) TLS() *tls.Config { return g.config }
 
 // Transport returns the transport for requests to other members.
-func (g *Group) Transport() http.RoundTripper { return g.transport }
+func (g *Group) Transport() http.RoundTripper { return currentTransport{g} }
 
 // Ended returns a context that ends when the server must stop. Its cause is the reason.
 func (g *Group) Ended() context.Context { return g.life }
@@ -233,6 +241,6 @@ func (g *Group) Close() error {
 	_ = g.streams.Close() // raft would wait for calls to members that do not answer
 	err := stopped.Error()
 	g.running.Wait()
-	g.transport.CloseIdleConnections()
+	g.keys.Load().transport.CloseIdleConnections()
 	return errors.Join(err, g.store.close())
 }

@@ -24,6 +24,7 @@ type Leadership struct {
 	// yields is set while it hands over.
 	yields atomic.Bool
 	files  spreading
+	keys   keyRotation
 	// problems has the argument of SetProblems.
 	problems atomic.Pointer[map[string][]string]
 }
@@ -146,6 +147,7 @@ func (g *Group) Lead(ctx context.Context) (*Leadership, error) {
 		if g.prepare(ctx, r) {
 			g.running.Go(func() { g.manage(r) })
 			g.running.Go(func() { g.watchDisk(r) })
+			g.running.Go(r.rotateKeys)
 			return r, nil
 		}
 		if r.End(); g.raft.State() == raft.Leader {
@@ -171,12 +173,13 @@ func (g *Group) prepare(ctx context.Context, r *Leadership) bool {
 }
 
 // successors returns the members that could lead next, the best first. With better, they must be better than this one:
-// it has a problem, or writes a format that they cannot read.
+// it has a problem, writes a format that they cannot read, or lacks room for files.
 func (g *Group) successors(better bool) []standing {
 	own := g.status()
 	able := slices.DeleteFunc(g.standings(), func(s standing) bool {
+		hasMoreFiles := own.LacksRoom && !s.status.LacksRoom && s.status.Format == own.Format
 		return s.ID == g.self.ID || !s.Votes || s.ID.VoteOnly() || !s.answers || s.status.Problem != "" ||
-			better && own.Problem == "" && s.status.Format >= own.Format
+			better && own.Problem == "" && s.status.Format >= own.Format && !hasMoreFiles
 	})
 	slices.SortFunc(able, func(a, b standing) int {
 		return cmp.Or(cmp.Compare(a.status.Format, b.status.Format), cmp.Compare(b.status.Applied, a.status.Applied))

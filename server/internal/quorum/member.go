@@ -65,8 +65,8 @@ func peersOf(c raft.Configuration) []Peer {
 // Member is the stored membership of a server.
 type Member struct {
 	Peer
+	Keys
 	Cluster string `json:"cluster"`
-	Key     []byte `json:"key"`   // seed of the key that all members share; nil: it has not joined yet
 	Peers   []Peer `json:"peers"` // the members when it joined, for as long as its log has none
 	Founder bool   `json:"founder,omitempty"`
 	Removed bool   `json:"removed,omitempty"`
@@ -86,7 +86,7 @@ func Load(dataDir string) (*Member, error) {
 	if err == nil {
 		err = json.Unmarshal(text, m)
 	}
-	if err == nil && (m.ID == "" || m.Key != nil && len(m.Key) != keyBytes) {
+	if err == nil && (m.ID == "" || m.Key != nil && !m.isValid()) {
 		err = errors.New("it is incomplete")
 	}
 	if err != nil {

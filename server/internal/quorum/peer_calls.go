@@ -24,24 +24,29 @@ const (
 	databasePath = Prefix + "database"
 	filesPath    = Prefix + "files"
 	mirrorPath   = Prefix + "mirror"
+	keysPath     = Prefix + "keys"
 )
 
 // stall ends a transfer that makes no progress for this long.
 const stall = 30 * time.Second
 
-func newTransport(config *tls.Config) *http.Transport {
+func newTransport(config *tls.Config, dial DialFunc) *http.Transport {
+	if dial == nil {
+		dial = (&net.Dialer{Timeout: dialTimeout}).DialContext
+	}
 	return &http.Transport{
-		DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, TLSClientConfig: config,
+		DialContext: dial, TLSClientConfig: config,
 		TLSHandshakeTimeout: dialTimeout, MaxIdleConnsPerHost: 256, IdleConnTimeout: time.Minute,
 		DisableCompression: true,
 	}
 }
 
-// Handler serves the calls of other members. The caller must have made sure that the connection uses Group.TLS.
+// Handler serves the calls of other members. The caller must have made sure that the connection passes Verify.
 func (g *Group) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET "+raftPath, g.streams)
 	mux.HandleFunc("GET "+statusPath, func(w http.ResponseWriter, _ *http.Request) { answer(w, g.status(), nil) })
+	mux.HandleFunc("POST "+keysPath, g.serveKeys)
 	if g.Database != nil {
 		mux.HandleFunc("GET "+databasePath, g.serveDatabase)
 		mux.HandleFunc("GET "+filesPath, func(w http.ResponseWriter, _ *http.Request) {
@@ -73,7 +78,7 @@ func (g *Group) send(ctx context.Context, to Peer, path string, body any) (*http
 	if err != nil {
 		return nil, err
 	}
-	response, err := g.transport.RoundTrip(request)
+	response, err := g.Transport().RoundTrip(request)
 	if err != nil || response.StatusCode == http.StatusOK {
 		return response, err
 	}
@@ -96,8 +101,8 @@ func (g *Group) Call(ctx context.Context, to Peer, path string, body, result any
 	return json.Unmarshal(text, result)
 }
 
-// download writes a file of another member to a new file, durably.
-func (g *Group) download(ctx context.Context, from Peer, path string, to *os.File) error {
+// download writes a file of another member to a new file, durably. fits can refuse its size.
+func (g *Group) download(ctx context.Context, from Peer, path string, to *os.File, fits func(size int64) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stalled := time.AfterFunc(stall, cancel)
@@ -107,6 +112,7 @@ func (g *Group) download(ctx context.Context, from Peer, path string, to *os.Fil
 		return err
 	}
 	defer response.Body.Close()
+	err = fits(response.ContentLength)
 	for err == nil {
 		stalled.Reset(stall)
 		_, err = io.CopyN(to, response.Body, 256<<10)

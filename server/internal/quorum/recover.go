@@ -18,18 +18,17 @@ const FormerDir = Dir + ".before-recovery"
 
 // Answering returns the other members that run, as seen from a member that is stopped.
 func Answering(ctx context.Context, m *Member, dataDir string) (names []string, err error) {
-	config, err := sharedTLS(m.Key)
-	if err != nil {
+	g := &Group{Options: Options{Timeout: DefaultTimeout}}
+	if err := g.openTLS(m.Keys); err != nil {
 		return nil, err
 	}
-	g := &Group{Options: Options{Timeout: DefaultTimeout}, transport: newTransport(config)}
-	defer g.transport.CloseIdleConnections()
+	defer g.keys.Load().transport.CloseIdleConnections()
 	peers, err := lastPeers(m, dataDir)
 	for _, p := range peers {
 		if p.ID == m.ID {
 			continue
 		}
-		if _, err := g.ask(ctx, p); err == nil {
+		if _, err := g.ask(ctx, p); err == nil || errors.Is(err, errKeyRetired) {
 			names = append(names, p.ID.Name())
 		}
 	}

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,8 @@ func (g *Group) Repair(ctx context.Context, needs scrub.Needs) {
 		if !slices.ContainsFunc(g.Folders, incomplete) {
 			return
 		}
-		if err := g.gatherFiles(ctx, s.Peer, needs); err != nil && ctx.Err() == nil {
+		err := g.gatherFiles(ctx, s.Peer, needs)
+		if err != nil && ctx.Err() == nil && !errors.Is(err, errNoRoom) {
 			g.Logger.Warn("missing files were not copied; retrying", "from", s.ID.Name(), "err", err)
 		}
 	}
@@ -35,16 +37,15 @@ func (g *Group) gatherFiles(ctx context.Context, from Peer, needs scrub.Needs) e
 	if err != nil {
 		return err
 	}
+	var failed error
 	for _, f := range g.Folders {
 		offered := there[f.Name()]
 		if err := checkDiffering(ctx, f, offered); err != nil {
 			return err
 		}
-		if err := g.gatherFolder(ctx, from, f, offered, needs); err != nil {
-			return err
-		}
+		failed = cmp.Or(failed, g.gatherFolder(ctx, from, f, offered, needs))
 	}
-	return nil
+	return failed
 }
 
 // checkDiffering checks the files that another member has with another size.
@@ -72,7 +73,7 @@ func (g *Group) gatherFolder(
 		if err != nil {
 			return err
 		}
-		if err := g.fetchFiles(ctx, from, f, names); err != nil {
+		if err := g.fetchFiles(ctx, from, f, names, offered); err != nil {
 			return err
 		}
 		for _, name := range names {
@@ -95,13 +96,22 @@ func lackingFiles(f *scrub.Folder, offered map[string]int64, needs scrub.Needs) 
 
 var errDamagedCopy = errors.New("the copy is damaged")
 
-// fetchFiles copies files of another member, except damaged ones. It publishes all together, so that no image is seen
-// without its layers. The caller holds g.copying.
-func (g *Group) fetchFiles(ctx context.Context, from Peer, f *scrub.Folder, names []string) error {
+// fetchFiles copies files of another member, except damaged ones and those that do not fit. It publishes all together,
+// so that no image is seen before its layers. The caller holds g.copying.
+func (g *Group) fetchFiles(
+	ctx context.Context, from Peer, f *scrub.Folder, names []string, sizes map[string]int64,
+) error {
+	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(sizes[a], sizes[b]) })
+	var noRoom error
 	fetched := map[string]string{}
 	for _, name := range names {
 		if !scrub.IsName(name) {
 			continue
+		}
+		if noRoom = g.checkRoom(sizes[name], g.Reserve); noRoom != nil {
+			g.lacksRoom.Store(true)
+			noRoom = fmt.Errorf("copy the %s of %s: %w", f.Name(), from.ID.Name(), noRoom)
+			break
 		}
 		part, err := g.fetchFile(ctx, from, f, name)
 		if errors.Is(err, errDamagedCopy) {
@@ -113,6 +123,11 @@ func (g *Group) fetchFiles(ctx context.Context, from Peer, f *scrub.Folder, name
 		defer os.Remove(part) // no effect after the rename
 		fetched[name] = part
 	}
+	return cmp.Or(g.publishFiles(ctx, from, f, fetched), noRoom)
+}
+
+// publishFiles renames temporary files, which are given by their final names.
+func (g *Group) publishFiles(ctx context.Context, from Peer, f *scrub.Folder, fetched map[string]string) error {
 	if len(fetched) == 0 {
 		return nil
 	}
@@ -141,7 +156,8 @@ func (g *Group) fetchFile(ctx context.Context, from Peer, f *scrub.Folder, name 
 		return "", err
 	}
 	path := filesPath + "/" + f.Name() + "/" + name
-	if err = g.download(ctx, from, path, part); err == nil {
+	fits := func(size int64) error { return g.checkRoom(size, g.Reserve) }
+	if err = g.download(ctx, from, path, part, fits); err == nil {
 		if damage := f.Verify(name, io.NewSectionReader(part, 0, math.MaxInt64)); damage != nil {
 			err = fmt.Errorf("%w: %w", errDamagedCopy, damage)
 		}

@@ -149,7 +149,7 @@ func (r *Leadership) Risks() (risks []string) {
 	case len(all) > 2 && (working-1 <= voters/2 || successors == 0):
 		risks = append(risks, "the loss of one more server can stop all writes")
 	}
-	return risks
+	return append(risks, r.keyRisks()...)
 }
 
 // NoLeader explains why this member reaches no leader, and what is safe to do.
@@ -175,6 +175,8 @@ func (g *Group) NoLeader() *model.Error {
 		return model.Errorf(model.Unavailable, "%s does not reach the leader %s at %s: try again, or use another "+
 			"server; if it lasts, check the network, and that server's --listen",
 			name, leader.ID.Name(), all[k].Address)
+	case k >= 0 && all[k].failsToCall(g.self.ID):
+		return g.unreachedError("the leader " + leader.ID.Name())
 	case voters-len(away) <= voters/2:
 		return model.Errorf(model.Unavailable,
 			"the servers have no majority: %s does not reach %s. Instances keep running. Start the missing servers, "+
@@ -183,5 +185,19 @@ func (g *Group) NoLeader() *model.Error {
 	case problem != "":
 		return model.Errorf(model.Unavailable, "no server leads, and %s cannot: %s", name, problem)
 	}
+	for _, s := range all {
+		if s.failsToCall(g.self.ID) && g.Leaderless() > electionLimit*g.Timeout {
+			return g.unreachedError(s.ID.Name())
+		}
+	}
 	return model.Errorf(model.Unavailable, "the servers are electing a leader: try again in a moment")
+}
+
+// failsToCall reports whether a member answers, and says that it does not reach another.
+func (s standing) failsToCall(id ID) bool { return s.answers && slices.Contains(s.status.Silent, id) }
+
+func (g *Group) unreachedError(caller string) *model.Error {
+	return model.Errorf(model.Unavailable, "%s does not reach %s at %s: use another server, and check the firewall "+
+		"and --listen of %[2]s. If its address has changed, restore that, or run muster server remove %[2]s and let "+
+		"it join again with an empty data directory", caller, g.self.ID.Name(), g.self.Address)
 }

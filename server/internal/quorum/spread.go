@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -25,6 +26,27 @@ type spread struct {
 	busy, merged bool
 	mirrored     time.Time // zero: it may lack files
 	err          error
+
+	backoff delay.Backoff
+	retryAt time.Time // after a failure
+	run     string    // status.Run at the last attempt
+}
+
+// longestPause limits the pause after a failed copy, in election timeouts.
+const longestPause = 60
+
+func (g *Group) newBackoff() delay.Backoff {
+	return delay.Backoff{First: g.Timeout / 2, Max: longestPause * g.Timeout}
+}
+
+// endAttempt sets the time of the next attempt.
+func (s *spread) endAttempt() {
+	s.busy = false
+	if s.err == nil {
+		s.backoff.Reset()
+		return
+	}
+	s.retryAt = time.Now().Add(s.backoff.Next())
 }
 
 func (s *spreading) of(id ID) spread {
@@ -60,13 +82,21 @@ func (g *Group) holders() []standing {
 // spreadFiles starts the copies that are due.
 func (g *Group) spreadFiles(r *Leadership) {
 	for _, s := range g.holders() {
-		if now := r.files.of(s.ID); now.busy || time.Since(now.mirrored) < g.MirrorEvery {
+		now := r.files.of(s.ID)
+		failedBefore := now.err != nil && now.run == s.status.Run // a restart may have repaired it
+		if now.busy || time.Since(now.mirrored) < g.MirrorEvery || failedBefore && time.Now().Before(now.retryAt) {
 			continue
 		}
-		r.files.edit(s.ID, func(one *spread) { one.busy = true })
+		r.files.edit(s.ID, func(one *spread) {
+			one.busy = true
+			one.run = s.status.Run
+			if !failedBefore || one.retryAt.IsZero() {
+				one.backoff = g.newBackoff()
+			}
+		})
 		g.running.Go(func() {
 			defer g.changed.raise()
-			defer r.files.edit(s.ID, func(one *spread) { one.busy = false })
+			defer r.files.edit(s.ID, (*spread).endAttempt)
 			if !r.files.of(s.ID).merged {
 				err := g.gatherFiles(r, s.Peer, nil)
 				if r.files.edit(s.ID, func(one *spread) { one.merged, one.err = err == nil, err }); err != nil {

@@ -25,16 +25,27 @@ type streams struct {
 	life     context.Context
 	end      context.CancelFunc
 
-	mu       sync.Mutex
-	calls    context.Context // of the connections that this member opens; it has ended while they are muted
-	endCalls context.CancelFunc
+	mu        sync.Mutex
+	calls     context.Context // of the connections that this member opens; it has ended while they are muted
+	endCalls  context.CancelFunc
+	served    context.Context // of the connections that other members open
+	endServed context.CancelFunc
 }
 
 func newStreams(self Peer, config *tls.Config, dial DialFunc, memberAt func(string) ID) *streams {
 	s := &streams{self: self, memberAt: memberAt, config: config, dial: dial, accepted: make(chan net.Conn)}
 	s.life, s.end = context.WithCancel(context.Background())
+	s.served, s.endServed = context.WithCancel(s.life)
 	s.unmute()
 	return s
+}
+
+// closeAccepted closes the connections that other members have opened, so that they prove their key again.
+func (s *streams) closeAccepted() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.endServed()
+	s.served, s.endServed = context.WithCancel(s.life)
 }
 
 // mute closes the connections that this member has opened, and refuses new ones until unmute.
@@ -82,7 +93,10 @@ func (s *streams) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return
 	}
-	kept := keep(s.life, conn, io.MultiReader(io.LimitReader(buffered, int64(buffered.Reader.Buffered())), conn))
+	s.mu.Lock()
+	served := s.served
+	s.mu.Unlock()
+	kept := keep(served, conn, io.MultiReader(io.LimitReader(buffered, int64(buffered.Reader.Buffered())), conn))
 	_, _ = io.WriteString(kept, "HTTP/1.1 101 Switching Protocols\r\n\r\n") // raft's first read finds an error
 	select {
 	case s.accepted <- kept:

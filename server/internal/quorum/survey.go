@@ -30,12 +30,17 @@ type status struct {
 	Settings  map[string]string
 	Hosts     []string
 	Run       string // changes at each start; empty for earlier versions
+
+	Silent      []ID // the members that its calls do not reach
+	LacksRoom   bool // for a file of another member
+	ChangesKeys bool // it serves keysPath
 }
 
 func (g *Group) status() status {
 	s := status{
 		ID: g.self.ID, Version: g.Version, Term: g.raft.CurrentTerm(), Logged: g.raft.LastIndex(), Time: g.Now(),
 		Settings: g.Settings, Hosts: g.Hosts, Timeout: g.Timeout, Run: g.run,
+		LacksRoom: g.lacksRoom.Load(), ChangesKeys: true,
 	}
 	problem := errStalled
 	if !g.stalled.Load() {
@@ -65,6 +70,9 @@ func (g *Group) status() status {
 	for _, p := range g.Peers() {
 		if confirmed {
 			s.Members = append(s.Members, p.ID)
+		}
+		if !g.Reaches(p) {
+			s.Silent = append(s.Silent, p.ID)
 		}
 		if p.Votes {
 			s.Voters = append(s.Voters, p.ID)
@@ -184,7 +192,8 @@ func (g *Group) hear(p Peer, r *report) {
 		}
 	}
 	g.mu.Unlock()
-	if err == nil && s.Members != nil && s.Term >= g.raft.CurrentTerm() && !slices.Contains(s.Members, g.self.ID) {
+	unlisted := err == nil && s.Members != nil && s.Term >= g.raft.CurrentTerm() && !slices.Contains(s.Members, g.self.ID)
+	if unlisted || errors.Is(err, errKeyRetired) {
 		g.leave()
 	}
 	g.renewLease()
@@ -193,7 +202,9 @@ func (g *Group) hear(p Peer, r *report) {
 // leave ends a member that was removed.
 func (g *Group) leave() {
 	g.leaving.Do(func() {
-		m := g.self
+		g.saving.Lock()
+		defer g.saving.Unlock()
+		m := g.Self()
 		m.Removed = true
 		g.end(errors.Join(m.RemovedError(g.DataDir), m.Save(g.DataDir)))
 	})

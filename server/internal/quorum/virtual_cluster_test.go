@@ -61,12 +61,15 @@ func (l *entryList) Install(_ context.Context, path string) error {
 // virtualMember is a member on a network in memory. It is its own listener.
 type virtualMember struct {
 	*Group
-	data     entryList
-	silent   atomic.Bool // all that it sends or should receive is lost
-	leads    atomic.Pointer[Leadership]
-	accepted chan net.Conn
-	closed   chan struct{}
-	stop     func()
+	data       entryList
+	silent     atomic.Bool // all that it sends or should receive is lost
+	firewalled atomic.Bool // it refuses new connections
+	full       atomic.Bool // its disk has room for 1000 bytes beside the reserve
+	requests   sync.Map    // of *atomic.Int64, by path
+	leads      atomic.Pointer[Leadership]
+	accepted   chan net.Conn
+	closed     chan struct{}
+	stop       func()
 }
 
 func (m *virtualMember) Addr() net.Addr { return address("memory") }
@@ -84,6 +87,7 @@ func (m *virtualMember) Accept() (net.Conn, error) {
 // virtualCluster runs members with the default timeouts, inside synctest.Test.
 type virtualCluster struct {
 	t       *testing.T
+	mu      sync.Mutex // held to change members, and to read it outside the test's goroutine
 	members map[string]*virtualMember
 	written []string
 }
@@ -95,7 +99,7 @@ func newVirtualCluster(t *testing.T, names ...string) *virtualCluster {
 	}
 	t.Cleanup(func() { time.Sleep(time.Minute) }) // calls that are under way time out
 	first := Peer{ID: NewID(names[0], false), Address: names[0] + ":1", Votes: true}
-	c.start(&Member{Peer: first, Key: newKey(), Peers: []Peer{first}, Founder: true})
+	c.start(&Member{Peer: first, Keys: Keys{Key: newKey()}, Peers: []Peer{first}, Founder: true})
 	c.write("first")
 	for _, name := range names[1:] {
 		c.start(c.add(name))
@@ -121,18 +125,60 @@ func (c *virtualCluster) add(name string) *Member {
 }
 
 func (c *virtualCluster) start(self *Member) {
-	m, dir := c.members[self.ID.Name()], c.t.TempDir()
+	dir := c.t.TempDir()
 	c.check(self.Begin(dir))
+	c.open(self, dir)
+}
+
+// replace puts a member that has not started in the place of a stopped one.
+func (c *virtualCluster) replace(name string) *virtualMember {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.members[name] = &virtualMember{accepted: make(chan net.Conn), closed: make(chan struct{})}
+	return c.members[name]
+}
+
+// restart starts a stopped member with its data.
+func (c *virtualCluster) restart(name string) *virtualMember {
+	before := c.members[name]
+	m := c.replace(name)
+	m.firewalled.Store(before.firewalled.Load())
+	m.data.Index, m.data.Entries = before.data.Index, before.data.Entries
+	self, err := Load(before.DataDir)
+	c.check(err)
+	c.open(self, before.DataDir)
+	return m
+}
+
+func (m *virtualMember) served(path string) *atomic.Int64 {
+	count, _ := m.requests.LoadOrStore(path, new(atomic.Int64))
+	return count.(*atomic.Int64)
+}
+
+func (c *virtualCluster) open(self *Member, dir string) {
+	m := c.members[self.ID.Name()]
 	var err error
 	m.Group, err = Open(self, Options{
 		DataDir: dir, Database: &m.data, Timeout: DefaultTimeout, Now: time.Now, MirrorEvery: time.Hour,
-		Logger: slog.New(slog.DiscardHandler),
-		Disk:   func() error { return nil },
-		Needs:  func() scrub.Needs { return nil },
-		Dial:   func(ctx context.Context, _, to string) (net.Conn, error) { return c.dial(ctx, m, to) },
+		Logger:  slog.New(slog.DiscardHandler),
+		Disk:    func() error { return nil },
+		Free:    func() (int64, error) { return map[bool]int64{true: 2000, false: 1 << 30}[m.full.Load()], nil },
+		Reserve: 1000,
+		Folders: []*scrub.Folder{{
+			Dir: dir + "/images", Partial: ".part-",
+			Edit:   func(edit func() error) error { return edit() },
+			Verify: func(string, io.Reader) error { return nil },
+		}},
+		Needs: func() scrub.Needs { return nil },
+		Dial:  func(ctx context.Context, _, to string) (net.Conn, error) { return c.dial(ctx, m, to) },
 	})
 	c.check(err)
-	web := &http.Server{Handler: m.Handler(), ErrorLog: log.New(io.Discard, "", 0)}
+	calls := m.Handler()
+	counting := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		m.served(r.URL.Path).Add(1)
+		calls.ServeHTTP(w, r)
+	})
+	web := &http.Server{Handler: counting, ErrorLog: log.New(io.Discard, "", 0)}
 	life, end := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = web.Serve(tls.NewListener(m, m.TLS())) })
@@ -156,8 +202,10 @@ func (c *virtualCluster) start(self *Member) {
 
 func (c *virtualCluster) dial(ctx context.Context, from *virtualMember, address string) (net.Conn, error) {
 	name, _, _ := net.SplitHostPort(address)
+	c.mu.Lock()
 	to := c.members[name]
-	if to == nil {
+	c.mu.Unlock()
+	if to == nil || to.firewalled.Load() {
 		return nil, errors.New("no such host")
 	}
 	caller, near := net.Pipe()

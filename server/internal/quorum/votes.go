@@ -86,7 +86,7 @@ func (g *Group) Add(p Peer) (*Member, error) {
 	}
 	g.Logger.Info("a server has joined", "server", p.ID.Name(), "address", p.Address)
 	g.changed.raise()
-	return &Member{Peer: p, Cluster: g.self.Cluster, Key: g.self.Key, Peers: g.Peers()}, nil
+	return &Member{Peer: p, Cluster: g.self.Cluster, Keys: g.Self().withHolders(g.Peers()), Peers: g.Peers()}, nil
 }
 
 func notChanged(err error) error {
@@ -138,6 +138,11 @@ func (r *Leadership) Remove(name string, before func() error) error {
 	if err != nil {
 		return err
 	}
+	// Whoever leads next must know that this member has the key.
+	if err := r.setKeys(g.Self().withHolders(g.Peers())); err != nil {
+		return notChanged(err)
+	}
+	r.sendKeys()
 	if gone.ID == g.self.ID && !successor.Votes {
 		err = g.raft.AddVoter(raft.ServerID(successor.ID), raft.ServerAddress(successor.Address), 0, g.Timeout).Error()
 	}

@@ -7,4 +7,6 @@
 //
 // The package does not read keys; file permissions decide who can. The announcement of a killed server is ignored and
 // removed when the next server announces itself.
+//
+// One of several servers also records the addresses of the others. That record outlasts the process: see Member.
 package local

@@ -15,6 +15,7 @@ import (
 func (f *farm) restoreServer(t *testing.T) {
 	f.stop()
 	wantCode(t, store.BeginEpoch(ctx, f.dir, "restored"), "")
+	time.Sleep(time.Millisecond) // starts are ordered by their times, and virtual time stands still
 	f.world = open(t, setup{dir: f.dir})
 	f.sequence++
 	for _, n := range f.nodes {

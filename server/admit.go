@@ -25,8 +25,9 @@ type joinRequest struct {
 
 type joinAnswer struct {
 	Member    *quorum.Member
-	Authority string // as PEM, with its key; empty for a member that only votes
-	AdminKey  string // content of the leader's admin.key; may be empty
+	Authority string   // as PEM, with its key; empty for a member that only votes
+	AdminKey  string   // content of the leader's admin.key; may be empty
+	Replaced  []string // see groupRecord
 }
 
 // admitServer adds a server to the cluster.
@@ -80,6 +81,7 @@ func (t *term) admit(ctx context.Context, r joinRequest) (answer joinAnswer, err
 	authority, err := t.authority.current().Encode()
 	key, _ := keyfile.Read(AdminKeyFile(t.options.DataDir)) // operators may have deleted it
 	answer.Authority, answer.AdminKey = string(authority), string(key)
+	answer.Replaced = t.groups.Replaced
 	return answer, err
 }
 

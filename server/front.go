@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/internal/delay"
+	"github.com/muster-cloud/muster/internal/takeover"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
@@ -39,16 +40,20 @@ func withConn(ctx context.Context, conn net.Conn) context.Context {
 // fromMember reports whether another server of the cluster has sent a request. Only the handshake of the group asks for
 // a certificate, and it fails for any other than that of the members.
 func fromMember(r *http.Request) bool {
+	state := handshakeOf(r)
+	return state.ServerName == quorum.ServerName && len(state.PeerCertificates) > 0
+}
+
+// handshakeOf returns the TLS state of a request's connection, which is zero without TLS.
+func handshakeOf(r *http.Request) tls.ConnectionState {
 	conn, _ := r.Context().Value(connKey{}).(net.Conn)
 	if either, ok := conn.(*tlsOrPlainConn); ok {
 		conn = either.through()
 	}
-	secure, ok := conn.(*tls.Conn)
-	if !ok {
-		return false
+	if secure, ok := conn.(*tls.Conn); ok {
+		return secure.ConnectionState()
 	}
-	state := secure.ConnectionState()
-	return state.ServerName == quorum.ServerName && len(state.PeerCertificates) > 0
+	return tls.ConnectionState{}
 }
 
 // serveClient answers a request, or has the leader answer it.
@@ -59,6 +64,8 @@ func (s *Server) serveClient(w http.ResponseWriter, r *http.Request) {
 		s.first.serve(w, r)
 	case reads && r.URL.Path == "/healthz":
 		healthz().ServeHTTP(w, r)
+	case r.Header.Get(takeover.ReplacedHeader) != "" && isReplaced(r, g):
+		s.refuseAsReplaced(w, r)
 	case reads && r.URL.Path == "/readyz":
 		readyz(func() error { return s.readyAmong(g) }).ServeHTTP(w, r)
 	case s.store == nil:
@@ -123,6 +130,12 @@ func (s *Server) serveByLeader(w http.ResponseWriter, r *http.Request, g *quorum
 
 // serveMember answers the call of another server, or a request that it has forwarded.
 func (s *Server) serveMember(w http.ResponseWriter, r *http.Request, g *quorum.Group) {
+	if g.Verify(handshakeOf(r)) != nil { // the connection is older than the key
+		w.Header().Set("Connection", "close")
+		w.Header().Set(notLeaderHeader, "true")
+		writeError(w, model.Errorf(model.Unavailable, "the servers have changed their key: try again"))
+		return
+	}
 	caller := r.Header.Get(callerHeader)
 	if caller == "" && r.URL.Path != adminKeyPath && strings.HasPrefix(r.URL.Path, quorum.Prefix) {
 		s.peerCalls.ServeHTTP(w, r)

@@ -35,6 +35,7 @@ func exists(path ...string) bool {
 // membership returns the membership of this server, after joining if it is to. It returns nil for a single server.
 func (s *Server) membership(ctx context.Context) (*quorum.Member, *joinAnswer, error) {
 	o := s.options
+	s.groups = readGroupRecord(o.DataDir)
 	m, err := quorum.Load(o.DataDir)
 	hasData := exists(o.DataDir, store.FileName)
 	switch {

@@ -186,6 +186,7 @@ func (m *members) look(before *membersSeen) *membersSeen {
 // if it has answered the request.
 func (m *members) decorate(w http.ResponseWriter, r *http.Request) bool {
 	seen, header := m.seen.Load(), w.Header()
+	m.t.nameReplaced(header)
 	if seen == nil {
 		return true
 	}

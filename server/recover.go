@@ -46,6 +46,8 @@ func Recover(ctx context.Context, dir string, plan bool) (r Recovery, err error)
 		}
 	case r.Entry == 0: // otherwise only its database is left
 		err = nothingToRecover(dir)
+	case !plan:
+		err = markReplaced(dir, readGroupRecord(dir).Own)
 	}
 	if err := errors.Join(err, db.Close()); err != nil || plan {
 		return r, err
@@ -67,6 +69,9 @@ func recoverAlone(ctx context.Context, m *quorum.Member, dir string, db *store.S
 		return model.Errorf(model.Conflict, "other servers still run: %s. If they are a majority with this one, "+
 			"just start this one. Otherwise stop them first, or there would be two clusters",
 			strings.Join(running, ", "))
+	}
+	if err := markReplaced(dir, m.GroupID()); err != nil {
+		return err
 	}
 	if err := quorum.Recover(ctx, dir, db); err != nil {
 		return err

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/loopback"
@@ -27,6 +30,8 @@ func (s *Server) groupOptions() quorum.Options {
 		DataDir: o.DataDir, Version: o.Version, Settings: o.shared(), Timeout: o.Several.ElectionTimeout,
 		Disk: func() error { return writable(o.DataDir) }, Now: o.Now, Logger: s.log,
 		KeptEntries: o.Several.keptEntries,
+		Free:        func() (int64, error) { return freeSpace(o.DataDir) },
+		Reserve:     max(o.ImageReserve, leastFree),
 	}
 	if s.store == nil {
 		return g
@@ -41,6 +46,42 @@ func (s *Server) groupOptions() quorum.Options {
 		}
 	}
 	return g
+}
+
+// freeSpace returns the bytes that the disk of a directory has left.
+func freeSpace(dir string) (int64, error) {
+	var disk unix.Statfs_t
+	err := unix.Statfs(dir, &disk)
+	return int64(disk.Bavail) * disk.Bsize, err
+}
+
+// WatchOthers calls changed with HOST:PORT of the other servers that answer clients, at once and after each change,
+// until ctx ends.
+func (s *Server) WatchOthers(ctx context.Context, changed func(addresses []string)) {
+	last := s.otherAddresses()
+	changed(last)
+	select {
+	case <-s.grouped:
+	case <-ctx.Done():
+	}
+	for running := true; running; {
+		running = delay.Sleep(ctx, membersEvery)
+		if now := s.otherAddresses(); !slices.Equal(now, last) {
+			last = now
+			changed(now)
+		}
+	}
+}
+
+func (s *Server) otherAddresses() (addresses []string) {
+	if g := s.group.Load(); g != nil {
+		for _, p := range g.Peers() {
+			if p.ID != g.Self().ID && !p.ID.VoteOnly() {
+				addresses = append(addresses, p.Address)
+			}
+		}
+	}
+	return addresses
 }
 
 func (s *Server) port() string {
@@ -66,6 +107,7 @@ func (s *Server) openMember(ctx context.Context, m *quorum.Member, joined *joinA
 		return err
 	}
 	if joined != nil {
+		s.groups.Replaced = joined.Replaced
 		if err := m.Begin(o.DataDir); err != nil {
 			return err
 		}
@@ -108,6 +150,7 @@ func (s *Server) become(g *quorum.Group) error {
 	calls.Handle("POST "+feedcluster.PlanPath, s.feedHost)
 	calls.HandleFunc("POST "+markerPath, s.serveMarker)
 	s.peerCalls = calls
+	s.recordGroup(g.Self().GroupID())
 	err := s.feedHost.Join(g)
 	s.group.Store(g)
 	close(s.grouped)

@@ -10,6 +10,7 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
+	"github.com/muster-cloud/muster/internal/takeover"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -60,7 +61,9 @@ func (h *Handler) upgrade(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	hijacker := &steadyHijacker{ResponseWriter: w, stall: h.options.WriteStall}
-	ws, err := h.upgrader.Upgrade(hijacker, r, nil)
+	header := http.Header{} // the upgrade ignores that of w
+	takeover.SetReplaced(header, takeover.Replaced(w.Header()))
+	ws, err := h.upgrader.Upgrade(hijacker, r, header)
 	if err != nil {
 		h.dismiss(nil)
 		return

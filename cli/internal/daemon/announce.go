@@ -1,9 +1,11 @@
 package daemon
 
 import (
+	"context"
 	"log/slog"
 	"net/netip"
 	"path/filepath"
+	"sync"
 
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/local"
@@ -16,13 +18,34 @@ func announceServer(cli *kit.CLI, s *server.Server, o server.Options, log *slog.
 	if o.Keyless || s.OnlyVotes() {
 		return func() {}
 	}
-	withdraw, err := announcement(cli, s, o)
+	remove, err := announcement(cli, s, o)
 	if err != nil {
 		log.Warn("commands here cannot find the access key; name it with --key-file",
 			"file", server.AdminKeyFile(o.DataDir), "err", err)
 		return func() {}
 	}
-	return withdraw
+	ctx, stop := context.WithCancel(context.Background())
+	var recording sync.WaitGroup
+	recording.Go(func() { recordOtherServers(ctx, cli, s, o, log) })
+	return func() {
+		stop()
+		recording.Wait()
+		remove()
+	}
+}
+
+// recordOtherServers tells commands on this machine where to turn while this server is down, until ctx ends.
+func recordOtherServers(ctx context.Context, cli *kit.CLI, s *server.Server, o server.Options, log *slog.Logger) {
+	s.WatchOthers(ctx, func(addresses []string) {
+		here, err := describeLocalServer(s, o)
+		if err == nil {
+			m := local.Member{KeyFile: here.KeyFile, CAFile: here.CAFile, Others: addresses}
+			err = m.Record(local.Lookup(cli.Std.LookupEnv))
+		}
+		if err != nil {
+			log.Warn("commands here may not find the other servers while this one is down", "err", err)
+		}
+	})
 }
 
 func announcement(cli *kit.CLI, s *server.Server, o server.Options) (withdraw func(), err error) {

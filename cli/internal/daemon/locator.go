@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/muster-cloud/muster/agent"
@@ -39,7 +40,8 @@ type locator struct {
 	last    string // last address found; empty: none yet
 	trouble string // last logged problem
 	// open: the server on this machine listened for other machines when it last ran.
-	open bool
+	open  bool
+	known atomic.Pointer[[]string] // HOST:PORT of several servers; nil: not stored
 }
 
 // connect returns the client of the server. usual contains the port to listen on.
@@ -63,10 +65,23 @@ func (l *locator) connect(usual string) (_ *client.Client, err error) {
 		},
 	}
 	if l.stateDir != "" {
-		kit.RememberServers(&o, filepath.Join(l.stateDir, kit.KnownServers))
+		l.rememberServers(&o)
 	}
 	l.api, err = client.New(o)
 	return l.api, err
+}
+
+// rememberServers stores what the client learns about several servers.
+func (l *locator) rememberServers(o *client.Options) {
+	kit.RememberReplaced(o, l.stateDir)
+	// The URL of a server on this machine may have changed while the last agent ran.
+	kit.RememberServers(o, filepath.Join(l.stateDir, kit.KnownServers), l.server == "" && l.credentials.Local())
+	l.known.Store(new(o.Servers))
+	store := o.OnServers
+	o.OnServers = func(addresses []string) {
+		l.known.Store(&addresses)
+		store(addresses)
+	}
 }
 
 // at returns the last known URL of the server.
@@ -146,26 +161,25 @@ func (l *locator) note(what string, err error) {
 
 // place returns the address to listen on: this machine's address on the route to the server. It only looks up the route
 // and sends nothing; without a route it returns the last address. If the server is reached over loopback but also
-// listens for other machines, it returns an address that they can reach, even while the server is down.
+// listens for other machines, it returns an address that they can reach, even while the server is down. The same
+// holds if it is down and there are servers on other machines.
 func (l *locator) place(ctx context.Context, here *local.Server) string {
 	u, err := url.Parse(l.at())
 	if err != nil {
 		return l.last
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, "udp", u.Host)
-	if err != nil {
+	own := sourceAddress(ctx, u.Host)
+	var towardsOthers netip.Addr
+	if here == nil && (!own.IsValid() || own.IsLoopback()) {
+		towardsOthers = l.addressTowardsOthers(ctx)
+	}
+	if own = cmp.Or(own, towardsOthers); !own.IsValid() {
 		return l.last
 	}
-	defer func() { _ = conn.Close() }()
-	at, err := netip.ParseAddrPort(conn.LocalAddr().String())
-	if err != nil {
-		return l.last
-	}
-	own := at.Addr().Unmap()
 	if here != nil {
 		l.open = here.Addr.Addr().IsUnspecified()
 	}
-	if own.IsLoopback() && l.open {
+	if own.IsLoopback() && (l.open || towardsOthers.IsValid()) {
 		others, _ := network.HostAddresses() // on error, it stays on loopback
 		if slices.ContainsFunc(others, func(other netip.Addr) bool {
 			return net.JoinHostPort(other.String(), l.port) == l.last
@@ -177,4 +191,28 @@ func (l *locator) place(ctx context.Context, here *local.Server) string {
 		}
 	}
 	return net.JoinHostPort(own.String(), l.port)
+}
+
+// addressTowardsOthers returns this machine's address on the route to any known server that is not on loopback, or the
+// zero address.
+func (l *locator) addressTowardsOthers(ctx context.Context) netip.Addr {
+	if known := l.known.Load(); known != nil {
+		for _, address := range *known {
+			if own := sourceAddress(ctx, address); own.IsValid() && !own.IsLoopback() {
+				return own
+			}
+		}
+	}
+	return netip.Addr{}
+}
+
+// sourceAddress returns this machine's address on the route to HOST:PORT, or the zero address. It sends nothing there.
+func sourceAddress(ctx context.Context, to string) netip.Addr {
+	conn, err := new(net.Dialer).DialContext(ctx, "udp", to)
+	if err != nil {
+		return netip.Addr{}
+	}
+	defer func() { _ = conn.Close() }()
+	at, _ := netip.ParseAddrPort(conn.LocalAddr().String()) // zero after an error
+	return at.Addr().Unmap()
 }

@@ -67,7 +67,8 @@ func printServers(w io.Writer, all []*model.Server) {
 
 const serverRemoveLong = `Remove one of several servers, for example a lost one that another is to replace. If it
 runs, it stops, and it can return only with an empty data directory and a new token.
-The removal is refused if the other servers could not go on without it.`
+The removal is refused if the other servers could not go on without it. They then
+replace the key by which they know each other.`
 
 func serverRemoveCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
@@ -98,7 +99,8 @@ it on the server's machine while all servers are stopped. If several are left, r
 with --plan on each, and recover the one with the highest entry.
 
 Changes that only the lost servers had are lost. A new epoch begins, as after a restore.
-Never start the other servers with their data again: they would be a second cluster.`
+Never start the other servers with their data again: they would be a second cluster.
+Agents and commands refuse them once they have reached the recovered server.`
 
 func serverRecoverCommand(cli *kit.CLI) *cobra.Command {
 	dir, plan := server.DefaultDataDir, false

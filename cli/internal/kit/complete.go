@@ -137,7 +137,8 @@ func CompleteObjects[T any](
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	o := t.ClientOptions(completePatience)
+	o := cli.clientOptions(t)
+	o.Timeout, o.Within = completePatience, completePatience
 	o.Tries = 1
 	c, err := client.New(o)
 	if err != nil {

@@ -45,6 +45,7 @@ type Endpoint struct {
 	ReplaceKey func(text string) error // replaces the key at its source; nil: not possible
 	Roots      []*x509.Certificate     // authorities to verify the server; nil: this machine's
 	note       string                  // explains why no key was found
+	others     []string                // HOST:PORT of the other servers of the one on this machine
 	here       []local.Server          // the servers on this machine, if none of them was chosen
 }
 
@@ -85,7 +86,10 @@ func (cli *CLI) findEndpoint() (*Endpoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	return t, cli.FindCredentials(t, context)
+	if err := cli.FindCredentials(t, context); err != nil {
+		return t, err
+	}
+	return t, cli.findOtherServers(t)
 }
 
 // FindCredentials finds the key and the certificates for a server. context is nil if none belongs to it.
@@ -294,6 +298,7 @@ func (t *Endpoint) ClientOptions(timeout time.Duration) client.Options {
 		UserAgent: "muster/" + buildversion.Current(),
 		Timeout:   timeout,
 		Within:    timeout,
+		Servers:   t.others,
 	}
 	if len(t.Roots) > 0 {
 		o.Trust = func() auth.Trust { return auth.Trust{Roots: t.Roots} }
@@ -340,7 +345,7 @@ func (t *Endpoint) ExplainRefusal(err error) error {
 
 // explainNoServer adds how to start or name a server when the default address refuses the connection.
 func (t *Endpoint) explainNoServer(err error) error {
-	if t.Named || t.Local != nil || !errors.Is(err, syscall.ECONNREFUSED) {
+	if t.Named || t.Local != nil || len(t.others) > 0 || !errors.Is(err, syscall.ECONNREFUSED) {
 		return err
 	}
 	next := "start one with muster server or muster dev, or name another one with --server or muster login"

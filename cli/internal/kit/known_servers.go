@@ -10,6 +10,7 @@ import (
 	"github.com/google/renameio/v2"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/takeover"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -18,10 +19,10 @@ import (
 const KnownServers = "known-servers"
 
 // RememberServers lets a client reach the other servers even if the one in its URL is down when it starts. The file is
-// a cache: errors only cost that ability.
-func RememberServers(o *client.Options, path string) {
+// a cache: errors only cost that ability. With anyURL, it also counts if it was written for another URL.
+func RememberServers(o *client.Options, path string, anyURL bool) {
 	text, _ := os.ReadFile(path)
-	if fields := strings.Fields(string(text)); len(fields) > 0 && fields[0] == o.URL {
+	if fields := strings.Fields(string(text)); len(fields) > 0 && (anyURL || fields[0] == o.URL) {
 		o.Servers = fields[1:]
 	}
 	url := o.URL
@@ -34,14 +35,36 @@ func RememberServers(o *client.Options, path string) {
 	}
 }
 
+// RememberReplaced makes a client refuse servers that a recovery has replaced, if any client with the same directory
+// has learned of that.
+func RememberReplaced(o *client.Options, dir string) {
+	path := filepath.Join(dir, takeover.ReplacedFile)
+	read := func() []string {
+		text, _ := os.ReadFile(path) // it exists only after a recovery
+		return strings.Fields(string(text))
+	}
+	o.Replaced = read()
+	o.OnReplaced = func(groups []string) error {
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			return err
+		}
+		return renameio.WriteFile(path, []byte(strings.Join(takeover.Merge(read(), groups), "\n")+"\n"), 0o600)
+	}
+}
+
 // clientOptions returns the options for an endpoint, with the servers that it named before.
 func (cli *CLI) clientOptions(t *Endpoint) client.Options {
 	o := t.ClientOptions(cli.Timeout)
 	cluster := auth.Trust{Roots: t.Roots}.ClusterUID()
-	if config, err := cli.configPath(); err == nil && cluster != "" {
+	config, err := cli.configPath()
+	if err != nil {
+		return o
+	}
+	RememberReplaced(&o, filepath.Dir(config))
+	if cluster != "" {
 		// A restored copy of a cluster has the same uid, so the URL is part of the name.
 		name := fmt.Sprintf("%.8x", sha256.Sum256([]byte(cluster+" "+t.URL)))
-		RememberServers(&o, filepath.Join(filepath.Dir(config), KnownServers, name))
+		RememberServers(&o, filepath.Join(filepath.Dir(config), KnownServers, name), false)
 	}
 	return o
 }

@@ -45,13 +45,13 @@ func (d *degradedReasons) add(kind, code string, objects ...string) {
 	}
 }
 
-// conditions adds the conditions of the cluster. Four of them leave it HEALTHY: STARTUP_GRACE ends by itself, an
-// operator chose INSECURE, the instances that RESTORED leaves to adopt count as UNKNOWN, and VOLUME_BACKUP_SLOW only
-// warns of a failure to come.
+// conditions adds the conditions of the cluster. Five of them leave it HEALTHY: STARTUP_GRACE ends by itself, an
+// operator chose INSECURE, the instances that RESTORED leaves to adopt count as UNKNOWN, and VOLUME_BACKUP_SLOW and
+// AUTHORITY_EXPIRING only warn of a failure to come.
 func (d *degradedReasons) conditions(all []*model.Condition) {
 	for _, c := range all {
 		switch c.Name {
-		case model.StartupGrace, model.Insecure, model.Restored, model.VolumeBackupSlow:
+		case model.StartupGrace, model.Insecure, model.Restored, model.VolumeBackupSlow, model.AuthorityExpiring:
 		default:
 			d.add(ofCluster, string(c.Name))
 		}

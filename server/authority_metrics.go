@@ -1,0 +1,11 @@
+package server
+
+// metrics returns none for nil, which is the authority of a server without TLS.
+func (a *authority) metrics() []metric {
+	if a == nil {
+		return nil
+	}
+	return []metric{gauge("muster_server_ca_expiry_timestamp_seconds",
+		"Time at which the cluster's certificate authority expires. Absent without TLS.",
+		func() int64 { return a.current().NotAfter().Unix() })}
+}

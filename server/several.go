@@ -144,13 +144,13 @@ func (s *Server) openReplica(ctx context.Context, m *quorum.Member, joined *join
 func (s *Server) become(g *quorum.Group) error {
 	if s.store != nil {
 		s.store.Replicate(g)
+		s.recordGroup(g.Self().GroupID())
 	}
 	calls := http.NewServeMux()
 	calls.Handle("/", g.Handler())
 	calls.Handle("POST "+feedcluster.PlanPath, s.feedHost)
 	calls.HandleFunc("POST "+markerPath, s.serveMarker)
 	s.peerCalls = calls
-	s.recordGroup(g.Self().GroupID())
 	err := s.feedHost.Join(g)
 	s.group.Store(g)
 	close(s.grouped)

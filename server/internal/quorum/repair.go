@@ -96,7 +96,7 @@ func lackingFiles(f *scrub.Folder, offered map[string]int64, needs scrub.Needs) 
 
 var errDamagedCopy = errors.New("the copy is damaged")
 
-// fetchFiles copies files of another member, except damaged ones and those that do not fit. It publishes all together,
+// fetchFiles copies files of another member, unless they are damaged or do not fit. It publishes all together,
 // so that no image is seen before its layers. The caller holds g.copying.
 func (g *Group) fetchFiles(
 	ctx context.Context, from Peer, f *scrub.Folder, names []string, sizes map[string]int64,

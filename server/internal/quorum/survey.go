@@ -192,8 +192,8 @@ func (g *Group) hear(p Peer, r *report) {
 		}
 	}
 	g.mu.Unlock()
-	unlisted := err == nil && s.Members != nil && s.Term >= g.raft.CurrentTerm() && !slices.Contains(s.Members, g.self.ID)
-	if unlisted || errors.Is(err, errKeyRetired) {
+	unlisted := s.Members != nil && s.Term >= g.raft.CurrentTerm() && !slices.Contains(s.Members, g.self.ID)
+	if err == nil && unlisted || errors.Is(err, errKeyRetired) {
 		g.leave()
 	}
 	g.renewLease()

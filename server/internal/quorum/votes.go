@@ -138,7 +138,7 @@ func (r *Leadership) Remove(name string, before func() error) error {
 	if err != nil {
 		return err
 	}
-	// Whoever leads next must know that this member has the key.
+	// The next leader must know that this member has the key.
 	if err := r.setKeys(g.Self().withHolders(g.Peers())); err != nil {
 		return notChanged(err)
 	}

@@ -45,6 +45,12 @@ type Options struct {
 	// OnServers is called when the client has learned other servers, so that a program can store them for its next
 	// start. It must not call the client. Default: none.
 	OnServers func(addresses []string)
+	// Replaced has the ids of groups of servers that a recovery has replaced. Such servers refuse this client. It also
+	// learns the ids from a recovered server. Default: none.
+	Replaced []string
+	// OnReplaced stores the value of Replaced for the program's next start. After an error it is called again with the
+	// next answer. It must not call the client. Default: none.
+	OnReplaced func(groups []string) error
 }
 
 // TrustFunc returns the trusted authorities. It is called for each new connection, so that it can return a new
@@ -60,6 +66,7 @@ type Client struct {
 
 	documents documents
 	servers   servers
+	replaced  replacedGroups
 
 	beatSockets sync.Map // of *beatSocket, by the uid of their node
 }
@@ -91,6 +98,7 @@ func New(o Options) (*Client, error) {
 	}
 	c := &Client{options: o}
 	c.servers.known = slices.Clone(o.Servers)
+	c.replaced.load(o.Replaced)
 	c.endpoint.Store(endpoint)
 	c.api = adapting{graphql.NewClient(endpoint.String(), doer{c}), &c.documents}
 	return c, nil
@@ -151,6 +159,7 @@ func (c *Client) header() http.Header {
 	if c.options.Key != "" {
 		h.Set("Authorization", c.authorization())
 	}
+	c.replaced.addTo(h)
 	return h
 }
 

@@ -94,6 +94,7 @@ func (c *Client) exchange(request *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.learnReplaced(response.Header)
 	if err := c.diverted(response); err != nil {
 		_ = response.Body.Close()
 		return nil, err

@@ -32,6 +32,7 @@ var errMoved = errors.New("it does not answer, and the client has moved to anoth
 type servers struct {
 	mu      sync.Mutex
 	known   []string
+	heard   atomic.Bool     // a server has said whether there are others
 	moved   bool            // the client has left the server of its URL
 	stay    context.Context // ends when the client moves
 	leave   context.CancelFunc
@@ -65,6 +66,7 @@ func (c *Client) learn(addresses []string) {
 	s := &c.servers
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.heard.Store(true)
 	if len(addresses) == 0 && s.moved { // the only server that is left after a recovery
 		addresses = []string{c.address().Host}
 	}
@@ -148,6 +150,7 @@ func (c *Client) readiness(api *url.URL) readiness {
 	if err != nil {
 		return readiness{api: api}
 	}
+	c.replaced.addTo(request.Header)
 	response, err := c.options.Transport.RoundTrip(request)
 	if err != nil {
 		return readiness{api: api}
@@ -200,6 +203,8 @@ func (c *Client) sendToAny(request *http.Request) (*http.Response, error) {
 		}
 		c.findServer(request.Context())
 		switch {
+		case err == nil && isOfFormerServer(response) && stay.Err() != nil && moves < len(known) && rewind(request):
+			_ = response.Body.Close()
 		case err == nil || stay.Err() == nil:
 			return response, err
 		case sent || moves == len(known) || !rewind(request):

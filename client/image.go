@@ -74,7 +74,12 @@ func (c *Client) RemoveImage(ctx context.Context, name string) (*RemovedImage, e
 
 // ImportImage uploads an archive, plain or compressed with gzip or zstd, and returns the new image. It ends with ctx,
 // or if the server accepts no data for a while; Options.Timeout does not apply. An error of body aborts the import.
+// If the leader of several servers is lost, the archive is sent again, as by Upload.
 func (c *Client) ImportImage(ctx context.Context, name, source string, body io.Reader) (*Image, error) {
+	return resend(ctx, c, body, func(body io.Reader) (*Image, error) { return c.putImage(ctx, name, source, body) })
+}
+
+func (c *Client) putImage(ctx context.Context, name, source string, body io.Reader) (*Image, error) {
 	at := c.beside("images", name)
 	at.RawQuery = url.Values{"source": {source}}.Encode()
 	noted := &noting{from: body, sum: sha256.New(), trailer: http.Header{contentDigest: nil}}

@@ -149,6 +149,7 @@ func (c *Client) dialAt(ctx context.Context, address url.URL, protocols ...strin
 	if err != nil {
 		return nil, c.refused(resp, err)
 	}
+	c.learnReplaced(resp.Header)
 	if !slices.Contains(protocols, conn.Subprotocol()) {
 		_ = conn.Close()
 		return nil, &model.Error{Code: model.Invalid, Message: fmt.Sprintf("%s does not speak %s: check the URL",

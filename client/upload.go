@@ -19,9 +19,12 @@ import (
 // Upload stores a tar file or an executable on the server. Deploy it within an hour, with the URL of the result as
 // DeployURL. An executable gets the name in its instance. size is the length of body in bytes, or negative if unknown.
 //
-// It ends with ctx; Options.Timeout does not apply. It is not retried, but safe to repeat. An error of body is returned
+// It ends with ctx; Options.Timeout does not apply. It is safe to repeat. An error of body is returned
 // unchanged. INVALID: the file has another format; LIMIT: it is too large; UNAVAILABLE: the server's disk is full, or
 // the transfer failed.
+//
+// If the leader of several servers is lost, the file is sent to the next one. For that, a body without ReadAt and Seek
+// is copied to a temporary file, unless Options.Tries is 1.
 func (c *Client) Upload(ctx context.Context, name string, body io.Reader, size int64) (*model.Upload, error) {
 	if err := model.CheckName("name", name); err != nil {
 		return nil, err
@@ -51,6 +54,12 @@ var errNoRoute = errors.New("the server lacks the route")
 
 // putFile sends a file to a route, and verifies the checksum in the answer.
 func (c *Client) putFile(ctx context.Context, body io.Reader, size int64, route ...string) (*model.Upload, error) {
+	return resend(ctx, c, body, func(body io.Reader) (*model.Upload, error) {
+		return c.putFileOnce(ctx, body, size, route)
+	})
+}
+
+func (c *Client) putFileOnce(ctx context.Context, body io.Reader, size int64, route []string) (*model.Upload, error) {
 	sent := &uploadBody{from: body, sum: sha256.New()}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPut, c.beside(route...).String(), sent)
 	if err != nil {

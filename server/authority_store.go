@@ -24,7 +24,7 @@ const (
 	authorityFile = "ca.pem" // copy of the private key and the certificates in the database
 	bundleFile    = "ca.crt" // certificates for clients, without the key
 	// endWarning is the remaining validity below which the server logs a warning.
-	endWarning = 90 * 24 * time.Hour
+	endWarning = 365 * 24 * time.Hour
 )
 
 // authorityStore stores the certificate authority in the database.

@@ -192,7 +192,7 @@ func (t *term) refuseTransfer(w http.ResponseWriter, err error) {
 		writeErrorStatus(w, http.StatusRequestEntityTooLarge, known)
 		return
 	}
-	writeError(w, known)
+	writeError(w, t.transferError(known))
 }
 
 // linger sends the refusal of an upload and keeps the connection open for uploadLinger. Closing a socket with unread

@@ -66,6 +66,9 @@ type Server struct {
 	admitting sync.Mutex // held while a server joins
 	buffers   copyBuffers
 
+	groups           groupRecord
+	warnedOfRecovery sync.Once
+
 	readingMarker sync.Mutex // held while a target of backups is tested for the leader
 
 	closing     func() error

@@ -44,7 +44,8 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"server/internal/zone", []string{"model", "internal/directory", "internal/nameserver"}, "it answers from what it is given"},
 	{"server", []string{"model", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
-	{"client", []string{"model", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
+	{"client/internal/replay", nil, "it knows streams, and nothing of the API"},
+	{"client", []string{"model", "client/internal/replay", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
 	{"agent/driver", []string{"model"}, "the seam: it knows no way to run an instance"},
 	{"agent/driver/drivertest", []string{"model", "agent/driver"}, "every driver passes it, so it knows none"},
 	{"agent/image", []string{"model", "archive", "agent/driver", "internal/distro"}, "a store of trees, which it unpacks"},
@@ -144,7 +145,7 @@ func commandLayers() (rows []layer) {
 }
 
 // anywhere lists the packages of a few lines that every other may import.
-var anywhere = []string{"internal/delay", "internal/lazy", "internal/loopback", "internal/cors", "agent/internal/workers"}
+var anywhere = []string{"internal/takeover", "internal/delay", "internal/lazy", "internal/loopback", "internal/cors", "agent/internal/workers"}
 
 // ban forbids what a package reaches, however many imports away.
 type ban struct {

@@ -33,10 +33,14 @@ func (r *Area) formerReplica(v View, release *model.Release, i *model.Instance) 
 	if i.Lease > 0 && time.Since(r.heartbeats.Leases.Opened) < heartbeats.LeaseWithMargin(i.Lease) {
 		return "the server was restored from a backup, so the leases of former replicas have to expire"
 	}
+	recovered := isRecoveredSinceRestore(v, release.AppID, i)
 	for n := range v.LiveNodes() {
+		if recovered && n.Status != model.Healthy {
+			continue
+		}
 		if i.Lease == 0 && r.heartbeats.Beats.OwesReport(n.UID) {
 			return fmt.Sprintf("the server was restored from a backup, and node %s, which has not reported since, may "+
-				"run a former replica", n.ID)
+				"run a former replica. If it is lost for good, run muster node forget %[1]s", n.ID)
 		}
 	}
 	return ""

@@ -25,6 +25,7 @@ var conditionTitles = map[model.ConditionName]string{
 	model.ServersAtRisk:          "the servers need attention",
 	model.CertificateFailing:     "a host lacks a certificate, or is about to",
 	model.NoIngress:              "no node answers for hosts",
+	model.AuthorityExpiring:      "the certificate authority expires within a year",
 	model.DiskLow:                "the disk of the server is almost full",
 	model.DiskFailed:             "the server cannot write its database",
 }
@@ -81,6 +82,10 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 		w.advise(model.Remedy{Title: "Examine " + name, Text: "find the cause: %s", Command: "muster why https://" + name})
 	case model.NoIngress:
 		w.advise(model.Remedy{Title: "List the nodes", Text: "see the reason of each: %s", Command: "muster host nodes"})
+	case model.AuthorityExpiring:
+		w.advise(model.Remedy{
+			Title: "Replace the authority", Text: "replace it, which interrupts nothing: %s", Command: "muster ca rotate",
+		})
 	case model.DiskLow, model.DiskFailed:
 		w.advise(model.Remedy{
 			Title: "Check the disk", Text: "free space on the disk of the server's data directory, or repair it: %s",

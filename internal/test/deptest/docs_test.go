@@ -228,13 +228,13 @@ func TestDocs_SourceFilesExist(t *testing.T) {
 
 // The reference of conditions has a row for the code of each condition and warning, and no others.
 func TestDocs_ConditionsAreComplete(t *testing.T) {
-	declared, err := os.ReadFile(filepath.Join(root, "model/cluster.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	warnings, err := os.ReadFile(filepath.Join(root, "model/warning.go"))
-	if err != nil {
-		t.Fatal(err)
+	var declared []byte
+	for _, name := range []string{"cluster", "warning", "host", "ingress"} {
+		text, err := os.ReadFile(filepath.Join(root, "model", name+".go"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		declared = append(declared, text...)
 	}
 	page, err := os.ReadFile(filepath.Join(root, "docs/reference/conditions.md"))
 	if err != nil {
@@ -247,7 +247,7 @@ func TestDocs_ConditionsAreComplete(t *testing.T) {
 		slices.Sort(found)
 		return found
 	}
-	want, have := codes(code, slices.Concat(declared, warnings)), codes(row, page)
+	want, have := codes(code, declared), codes(row, page)
 	if len(want) < 20 || !slices.Equal(want, have) {
 		t.Errorf("docs/reference/conditions.md has\n%q\npackage model has\n%q", have, want)
 	}

@@ -44,7 +44,7 @@ services:
       POSTGRES_PASSWORD: ${DB_PASSWORD}
     volumes: ["./data:/var/lib/postgresql/data"]
     networks: [back]
-    healthcheck: {test: pg_isready -h 127.0.0.1, interval: 3s, start_period: 3m}
+    healthcheck: {test: pg_isready -U postgres -h 127.0.0.1, interval: 3s, start_period: 3m}
 
 networks:
   front:

@@ -83,3 +83,20 @@ func TestMounts_OfComposeServices(t *testing.T) {
 		t.Errorf("the secret is in %s", found)
 	}
 }
+
+// TestSystemd_SecretsAfterABoot passes a secret to a unit, and again after the node has lost its memory.
+func TestSystemd_SecretsAfterABoot(t *testing.T) {
+	n := newNode(t)
+	n.muster(t, "image", "build-minimal", "--state-dir", "/var/tmp/agent")
+	n.serve(t)
+	n.Run(t, "sh", "-c", "echo swordfish >/run/key")
+	n.muster(t, "service", "deploy", "app", "--type", "NANO", "--secret-file", "/run/key", "--wait", "--", "sleep", "1d")
+	hasSecret := func() bool {
+		out, _ := n.Try(t.Context(), "/usr/local/bin/muster", "exec", "app", "--", "cat", "/run/secrets/key")
+		return out == "swordfish\n"
+	}
+	until(t, "the service has its secret", hasSecret)
+	n.Reboot(t, false)
+	n.serve(t)
+	until(t, "the service has its secret again", hasSecret)
+}

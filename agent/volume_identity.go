@@ -83,6 +83,17 @@ func (a *Agent) awaitVolumes(ctx context.Context, s step) bool {
 	}
 }
 
+// fetchConfirmedIDs triggers a fetch if an accepted report has the id of a new volume. Launches wait for that id, and
+// the server sends no nudge for it.
+func (a *Agent) fetchConfirmedIDs(reported []model.VolumeDirectory) {
+	for _, d := range reported {
+		if w := a.volumeAssignment(d.Name); d.ID != "" && w != nil && w.ID == "" {
+			a.fetchDue.raise()
+			return
+		}
+	}
+}
+
 // prepareVolumes checks the volumes of a step that starts a machine, and creates the new ones. It reports whether the
 // server has confirmed all of their ids.
 func (a *Agent) prepareVolumes(ctx context.Context, s step) (confirmed bool, err error) {

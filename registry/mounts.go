@@ -13,7 +13,7 @@ func (r *Registry) CreateVolume(ctx context.Context, in model.CreateVolumeInput)
 	return r.volumes.CreateVolume(ctx, in)
 }
 
-// FillManifest returns the manifest with which an app fills a volume, or nil.
+// FillManifest returns the manifest with which an app fills a volume. It may be empty.
 func (r *Registry) FillManifest(ctx context.Context, volume string) ([]byte, error) {
 	return r.catalog.FillManifest(ctx, volume)
 }

@@ -37,7 +37,7 @@ const (
 
 // manifest describes a source, and where its content is stored.
 type manifest struct {
-	// Series is a random id that a manifest shares with the one that it extends.
+	// Series is a random id that a manifest shares with its predecessor.
 	Series  string           `json:"series"`
 	Parts   []string         `json:"parts"`   // checksums
 	Entries map[string]entry `json:"entries"` // by path; the source itself is "."

@@ -22,7 +22,7 @@ type Server interface {
 	UploadMountedFile(ctx context.Context, body io.Reader, size int64) (checksum string, err error)
 }
 
-// Plan is what has to be sent for a volume. Its paths are relative to the source, which itself is ".".
+// Plan lists the changes to send for a volume. Its paths are relative to the source, which itself is ".".
 type Plan struct {
 	// Fill belongs into the runtime settings of every app that mounts the volume. It changes only with the source.
 	Fill    model.VolumeFill

@@ -100,3 +100,11 @@ func TestSystemd_SecretsAfterABoot(t *testing.T) {
 	n.serve(t)
 	until(t, "the service has its secret again", hasSecret)
 }
+
+func TestMounts_ANewVolumeWaitsForNoHeartbeat(t *testing.T) {
+	s := newAppSite(t, 1, "--heartbeat-interval", "10m", "--unhealthy-after", "30m", "--prune-after", "1h")
+	for _, name := range []string{"first", "second"} { // the heartbeat after the registration could serve the first
+		s.mustCLI("instance", "launch", "--type", "NANO", "--volume", name+":/data", "--wait", "--wait-timeout", "1m",
+			"--", "sh", "-c", "trap exit TERM; sleep 1d & wait")
+	}
+}

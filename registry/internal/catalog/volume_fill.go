@@ -32,7 +32,7 @@ func (r *Area) IdentifyStoredMounts(ctx context.Context, app *model.App, setting
 	return nil
 }
 
-// FillManifest returns the manifest of the newest fill of a volume among the targets of apps. It returns nil if there
+// FillManifest returns the manifest of the newest fill of a volume among the targets of apps. It is empty if there
 // is none or a part is lost, so that the caller sends everything.
 func (r *Area) FillManifest(ctx context.Context, volume string) ([]byte, error) {
 	if err := cmp.Or(core.RequireWholeCluster(ctx), model.CheckName("volume", volume)); err != nil {
@@ -40,10 +40,10 @@ func (r *Area) FillManifest(ctx context.Context, volume string) ([]byte, error) 
 	}
 	f := newestFill(r.View(), volume)
 	if f == nil || r.MountedFiles == nil {
-		return nil, nil
+		return []byte{}, nil
 	}
 	if err := r.RetainMountedFiles(f.Parts()); model.CodeOf(err) == model.NotFound {
-		return nil, nil
+		return []byte{}, nil
 	} else if err != nil {
 		return nil, err
 	}

@@ -42,5 +42,6 @@ func (a *Agent) reportOnce(ctx context.Context) error {
 		return err
 	}
 	a.named(remove)
+	a.fetchConfirmedIDs(report.VolumeDirectories)
 	return nil
 }

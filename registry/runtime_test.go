@@ -57,6 +57,8 @@ func fillValue(v reflect.Value) {
 		v.SetString("example")
 	case reflect.Bool:
 		v.SetBool(true)
+	case reflect.Uint8:
+		v.SetUint(64)
 	case reflect.Int64:
 		v.SetInt(int64(7 * time.Second))
 	default:

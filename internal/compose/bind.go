@@ -95,7 +95,9 @@ func (p *Project) addFormerParents() {
 	for _, former := range p.options.Binds {
 		local, _ := p.Files.LocalPath(former.Source) // without a disk there are no binds
 		parent := &Bind{Bind: former, Local: local}
-		isChild := func(b *Bind) bool { return parent.contains(b) && p.rememberedBind(b.Source).Volume == former.Volume }
+		isChild := func(b *Bind) bool {
+			return parent.contains(b) && p.rememberedBind(b.Source).Volume == former.Volume
+		}
 		isSame := func(b *Bind) bool { return b.Local == local }
 		if former.Kind == model.BindVolume && slices.ContainsFunc(p.Binds, isChild) &&
 			!slices.ContainsFunc(p.Binds, isSame) {

@@ -69,9 +69,27 @@ func (s *Service) translateHost(entry any) {
 	s.AddHost(h)
 }
 
-// AddHost gives the service a host. What h leaves open comes from the same host in the file, also a withheld one.
+// AddHost gives the service a host that the user has named. The withheld paths below it that have a login or a list of
+// addresses are published with it, because it would serve them without.
 func (s *Service) AddHost(h model.HostInput) {
-	isSame := func(other model.HostInput) bool { return strings.EqualFold(other.Host, h.Host) }
+	if name, prefix, err := routing.ParseHost(h.Host); err == nil {
+		h.Host = name + prefix
+	}
+	s.mergeHost(h)
+	for _, other := range s.project.Services {
+		for _, below := range other.withheld {
+			if isProtected(below) && strings.HasPrefix(below.Host, h.Host+"/") {
+				other.mergeHost(model.HostInput{Host: below.Host, Pinned: h.Pinned})
+			}
+		}
+	}
+}
+
+func isProtected(h model.HostInput) bool { return len(h.Logins)+len(h.AllowFrom) > 0 }
+
+// mergeHost adds a host. What h leaves open comes from the same host in the file, also a withheld one.
+func (s *Service) mergeHost(h model.HostInput) {
+	isSame := func(other model.HostInput) bool { return other.Host == h.Host }
 	for _, other := range slices.Concat(s.App.Hosts, s.withheld) {
 		if !isSame(other) {
 			continue

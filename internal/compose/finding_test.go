@@ -48,6 +48,8 @@ func TestFindings(t *testing.T) {
 		{web("extends: web"), "Circular"},
 		{web("image: again"), `:4: refused: the key "image" is in line 3`},
 		{"services:\n\tweb: {}", ":2: refused: this line is indented with a tab"},
+		{"```yaml\n" + web(""), ":1: refused: this line is Markdown"},
+		{web("user:\u00a0a\ntty: true"), ":4: refused: this line has a no-break space"},
 		{"", "compose.yaml: refused", "empty"},
 		{strings.Repeat("#\n", 600_000), "larger than 1024 KiB"},
 		{"include: [a]\n-- a --\nx-a: " + strings.Repeat("[", 50) + strings.Repeat("]", 50), "a:1: refused: the file is nested"},

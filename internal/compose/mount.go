@@ -3,6 +3,7 @@ package compose
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -134,7 +135,7 @@ func (s *Service) addVolume(m mount) {
 	case bool(given.External):
 		v.Shared = true
 		p.external = append(p.external, v.Name)
-	case len(given.DriverOpts) == 0:
+	case cmp.Or(slices.Collect(maps.Values(given.DriverOpts))...) == "": // options may come from unset variables
 	case given.DriverOpts["type"] == "tmpfs":
 		v.Tmpfs = cmp.Or(given.DriverOpts["o"], "rw")
 	case given.DriverOpts["device"] != "" && (slices.Contains(options, "bind") || slices.Contains(options, "rbind")):

@@ -121,6 +121,7 @@ func TestTranslate_Settings(t *testing.T) {
 		{web("volumes: ['aa:/a']") + "volumes: {aa: {external: true}}", "externalVolumes:[aa]"},
 		{web("volumes: ['aa:/a']") + "volumes: {aa: {driver_opts: {type: tmpfs, o: size=1m}}}", "tmpfs:size=1m"},
 		{web("volumes: ['aa:/a']") + "volumes: {aa: {driver_opts: {o: bind, device: /b}}}", "{hostPath:/b,path:/a}"},
+		{web("volumes: ['aa:/a']") + "volumes: {aa: {driver_opts: {o: $UNSET}}}", "[{name:shop.aa,path:/a}]"},
 		{web("volumes: ['/etc/localtime:/etc/localtime', '/srv:/s']"), "localtime,readOnly:true}", "createHostPath:true"},
 		{web("secrets: [s]") + "secrets: {s: {environment: OUTER}}", "secrets:[{path:/run/secrets/s,value:b3V0ZXI=}]"},
 		{web("configs: [c]") + "configs: {c: {content: $OUTER}}", "secrets:[{path:/c,value:b3V0ZXI=}]"},
@@ -290,4 +291,17 @@ func TestTranslate_TraefikLabels(t *testing.T) {
 		}
 		contains(t, findings(p), c[2])
 	}
+}
+
+func TestAddHost_KeepsTheLoginOfAWithheldPath(t *testing.T) {
+	s := accept(t, write(t, web("labels:\n"+
+		"- traefik.http.routers.a.rule=Host(`a.example`)\n"+
+		"- traefik.http.routers.b.rule=Host(`a.example`) && PathPrefix(`/admin`)\n"+
+		"- traefik.http.routers.b.middlewares=m\n"+
+		"- traefik.http.middlewares.m.basicauth.users=u:$$2y"))).Services[0]
+	if len(s.App.Hosts) > 0 {
+		t.Errorf("/admin.php has lost its login: %s", compact(s.App.Hosts))
+	}
+	s.AddHost(model.HostInput{Host: "A.example", Pinned: new(true)})
+	contains(t, compact(s.App.Hosts), "[{host:a.example,pinned:true},{host:a.example/admin,logins:[u:$2y],pinned:true}]")
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -57,6 +58,8 @@ type route struct {
 	at      keyPath
 	host    model.HostInput // empty if the rule is not supported
 	doubt   string          // what may protect it under Traefik, and is not translated
+	// isWider reports that Traefik may give it more requests than the ingress does, such as /admin.php for /admin.
+	isWider bool
 }
 
 // translateRouters turns Traefik's labels into hosts. A doubt withholds all routes of its name: without the route for
@@ -72,6 +75,10 @@ func (p *Project) translateRouters() {
 	}
 	doubts := map[string]string{}
 	for _, r := range routes {
+		isSibling := func(other route) bool { return other.name == r.name && other.path != r.path }
+		if r.isWider && isProtected(r.host) && slices.ContainsFunc(routes, isSibling) {
+			r.doubt = cmp.Or(r.doubt, "a priority, or a PathPrefix without a final slash,")
+		}
 		doubts[r.name] = cmp.Or(doubts[r.name], r.doubt)
 	}
 	for _, r := range routes {
@@ -82,7 +89,7 @@ func (p *Project) translateRouters() {
 			s.note(r.at, "this label publishes nothing, because %s may protect the host and is not supported; "+
 				"to publish it without that, confirm with --host %s=%s", doubt, s.Name, r.host.Host)
 		default:
-			s.AddHost(r.host)
+			s.mergeHost(r.host)
 		}
 	}
 }
@@ -112,8 +119,11 @@ func (s *Service) readRouter(at keyPath, router, middlewares traefikLabels) (rou
 	target, known := s.routerTarget(router)
 	for _, m := range parseRule(router["rule"]) {
 		r := route{match: m, service: s, at: at, host: target}
-		r.host.Host = m.name + m.path
-		known = known && checkHost(r.host) == nil
+		name, prefix, err := routing.ParseHost(m.name + m.path)
+		r.host.Host = name + prefix
+		r.isWider = router["priority"] != "" || m.path != "" && strings.Contains(
+			strings.ReplaceAll(router["rule"], `"`, "`"), m.path+"`")
+		known = known && err == nil && checkHost(r.host) == nil
 		r.applyProtections(router, middlewares)
 		routes = append(routes, r)
 	}
@@ -160,7 +170,7 @@ func withoutProvider(name string) string {
 }
 
 func (r *route) applyProtections(router, middlewares traefikLabels) {
-	if slices.ContainsFunc(router.list("entrypoints"), func(name string) bool { return !publicEntrypoint.MatchString(name) }) {
+	if len(slices.DeleteFunc(router.list("entrypoints"), publicEntrypoint.MatchString)) > 0 {
 		r.doubt = "an unusual entry point"
 	}
 	if router["tls.options"] != "" {

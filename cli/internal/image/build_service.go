@@ -25,7 +25,7 @@ func BuildService(ctx context.Context, cli *kit.CLI, from compose.Build, builder
 	if err := b.chooseBuilder(); err != nil {
 		return err
 	}
-	if from.Platform != "" && from.Platform != "linux/"+runtime.GOARCH { // with the flag, buildah pulls every base image
+	if from.Platform != "" && from.Platform != "linux/"+runtime.GOARCH { // the builder's default
 		b.extra = append([]string{"--platform=" + from.Platform}, b.extra...)
 	}
 	if from.Inline != "" {
@@ -43,4 +43,3 @@ func BuildService(ctx context.Context, cli *kit.CLI, from compose.Build, builder
 	withoutResult.Std.Out = io.Discard
 	return buildImage(ctx, &withoutResult, b)
 }
-

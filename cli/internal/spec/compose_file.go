@@ -12,5 +12,6 @@ var composeKey = regexp.MustCompile(`(?m)^(\{\s*)?["']?(services|include)["']?\s
 
 // refuseComposeFile returns the error for a Compose file in the place of another input.
 func refuseComposeFile(name string) error {
-	return exit.UsageError("this is a Compose file; deploy it with muster up -f %s", output.QuoteCommand([]string{name}))
+	return exit.UsageError("this is a Compose file; deploy it with muster up -f %s",
+		output.QuoteCommand([]string{name}))
 }

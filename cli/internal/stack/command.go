@@ -56,14 +56,15 @@ func UpCommand(cli *kit.CLI) *cobra.Command {
 	f.BoolVar(&flags.check, "check", false, "only list the keys that are noted or refused")
 	f.BoolVar(&flags.plan, "plan", false, "only show what would change; nothing is built, pulled or copied")
 	f.BoolVar(&flags.prune, "prune", false, "remove the services that are no longer in the file; volumes stay")
-	f.BoolVarP(&flags.yes, "yes", "y", false, "take over or close a project, and copy large directories, without asking")
+	f.BoolVarP(&flags.yes, "yes", "y", false,
+		"take over or close a project, and copy large directories, without asking")
 	f.BoolVar(&flags.open, "open", false, "at the first deployment, let other projects connect to this one")
 	f.BoolVar(&flags.pull, "pull", false, "pull the images again, as with pull_policy: always")
 	f.BoolVar(&flags.noBuild, "no-build", false, "use the images that were built before")
 	f.StringVar(&flags.builder, "builder", "",
 		"`PROGRAM` to build with: docker, podman or buildah; if unset, the first found")
 	f.StringArrayVar(&flags.hosts, "host", nil,
-		"serve `SERVICE=NAME[/PATH]` by HTTPS, with the options of muster deploy --host; is remembered; may be repeated")
+		"serve `SERVICE=NAME[/PATH]` by HTTPS from now on, as muster deploy --host does; may be repeated")
 	f.StringArrayVar(&flags.removeHosts, "remove-host", nil, "forget the host `SERVICE=NAME[/PATH]`; may be repeated")
 	f.BoolVar(&flags.wait.Wanted, "wait", false, "show each step until all services run, or one has failed")
 	f.DurationVar(&flags.wait.Timeout, "wait-timeout", waitTimeout, "maximum time for --wait")

@@ -106,10 +106,10 @@ func (d *down) finish(ctx context.Context, api *client.Client, r *Result) error 
 }
 
 func printRemoval(w io.Writer, r *Result) {
-	var rows [][3]string
+	var rows []row
 	for _, a := range r.Plan.Apps {
 		if a.Action == model.ActionRemove {
-			rows = append(rows, [3]string{"-", a.Name, a.Reason})
+			rows = append(rows, row{"-", a.Name, a.Reason})
 		}
 	}
 	printLine(w, "%s: %s to remove", r.Project, output.FormatCount(len(rows), "service"))

@@ -17,7 +17,7 @@ import (
 // printPlan prints a summary, the services in their order, and their data.
 func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
 	printLine(w, "%s", summarize(u.result.Project, plan))
-	var rows [][3]string
+	var rows []row
 	for _, a := range plan.Apps {
 		s := u.project.Service(a.Name)
 		unbuilt := u.flags.plan && s != nil && isBuilt(s)
@@ -25,12 +25,12 @@ func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
 			continue
 		}
 		mark, text := describeApp(a, s)
-		rows = append(rows, [3]string{mark, a.Name, text})
+		rows = append(rows, row{mark, a.Name, text})
 		for _, detail := range describeChanges(a) {
-			rows = append(rows, [3]string{" ", "", "  " + detail})
+			rows = append(rows, row{" ", "", "  " + detail})
 		}
 		if unbuilt {
-			rows = append(rows, [3]string{" ", "", "  its image would be built first"})
+			rows = append(rows, row{" ", "", "  its image would be built first"})
 		}
 	}
 	printSection(w, "services", rows)
@@ -41,7 +41,7 @@ func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
 	if u.flags.plan || u.flags.yes {
 		rows = nil
 		for _, question := range u.questions(plan) {
-			rows = append(rows, [3]string{"!", question})
+			rows = append(rows, row{"!", question, ""})
 		}
 		printSection(w, "with your consent", rows)
 	}
@@ -51,17 +51,19 @@ func printLine(w io.Writer, format string, args ...any) {
 	_, _ = fmt.Fprintln(w, strings.TrimRight(output.OneLine(fmt.Sprintf(format, args...)), " "))
 }
 
-// printSection prints rows of a mark, a name and a text.
-func printSection(w io.Writer, title string, rows [][3]string) {
+// row is a line of a plan.
+type row struct{ mark, name, text string }
+
+func printSection(w io.Writer, title string, rows []row) {
 	if len(rows) > 0 {
 		_, _ = fmt.Fprintf(w, "\n%s\n", title)
 	}
 	width := 0
-	for _, row := range rows {
-		width = max(width, len(row[1]))
+	for _, r := range rows {
+		width = max(width, len(r.name))
 	}
-	for _, row := range rows {
-		printLine(w, "  %s %-*s  %s", row[0], width, row[1], row[2])
+	for _, r := range rows {
+		printLine(w, "  %s %-*s  %s", r.mark, width, r.name, r.text)
 	}
 }
 
@@ -99,7 +101,8 @@ func describeApp(a model.PlannedApp, s *compose.Service) (mark, text string) {
 	if a.Plan.Release != 0 {
 		parts[0] = fmt.Sprintf("release %d%s", a.Plan.Release, describeNodes(a.Plan))
 	}
-	if slices.ContainsFunc(a.Plan.Placements, func(p model.Placement) bool { return p.Action == model.RestartReplica }) {
+	stopsFirst := func(p model.Placement) bool { return p.Action == model.RestartReplica }
+	if slices.ContainsFunc(a.Plan.Placements, stopsFirst) {
 		parts = append(parts, "stops first")
 	}
 	return "~", strings.TrimSuffix(strings.Join(parts, ", ")+": "+a.Reason, ": ")
@@ -176,15 +179,16 @@ func describeChanges(a model.PlannedApp) (lines []string) {
 }
 
 // volumeRows describes each volume with its mounts, except those that bindRows describes.
-func (u *up) volumeRows(plan *model.ProjectPlan) (rows [][3]string) {
+func (u *up) volumeRows(plan *model.ProjectPlan) (rows []row) {
 	mounts, isNew := map[string][]string{}, map[string]bool{}
 	for _, a := range plan.Apps {
 		for _, v := range cmp.Or(a.Plan, &model.AppPlan{}).Volumes {
 			at := a.Name + ":" + v.Path
+			isBind := func(b model.Bind) bool { return b.Volume == v.Volume }
 			switch {
 			case v.Use == model.UseLeftBehind:
-				rows = append(rows, [3]string{"?", v.Volume, "keeps its data, but is no longer at " + at})
-			case v.Volume != "" && !slices.ContainsFunc(u.result.Binds, func(b model.Bind) bool { return b.Volume == v.Volume }):
+				rows = append(rows, row{"?", v.Volume, "keeps its data, but is no longer at " + at})
+			case v.Volume != "" && !slices.ContainsFunc(u.result.Binds, isBind):
 				mounts[v.Volume] = append(mounts[v.Volume], at)
 				isNew[v.Volume] = isNew[v.Volume] || v.Use == model.UseNew
 			}
@@ -194,29 +198,29 @@ func (u *up) volumeRows(plan *model.ProjectPlan) (rows [][3]string) {
 		at := output.JoinWords(mounts[name], "and")
 		switch {
 		case strings.HasPrefix(name, "/"):
-			rows = append(rows, [3]string{"=", name, "a path of the node, at " + at})
+			rows = append(rows, row{"=", name, "a path of the node, at " + at})
 		case isNew[name]:
-			rows = append(rows, [3]string{"+", name, "new, at " + at})
+			rows = append(rows, row{"+", name, "new, at " + at})
 		default:
-			rows = append(rows, [3]string{"=", name, "at " + at})
+			rows = append(rows, row{"=", name, "at " + at})
 		}
 	}
 	return rows
 }
 
-func leftVolumeRows(plan *model.ProjectPlan) (rows [][3]string) {
+func leftVolumeRows(plan *model.ProjectPlan) (rows []row) {
 	for _, v := range plan.Volumes {
 		if v.Deleted {
-			rows = append(rows, [3]string{"-", v.Name, "is deleted with its data"})
+			rows = append(rows, row{"-", v.Name, "is deleted with its data"})
 		} else {
-			rows = append(rows, [3]string{"=", v.Name, strings.TrimSuffix("is kept: "+v.Reason, ": ")})
+			rows = append(rows, row{"=", v.Name, strings.TrimSuffix("is kept: "+v.Reason, ": ")})
 		}
 	}
 	return rows
 }
 
 // bindRows says what each local path becomes. Without changes, it only says where the live copies are.
-func (u *up) bindRows(changed bool) (rows [][3]string) {
+func (u *up) bindRows(changed bool) (rows []row) {
 	for _, b := range u.project.Binds {
 		fill, mark := u.fills[b], "="
 		if !b.Remembered {
@@ -225,20 +229,20 @@ func (u *up) bindRows(changed bool) (rows [][3]string) {
 			mark = "~"
 		}
 		if b.Kind != model.BindFiles {
-			rows = append(rows, [3]string{mark, b.Source, "is no longer the live copy: that is in the volume " + b.Volume})
+			rows = append(rows, row{mark, b.Source, "is no longer the live copy: that is in the volume " + b.Volume})
 		} else if changed {
-			rows = append(rows, [3]string{strings.Replace(mark, "=", " ", 1), b.Source, "read-only, a part of each release"})
+			rows = append(rows, row{strings.Replace(mark, "=", " ", 1), b.Source, "read-only, a part of each release"})
 		}
 		if fill == nil {
 			continue
 		}
 		detail := func(text string, paths []string) {
 			if len(paths) > 0 {
-				rows = append(rows, [3]string{" ", "", "  " + text + output.FormatPaths(paths)})
+				rows = append(rows, row{" ", "", "  " + text + output.FormatPaths(paths)})
 			}
 		}
 		if fill.Bytes > 0 && (fill.First || b.Kind == model.BindWritableFile) {
-			rows = append(rows, [3]string{" ", "", "  " + output.FormatSize(fill.Bytes) + " to copy"})
+			rows = append(rows, row{" ", "", "  " + output.FormatSize(fill.Bytes) + " to copy"})
 		} else if !fill.First {
 			detail("to copy: ", fill.Changed)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -128,8 +129,10 @@ func (u *up) readBinds(ctx context.Context, project string) (_ []model.Bind, err
 	return applied.Binds, nil
 }
 
+var unknownToServer = regexp.MustCompile(`Cannot query field|Unknown type`)
+
 func explainOlderServer(err error) error {
-	if err != nil && (strings.Contains(err.Error(), "Cannot query field") || strings.Contains(err.Error(), "Unknown type")) {
+	if err != nil && unknownToServer.MatchString(err.Error()) {
 		return exit.UsageError("this server is too old for Compose projects: upgrade it")
 	}
 	return err
@@ -152,7 +155,8 @@ func (u *up) reportCheck() error {
 		}
 		if u.printFindings(w); refusals == 0 {
 			_, _ = fmt.Fprintf(w, "%s: %s, %s, nothing refused\n", u.result.Project,
-				output.FormatCount(len(u.project.Services), "service"), output.FormatCount(len(u.result.Findings), "note"))
+				output.FormatCount(len(u.project.Services), "service"),
+				output.FormatCount(len(u.result.Findings), "note"))
 		}
 	})
 	if err != nil || refusals == 0 {
@@ -185,7 +189,7 @@ func (u *up) questions(plan *model.ProjectPlan) (all []string) {
 	}
 	for _, b := range u.project.Binds {
 		if fill := u.fills[b]; fill != nil && fill.Bytes > largeCopyBytes {
-			all = append(all, fmt.Sprintf("%s of %s are copied to the cluster", output.FormatSize(fill.Bytes), b.Source))
+			all = append(all, output.FormatSize(fill.Bytes)+" of "+b.Source+" would be copied to the cluster")
 		}
 	}
 	return all
@@ -193,7 +197,9 @@ func (u *up) questions(plan *model.ProjectPlan) (all []string) {
 
 // askConsent asks each question once in a run.
 func (u *up) askConsent(ctx context.Context, plan *model.ProjectPlan) error {
-	open := slices.DeleteFunc(u.questions(plan), func(q string) bool { return u.flags.yes || slices.Contains(u.asked, q) })
+	open := slices.DeleteFunc(u.questions(plan), func(q string) bool {
+		return u.flags.yes || slices.Contains(u.asked, q)
+	})
 	u.asked = append(u.asked, open...)
 	return confirm(ctx, u.CLI, open)
 }

@@ -77,7 +77,7 @@ func TestUp_NeedsConsent(t *testing.T) {
 
 	c.enter("large", "services: {web: {image: stand-in, volumes: ['./data:/data']}}\n-- data/file --")
 	check(t, os.Truncate("data/file", 101_000_000))
-	c.muster(4, "up", "./data is no longer the live copy", "of ./data are copied")
+	c.muster(4, "up", "./data is no longer the live copy", "of ./data would be copied")
 }
 
 func TestUp_RefusesBeforeAnyChange(t *testing.T) {

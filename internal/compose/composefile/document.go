@@ -25,7 +25,7 @@ const (
 	maxDocuments     = 256
 )
 
-// scope is what a file inherits from the one that names it.
+// scope has the settings that a file inherits from its parent.
 type scope struct {
 	dir       string // of relative paths
 	lookup    func(string) (string, bool)
@@ -85,6 +85,11 @@ func explainSyntax(text []byte, err error) (line int, message string) {
 	lines := strings.Split(string(text), "\n")
 	find := func(is func(string) bool) int { return slices.IndexFunc(lines, is) + 1 }
 	tab := find(func(s string) bool { return strings.HasPrefix(strings.TrimLeft(s, " "), "\t") })
+	fence := find(func(s string) bool { return strings.HasPrefix(s, "```") })
+	space := find(func(s string) bool {
+		return strings.HasPrefix(strings.TrimLeft(s, " "), "\u00a0") ||
+			strings.Contains(s, ":\u00a0")
+	})
 	switch anchor := anchorName.FindStringSubmatch(message); {
 	case !utf8.Valid(text):
 		return find(func(s string) bool { return !utf8.ValidString(s) }), "this is not UTF-8; save the file as UTF-8"
@@ -93,6 +98,10 @@ func explainSyntax(text []byte, err error) (line int, message string) {
 			"this alias has no anchor before it; put a value that begins with * in quotes"
 	case strings.Contains(message, "max depth"):
 		return line, tooDeep()
+	case fence > 0:
+		return fence, "this line is Markdown, not YAML; remove it"
+	case space > 0:
+		return space, "this line has a no-break space (U+00A0), as text from web pages does; replace it by a space"
 	case tab > 0 && (tab == line || strings.Contains(message, "tab character")):
 		return tab, "this line is indented with a tab; use spaces"
 	}
@@ -143,7 +152,7 @@ func hasValidTag(n *yaml.Node) bool {
 	return n.Tag == "!reset" || n.Tag == "!override" || strings.HasPrefix(n.Tag, "!!") && n.Decode(new(any)) == nil
 }
 
-// addDocument adds a document after those that it includes. compose-go reads these files again, without limits.
+// addDocument adds a document after its included files. compose-go reads these files again, without limits.
 func (f *Files) addDocument(d *document) {
 	if list, ok := d.top().child("include"); ok && !d.isBase {
 		for _, entry := range list.elements() {

@@ -58,7 +58,8 @@ func (f *Files) parseEnv(file File, into types.Mapping, lookup func(string) (str
 	}
 	isMissing := func(match []string) bool { return missing[match[1]+match[2]] }
 	for i, line := range lines {
-		if !strings.HasPrefix(line, "#") && slices.ContainsFunc(plainReference.FindAllStringSubmatch(line, -1), isMissing) {
+		if !strings.HasPrefix(line, "#") &&
+			slices.ContainsFunc(plainReference.FindAllStringSubmatch(line, -1), isMissing) {
 			f.findings = append(f.findings, Finding{
 				File:    f.shorten(file.Name),
 				Line:    i + 1,

@@ -36,7 +36,7 @@ func (p place) text() string {
 	return text
 }
 
-// entries returns the keys of a mapping, and then those that it merges.
+// entries returns the keys of a mapping, and then its merged keys.
 func (p place) entries() iter.Seq2[string, place] {
 	return func(yield func(string, place) bool) { p.yieldEntries(p.node, map[string]bool{}, yield) }
 }

@@ -121,7 +121,7 @@ func (p place) dependsOn(variable, value string) bool {
 func explainSubstitution(written string, err error) string {
 	if missing, ok := errors.AsType[*template.MissingRequiredError](err); ok {
 		reason := ""
-		if missing.Reason != "" && strings.Contains(written, "?"+missing.Reason+"}") { // else it has values of variables
+		if missing.Reason != "" && strings.Contains(written, "?"+missing.Reason+"}") { // without variables
 			reason = " (" + strings.TrimSpace(missing.Reason) + ")"
 		}
 		return "the variable " + missing.Variable + " is required" + reason + "; set it in the environment or in .env"

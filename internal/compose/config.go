@@ -78,7 +78,7 @@ func (s *Service) translateConfigs() {
 		var err error
 		switch {
 		case config.Environment != "" || len(p.Files.Variables(at.To("content"))) > 0:
-			s.addSecret(m, at, types.FileObjectConfig(config)) // whoever guesses its checksum can read an upload
+			s.addSecret(m, at, types.FileObjectConfig(config)) // a guessed checksum would unlock an upload
 			continue
 		case config.File != "":
 			m.SHA256, err = p.addLocalUpload(config.File)

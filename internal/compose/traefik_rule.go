@@ -13,7 +13,7 @@ import (
 // maxMatches limits the combinations of names and paths in one rule.
 const maxMatches = 256
 
-// ruleArgument matches the arguments in any rule, also in one that parseRule does not support.
+// ruleArgument matches the arguments in any rule, supported or not.
 var ruleArgument = regexp.MustCompile("[`\"]([^`\"]+)[`\"]")
 
 // match is a name with a prefix of paths. Either may be empty.

@@ -178,7 +178,7 @@ func describeChanges(a model.PlannedApp) (lines []string) {
 	return lines
 }
 
-// volumeRows describes each volume with its mounts, except those that bindRows describes.
+// volumeRows describes each volume with its mounts, except for the volumes of binds.
 func (u *up) volumeRows(plan *model.ProjectPlan) (rows []row) {
 	mounts, isNew := map[string][]string{}, map[string]bool{}
 	for _, a := range plan.Apps {

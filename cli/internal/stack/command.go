@@ -1,7 +1,6 @@
 package stack
 
 import (
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -84,29 +83,5 @@ func noServices(advice string) cobra.PositionalArgs {
 			return exit.UsageError("%s is for a whole project, and takes no arguments; %s", c.CommandPath(), advice)
 		}
 		return nil
-	}
-}
-
-// DefaultToProject makes `muster ps` list the project of the working directory, if muster up has deployed it.
-func DefaultToProject(cli *kit.CLI, ps *cobra.Command) {
-	all := ps.Flags().BoolP("all", "a", false, "list the apps of all projects, also in the directory of one")
-	ps.Long = strings.Replace(ps.Long, "\n", " In the directory of a Compose project, list only its apps.\n", 1)
-	list := ps.RunE
-	ps.RunE = func(c *cobra.Command, args []string) error {
-		if *all || c.Flags().Changed("project") {
-			return list(c, args)
-		}
-		name, _, err := new(projectdir.Flags).Identify(cli)
-		if err != nil {
-			return list(c, args)
-		}
-		api, err := cli.Connect()
-		if err != nil {
-			return err
-		}
-		if applied, _ := projectdir.Applied(c.Context(), api, name); applied != nil { // the list reports errors
-			_ = c.Flags().Set("project", name) // accepts any text
-		}
-		return list(c, args)
 	}
 }

@@ -33,12 +33,13 @@ type down struct {
 func DownCommand(cli *kit.CLI) *cobra.Command {
 	d := &down{CLI: cli}
 	c := &cobra.Command{
-		Use:     "down",
-		Short:   "Remove the apps of a Compose project; volumes stay",
-		Long:    downLong,
-		Example: "  muster down\n  muster down -p shop --volumes --plan",
-		Args:    noServices("name the project with -p, or remove one app with muster rm"),
-		RunE:    func(c *cobra.Command, _ []string) error { return d.run(c.Context()) },
+		Use:         "down",
+		Short:       "Remove the apps of a Compose project; volumes stay",
+		Long:        downLong,
+		Example:     "  muster down\n  muster down -p shop --volumes --plan",
+		Args:        noServices("name the project with -p, or remove one app with muster rm"),
+		Annotations: kit.Ignores("no-color"),
+		RunE:        func(c *cobra.Command, _ []string) error { return d.run(c.Context()) },
 	}
 	f := c.Flags()
 	d.project.Declare(f)

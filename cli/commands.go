@@ -34,9 +34,8 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 		}
 		root.AddCommand(commands...)
 	}
-	ps := cli.Shortcut("ps", app.Command(cli), "list")
+	ps := app.PsCommand(cli)
 	ps.Aliases = []string{"ls"}
-	stack.DefaultToProject(cli, ps)
 	machine := node.MachineCommand(cli)
 	machine.AddCommand(cli.Shortcut("list", node.Command(cli), "list"))
 

@@ -67,7 +67,7 @@ func processComparisons() map[string]comparison {
 		},
 		"pids-limit": {
 			changes: "limit pids", runtime: model.Runtime{PidsLimit: new(20)},
-			docker: func(b *bundle) { b.Linux.Resources.Pids = &specs.LinuxPids{Limit: 20} },
+			docker: func(b *bundle) { b.Linux.Resources.Pids = &specs.LinuxPids{Limit: new(int64(20))} },
 		},
 		"ulimit": {
 			changes: "ulimit nofile", runtime: model.Runtime{Ulimits: []string{"nofile=100:200", "stack=1048576"}},

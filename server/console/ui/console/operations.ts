@@ -264,6 +264,8 @@ export type RestartPolicyInput = {
 export type RuntimeInput = {
   stopGrace?: InputMaybe<Scalars['Duration']['input']>;
   mountFiles?: InputMaybe<Array<FileMountInput>>;
+  secrets?: InputMaybe<Array<SecretMountInput>>;
+  volumeFills?: InputMaybe<Array<VolumeFillInput>>;
   init?: InputMaybe<Scalars['Boolean']['input']>;
   readOnly?: InputMaybe<Scalars['Boolean']['input']>;
   tmpfs?: InputMaybe<Array<Scalars['String']['input']>>;
@@ -283,6 +285,7 @@ export type RuntimeInput = {
   dnsOptions?: InputMaybe<Array<Scalars['String']['input']>>;
   aliases?: InputMaybe<Array<Scalars['String']['input']>>;
   networks?: InputMaybe<Array<Scalars['String']['input']>>;
+  internal?: InputMaybe<Scalars['Boolean']['input']>;
   ports?: InputMaybe<Array<PortMappingInput>>;
 };
 
@@ -397,8 +400,14 @@ export type ChangeKind =
   | 'RELEASE'
   | 'VOLUME'
   | 'VOLUME_JOB'
+  | 'PROJECT_MOVE'
   | 'PROJECT'
-  | 'ADDRESS';
+  | 'PROJECT_VERSION'
+  | 'SECRET_VALUE'
+  | 'ADDRESS'
+  | 'HOST'
+  | 'CERTIFICATE'
+  | 'ISSUER';
 
 export type EventType = 'PRESENT' | 'SYNCED' | 'CHANGE' | 'PROGRESS';
 
@@ -410,11 +419,12 @@ export type HealthFilter = {
 };
 
 export type AppStatus =
-  'DEPLOYING' | 'RUNNING' | 'DEGRADED' | 'PAUSED' | 'FAILED' | 'STOPPING' | 'STOPPED' | 'REMOVING';
+  'DEPLOYING' | 'RUNNING' | 'DEGRADED' | 'PAUSED' | 'FAILED' | 'STOPPING' | 'STOPPED' | 'REMOVING' | 'COMPLETED';
 
 export type LogStream = 'STDOUT' | 'STDERR';
 
 export type LogFilterInput = {
+  access?: InputMaybe<Scalars['Boolean']['input']>;
   since?: InputMaybe<Scalars['Time']['input']>;
   until?: InputMaybe<Scalars['Time']['input']>;
   release?: InputMaybe<Scalars['Int']['input']>;
@@ -479,6 +489,8 @@ export type DeployAppInput = {
   verifyEvery?: InputMaybe<Scalars['Duration']['input']>;
   env?: InputMaybe<Scalars['Map']['input']>;
   removeEnv?: InputMaybe<Array<Scalars['String']['input']>>;
+  hosts?: InputMaybe<Array<HostInput>>;
+  removeHosts?: InputMaybe<Array<Scalars['String']['input']>>;
   reset?: InputMaybe<Array<Scalars['String']['input']>>;
   replace?: InputMaybe<Scalars['Boolean']['input']>;
   requestId?: InputMaybe<Scalars['String']['input']>;
@@ -533,6 +545,61 @@ export type ResumeRolloutInput = {
   id: Scalars['ID']['input'];
 };
 
+export type ProjectStatus = 'DEPLOYING' | 'RUNNING' | 'DEGRADED' | 'FAILED' | 'STOPPED' | 'REMOVING' | 'REMOVED';
+
+export type BindInput = {
+  source: Scalars['String']['input'];
+  kind: BindKind;
+  volume?: Scalars['String']['input'];
+};
+
+export type BindKind = 'FILES' | 'VOLUME' | 'WRITABLE_FILE';
+
+export type DependencyInput = {
+  app: Scalars['String']['input'];
+  condition?: DependencyCondition;
+  optional?: Scalars['Boolean']['input'];
+  restart?: Scalars['Boolean']['input'];
+};
+
+export type DependencyCondition = 'STARTED' | 'HEALTHY' | 'COMPLETED';
+
+export type AppAction = 'CREATE' | 'UPDATE' | 'RERUN' | 'KEEP' | 'REMOVE' | 'ORPHAN';
+
+export type ApplyProjectInput = {
+  name: Scalars['String']['input'];
+  source?: InputMaybe<Scalars['String']['input']>;
+  apps: Array<ProjectAppInput>;
+  prune?: InputMaybe<Scalars['Boolean']['input']>;
+  keep?: InputMaybe<Array<Scalars['String']['input']>>;
+  externalVolumes?: InputMaybe<Array<Scalars['String']['input']>>;
+  binds?: InputMaybe<Array<BindInput>>;
+  notes?: InputMaybe<Scalars['Map']['input']>;
+  baseVersion?: InputMaybe<Scalars['Int']['input']>;
+  takeOver?: InputMaybe<Scalars['Boolean']['input']>;
+  close?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type ProjectAppInput = {
+  app: DeployAppInput;
+  dependsOn?: InputMaybe<Array<DependencyInput>>;
+  imagePending?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type RollbackProjectInput = {
+  name: Scalars['String']['input'];
+  version?: InputMaybe<Scalars['Int']['input']>;
+  runOneShots?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type RemoveProjectInput = {
+  name: Scalars['String']['input'];
+  volumes?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
 export type CloseProjectInput = {
   name: Scalars['String']['input'];
 };
@@ -547,7 +614,8 @@ export type AllowProjectInput = {
   remove?: InputMaybe<Array<Scalars['String']['input']>>;
 };
 
-export type LinkKind = 'NAME' | 'FILTER' | 'ROUTE' | 'LISTENER';
+export type LinkKind =
+  'NAME' | 'FILTER' | 'ROUTE' | 'LISTENER' | 'DNS' | 'CERTIFICATE' | 'INGRESS' | 'REPLICA' | 'CHECK';
 
 export type LinkStatus = 'OK' | 'BROKEN' | 'UNKNOWN';
 
@@ -620,6 +688,9 @@ export type VolumeMountInput = {
   readOnly?: InputMaybe<Scalars['Boolean']['input']>;
   shared?: InputMaybe<Scalars['Boolean']['input']>;
   subpath?: InputMaybe<Scalars['String']['input']>;
+  noCopy?: InputMaybe<Scalars['Boolean']['input']>;
+  createHostPath?: InputMaybe<Scalars['Boolean']['input']>;
+  tmpfs?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type RemoveVolumeInput = {
@@ -677,7 +748,7 @@ export type RevealVolumeBackupKeyInput = {
   reason?: InputMaybe<Scalars['String']['input']>;
 };
 
-export type VolumeJobKind = 'BACKUP' | 'RESTORE' | 'VERIFY' | 'SCAN' | 'SET_ASIDE';
+export type VolumeJobKind = 'BACKUP' | 'RESTORE' | 'VERIFY' | 'SCAN' | 'SET_ASIDE' | 'SEND' | 'RECEIVE';
 
 export type VolumeJobStatus = 'WAITING' | 'RUNNING' | 'SUCCEEDED' | 'FAILED';
 
@@ -699,7 +770,9 @@ export type ConditionName =
   | 'DISK_FAILED'
   | 'INSECURE'
   | 'VOLUME_BACKUP_SLOW'
-  | 'FILES_DAMAGED';
+  | 'FILES_DAMAGED'
+  | 'CERTIFICATE_FAILING'
+  | 'NO_INGRESS';
 
 export type ConditionStatus = 'HOLDS' | 'CLEAR';
 
@@ -904,7 +977,7 @@ export type VolumeBackupInput = {
   volumeId?: InputMaybe<Scalars['String']['input']>;
 };
 
-export type VolumeTaskKind = 'BACKUP' | 'FETCH' | 'RENAME' | 'LIST';
+export type VolumeTaskKind = 'BACKUP' | 'FETCH' | 'RENAME' | 'LIST' | 'SEND' | 'RECEIVE' | 'RECEIVE_REST';
 
 export type VolumeTaskResultInput = {
   job: Scalars['ID']['input'];
@@ -935,6 +1008,112 @@ export type ErrorCode =
   | 'UNAVAILABLE'
   | 'COMPACTED'
   | 'INTERNAL';
+
+export type ProjectMoveStatus =
+  'PLANNED' | 'COPYING' | 'STOPPING' | 'COPYING_REST' | 'SWITCHING' | 'STARTING' | 'SUCCEEDED' | 'RETURNING' | 'FAILED';
+
+export type MoveProjectInput = {
+  name: Scalars['String']['input'];
+  to: Scalars['ID']['input'];
+  from?: InputMaybe<Scalars['ID']['input']>;
+};
+
+export type CancelProjectMoveInput = {
+  name: Scalars['String']['input'];
+};
+
+export type BackUpProjectInput = {
+  name: Scalars['String']['input'];
+};
+
+export type RecoverProjectInput = {
+  name: Scalars['String']['input'];
+  backup?: InputMaybe<Scalars['String']['input']>;
+  nodeId?: InputMaybe<Scalars['ID']['input']>;
+  allowEmpty?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type HostInput = {
+  host: Scalars['String']['input'];
+  port?: InputMaybe<Scalars['Int']['input']>;
+  protocol?: InputMaybe<HostProtocol>;
+  stripPath?: InputMaybe<Scalars['Boolean']['input']>;
+  redirectTo?: InputMaybe<Scalars['String']['input']>;
+  allowHttp?: InputMaybe<Scalars['Boolean']['input']>;
+  logins?: InputMaybe<Array<Scalars['String']['input']>>;
+  allowFrom?: InputMaybe<Array<Scalars['String']['input']>>;
+  pinned?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type HostProtocol = 'HTTP' | 'H2C' | 'HTTPS';
+
+export type HostStatus = 'PENDING' | 'READY' | 'FAILING';
+
+export type CertificateSource = 'ACME' | 'INTERNAL' | 'OWN';
+
+export type AddHostCertificateInput = {
+  chain: Scalars['String']['input'];
+  key: Scalars['String']['input'];
+};
+
+export type RemoveHostCertificateInput = {
+  name: Scalars['String']['input'];
+};
+
+export type RenewHostCertificateInput = {
+  name: Scalars['String']['input'];
+};
+
+export type SetConsoleHostInput = {
+  name: Scalars['String']['input'];
+  allowFrom?: InputMaybe<Array<Scalars['String']['input']>>;
+};
+
+export type ReportIngressInput = {
+  uid: Scalars['ID']['input'];
+  incarnation: Scalars['Int64']['input'];
+  sequence: Scalars['Int64']['input'];
+  applied: Scalars['Int64']['input'];
+  problem: Scalars['String']['input'];
+  unreachable?: InputMaybe<Array<Scalars['String']['input']>>;
+  requests?: InputMaybe<Array<RequestCountInput>>;
+};
+
+export type RequestCountInput = {
+  app: Scalars['ID']['input'];
+  statuses: Array<Scalars['Int64']['input']>;
+  latencies: Array<Scalars['Int64']['input']>;
+  seconds: Scalars['Float']['input'];
+};
+
+export type SecretMountInput = {
+  path: Scalars['String']['input'];
+  value?: InputMaybe<Scalars['Bytes']['input']>;
+  id?: InputMaybe<Scalars['String']['input']>;
+  uid?: InputMaybe<Scalars['Int']['input']>;
+  gid?: InputMaybe<Scalars['Int']['input']>;
+  mode?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type VolumeFillInput = {
+  volume: Scalars['String']['input'];
+  checksums?: InputMaybe<Array<Scalars['String']['input']>>;
+  ids?: InputMaybe<Array<Scalars['String']['input']>>;
+};
+
+export type FillCheckInput = {
+  volume: Scalars['String']['input'];
+  files: Array<FillFileInput>;
+};
+
+export type FillFileInput = {
+  path: Scalars['String']['input'];
+  content: Scalars['String']['input'];
+};
+
+export type CreateVolumeInput = {
+  name: Scalars['String']['input'];
+};
 
 export type EntryFragment = {
   revision: number;

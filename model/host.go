@@ -33,7 +33,7 @@ type HostInput struct {
 	TakeFrom AppID `json:"-"`
 }
 
-// HostProtocol is what the ingress speaks to replicas.
+// HostProtocol is the protocol between the ingress and replicas.
 type HostProtocol string
 
 // The protocols of a host.

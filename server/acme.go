@@ -24,7 +24,8 @@ type ACMEOptions struct {
 }
 
 func (o ACMEOptions) newClient(version string) (*acmeclient.Client, error) {
-	c := acmeclient.Options{Directory: o.Directory, Email: o.Email, Resolver: o.Resolver, UserAgent: "muster/" + version}
+	c := acmeclient.Options{Directory: o.Directory, Email: o.Email, Resolver: o.Resolver}
+	c.UserAgent = "muster/" + version
 	if strings.EqualFold(c.Directory, "none") {
 		c.Directory = ""
 	}

@@ -26,7 +26,9 @@ type Pair struct {
 }
 
 // Parse decodes the pair. It fails if the key does not belong to the certificate.
-func (p Pair) Parse() (tls.Certificate, error) { return tls.X509KeyPair([]byte(p.Chain), []byte(p.Key)) }
+func (p Pair) Parse() (tls.Certificate, error) {
+	return tls.X509KeyPair([]byte(p.Chain), []byte(p.Key))
+}
 
 // Encode is the reverse of Pair.Parse. The certificate may have only a key.
 func Encode(c tls.Certificate) (Pair, error) {
@@ -52,7 +54,7 @@ func ParseKey(text string) (*ecdsa.PrivateKey, error) {
 	return nil, errors.New("the stored key is damaged")
 }
 
-// NewAuthority returns a root that is valid only for names below localhost and internal. Whoever trusts it does not let
+// NewAuthority returns a root that is valid only for names below localhost and internal. Trusting it does not let
 // the cluster pose as any other site.
 func NewAuthority(now time.Time) (Pair, error) {
 	return sign(nil, &x509.Certificate{

@@ -53,7 +53,7 @@ type Route struct {
 	AllowFrom []netip.Prefix    `json:"allowFrom,omitempty"` // empty: everyone
 }
 
-// Protocol is what replicas speak.
+// Protocol is the protocol between the ingress and replicas.
 type Protocol string
 
 // The protocols.

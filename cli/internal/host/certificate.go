@@ -44,7 +44,7 @@ func CertCommand(cli *kit.CLI) *cobra.Command {
 			Long:    rootLong,
 			Example: "  muster cert root > muster.crt",
 			Args:    kit.ExactArgs(0, "no arguments"),
-			RunE:    printQuery(cli, readRoot, func(_ *kit.CLI, w io.Writer, root string) { _, _ = fmt.Fprint(w, root) }),
+			RunE:    printQuery(cli, readRoot, printRoot),
 		})
 }
 
@@ -59,6 +59,8 @@ func readRoot(api *client.Client, ctx context.Context) (string, error) {
 	}
 	return ingress.InternalRoot, nil
 }
+
+func printRoot(_ *kit.CLI, w io.Writer, root string) { _, _ = fmt.Fprint(w, root) }
 
 func printCertificates(cli *kit.CLI, w io.Writer, all []*model.HostCertificate) {
 	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 3, 4}}

@@ -128,9 +128,10 @@ func IsGroup(c *cobra.Command) bool {
 func suggestions(c *cobra.Command, word string) []string {
 	c.SuggestionsMinimumDistance = max(min(len(word)/2, 2), 1) // short words are similar to everything
 	similar := c.SuggestionsFor(word)
-	if len(similar) > 0 || c.HasParent() {
-		slices.Sort(similar)
-		return slices.Compact(similar) // removes duplicates
+	slices.Sort(similar)
+	similar = slices.Compact(similar) // removes duplicates
+	if c.HasParent() {
+		return similar
 	}
 	const most = 4
 	var exact, others []string
@@ -143,6 +144,9 @@ func suggestions(c *cobra.Command, word string) []string {
 				others = append(others, sub.CommandPath())
 			}
 		}
+	}
+	if len(similar) > 0 && len(exact) == 0 { // list is no misspelling of host
+		return similar
 	}
 	all := append(exact, others...)
 	slices.SortStableFunc(all, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })

@@ -108,7 +108,7 @@ func newCertificate(leaf *x509.Certificate, source model.CertificateSource) *cer
 type stock struct {
 	view View
 	now  time.Time
-	own  map[string]*certificate // by each of their names, the one that lasts longest
+	own  map[string]*certificate // by name; of several, the last to expire
 }
 
 func newStock(v View, now time.Time) stock {

@@ -68,7 +68,7 @@ func (r *Area) checkConsoleName(text string) (string, error) {
 	return name, nil
 }
 
-// IsConsoleRequest reports whether the console has a name, and a secret is the one that its ingress sends.
+// IsConsoleRequest reports whether a name is the console's host, and a secret is the ingress's.
 func (r *Area) IsConsoleRequest(name, secret string) bool {
 	expected := secretsOf(r.core.View(), name).Console
 	return !r.core.Keyless && expected != "" && subtle.ConstantTimeCompare([]byte(expected), []byte(secret)) == 1

@@ -152,7 +152,7 @@ func mergeHost(v View, before *model.Host, given model.HostInput, replace bool) 
 	return h, secrets
 }
 
-// checkFree refuses a host that another app has. The console shares its name with nobody, because pages of the same
+// checkFree refuses a host that another app has. The console shares its name with no app, because pages of the same
 // origin could read its sessions.
 func checkFree(v View, h *model.Host, takeFrom model.AppID) error {
 	for _, other := range hostsNamed(v, h.Name) {

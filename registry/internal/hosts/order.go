@@ -44,7 +44,7 @@ func (r *Area) editRecord(ctx context.Context, name, reason string, edit func(*c
 }
 
 // maintainName takes the next step towards a fresh ACME certificate. It returns the time of the step after that, unless
-// the record has changed by then.
+// the record changes earlier.
 func (r *Area) maintainName(ctx context.Context, name string) time.Time {
 	c := orderedCertificate(r.core.View(), name)
 	now := r.now()

@@ -38,8 +38,8 @@ type Options struct {
 
 // Client implements hostcert.ACME. Its methods are safe for concurrent use.
 type Client struct {
-	o        Options
-	resolver *net.Resolver // nil: none
+	o           Options
+	resolver    *net.Resolver // nil: none
 	registering chan struct{}
 }
 
@@ -49,9 +49,10 @@ func New(o Options) *Client {
 	o.HTTPSPort = cmp.Or(o.HTTPSPort, 443)
 	c := &Client{o: o, registering: make(chan struct{}, 1)}
 	if at, err := netip.ParseAddrPort(o.Resolver); err == nil {
-		c.resolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		c.resolver = &net.Resolver{PreferGo: true}
+		c.resolver.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, at.String())
-		}}
+		}
 	} else if o.Resolver == SystemResolver && !testing.Testing() && forTests == "" {
 		c.resolver = net.DefaultResolver
 	}

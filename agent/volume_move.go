@@ -29,7 +29,7 @@ type copyRelay interface {
 	RelayVolumeCopy(ctx context.Context, job string, message []byte) ([]byte, error)
 }
 
-// volumeCopies keeps each *volumecopy.Copy by its directory from one task to the next, which then skips unchanged files.
+// volumeCopies keeps each *volumecopy.Copy by its directory for the next task, which then skips unchanged files.
 type volumeCopies struct{ byDir sync.Map }
 
 // take returns the copy in a directory, for the caller alone.
@@ -60,7 +60,11 @@ func (a *Agent) doMoveTask(ctx context.Context, t *volumeTask) error {
 		locate := func(ctx context.Context, name string, unused bool) (string, error) {
 			return a.locateOriginal(ctx, t, name, unused)
 		}
-		return mailbox.Serve(ctx, post, (&volumecopy.Source{Locate: locate, Now: time.Now}).Answer)
+		source := &volumecopy.Source{Locate: locate, Now: time.Now}
+		if err := mailbox.Serve(ctx, post, source.Answer); ctx.Err() == nil {
+			return err
+		}
+		return nil // the server ends this task by withdrawing it
 	}
 	if err := a.pullAhead(ctx, t.Images); err != nil {
 		return err

@@ -37,14 +37,16 @@ func (r *Area) backUp(v View, w *Writes, set volumes.Set) (j *model.VolumeJob, e
 
 // planBackup returns the job for the volumes of a set. It skips volumes that were never created.
 func (r *Area) planBackup(v View, set volumes.Set) (*model.VolumeJob, error) {
+	for _, name := range set.BackedUp {
+		if m := volumes.MoveOf(v, name); m != nil && m.Holds() {
+			return nil, volumes.BeingMoved("the volume "+name, m)
+		}
+	}
 	if err := r.checkTarget(); err != nil {
 		return nil, err
 	}
 	var j *model.VolumeJob
 	for _, name := range set.BackedUp {
-		if m := volumes.MoveOf(v, name); m != nil && m.Holds() {
-			return nil, volumes.BeingMoved("the volume "+name, m)
-		}
 		nodes := volumes.HoldingNodes(v, name)
 		switch where := volumes.WhereLost(v, name); {
 		case volumes.RestoreOf(v, name) != nil:

@@ -165,7 +165,7 @@ func (r *Area) stopReplicas(v View, w *Writes, m *state.Move) error {
 			switch n := v.NodeByUID(v.AnyInstance(s.InstanceID).NodeUID); {
 			case !leaves(m, n):
 			case n.Status != model.Healthy: // it has none of the volumes
-				r.fleet.BeginRemoval(v, w, s, "its project is moved to "+string(m.To))
+				r.removeReplica(v, w, m, s)
 			default:
 				left = append(left, s)
 				noteDependencies(needed, v.App(o.AppID))
@@ -178,7 +178,7 @@ func (r *Area) stopReplicas(v View, w *Writes, m *state.Move) error {
 		due = left
 	}
 	for _, s := range due {
-		r.fleet.BeginRemoval(v, w, s, "its project is moved to "+string(m.To))
+		r.removeReplica(v, w, m, s)
 	}
 	if len(left) > 0 {
 		return nil
@@ -195,6 +195,19 @@ func (r *Area) stopReplicas(v View, w *Writes, m *state.Move) error {
 		w.VolumeJob(j, j.StatusReason)
 	}
 	return r.setStep(w, m, model.MoveCopyingRest, "copying what has changed")
+}
+
+// removeReplica skips the default drain if no other replica could take the clients, because it would only add outage.
+func (r *Area) removeReplica(v View, w *Writes, m *state.Move, s *model.Service) {
+	a, staying := v.App(s.Replica.AppID), false
+	for number := range a.Replicas {
+		staying = staying || m.Replica(model.ReplicaName(a.Name, number+1)) == nil
+	}
+	if release := v.Release(a.ID, s.Replica.Release); !staying && release != nil && release.Settings.DrainFor == nil {
+		s = s.Clone()
+		s.DrainFor = 0
+	}
+	r.fleet.BeginRemoval(v, w, s, "its project is moved to "+string(m.To))
 }
 
 func noteDependencies(needed map[string]bool, a *model.App) {

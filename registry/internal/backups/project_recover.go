@@ -195,6 +195,7 @@ func (r *Area) placeLosses(
 			l.names[0], core.JoinFirst(slices.Compact(reasons), "; "))
 	}
 	if place(whole) != nil {
+		slices.SortStableFunc(losses, func(a, b loss) int { return len(b.replicas) - len(a.replicas) }) // largest first
 		for _, l := range losses {
 			err = cmp.Or(err, place(l))
 		}

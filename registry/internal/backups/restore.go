@@ -19,7 +19,7 @@ import (
 func (r *Area) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (*model.VolumeJob, int64, error) {
 	return r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (*model.VolumeJob, error) {
 		name := cmp.Or(in.As, in.Name)
-		if err := cmp.Or(r.checkTarget(), checkUnused(v, name)); err != nil {
+		if err := cmp.Or(checkNotMoving(v, name), r.checkTarget(), checkUnused(v, name)); err != nil {
 			return nil, err
 		}
 		n, err := resticNode(v, in.NodeID, func(n *model.Node) bool {
@@ -65,6 +65,13 @@ func backedUpWith(v View, set volumes.Set, name, id string) (others []model.JobV
 func backupsOf(v View, name string) []model.VolumeBackup {
 	if o := v.VolumeRecord(name); o != nil {
 		return o.Backups
+	}
+	return nil
+}
+
+func checkNotMoving(v View, name string) error {
+	if m := volumes.MoveOf(v, name); m != nil {
+		return volumes.BeingMoved("the volume "+name, m)
 	}
 	return nil
 }
@@ -116,8 +123,8 @@ func (r *Area) prepareRestore(v View, j *model.VolumeJob) error {
 	for k := range j.Volumes {
 		o := &j.Volumes[k]
 		o.Temporary, o.KeptAs = volumes.TemporaryName(v, j, k), r.keptName(o.As, j.ID)
-		if m := volumes.MoveOf(v, o.As); m != nil {
-			return volumes.BeingMoved("the volume "+o.As, m)
+		if err := checkNotMoving(v, o.As); err != nil {
+			return err
 		}
 		if volumes.IsSetAside(v, j.NodeUID, o.As) {
 			return model.Errorf(model.Conflict, "node %s has yet to rename its old volume %s: see muster volume "+

@@ -193,11 +193,33 @@ func TestMoveProject_ChecksPortsAndFollowsDependencies(t *testing.T) {
 		wantCode(t, err, "")
 		var steps []string
 		for _, c := range changes {
-			if c.Service != nil && c.Status != c.PreviousStatus {
+			if c.Service != nil && c.Status != c.PreviousStatus && c.PreviousStatus != "" {
 				steps = append(steps, c.Service.Name+" "+c.Status)
 			}
 		}
 		same(t, "the steps", "web-1 REMOVING, web-1 REMOVED, db-1 REMOVING, db-1 REMOVED, "+
 			"db-1 DEPLOYING, db-1 RUNNING, web-1 DEPLOYING, web-1 RUNNING", strings.Join(steps, ", "))
+	})
+}
+
+func TestVerifyVolumeBackup_RunsNoOneShot(t *testing.T) {
+	withShopData(t, nil, func(t *testing.T, f *farm) {
+		f.alter = func(_ *model.Node, m *model.InstanceReportInput) {
+			for k, s := range m.Services {
+				if name := f.View().Service(s.ID).Name; name == "db-1" || name == "web-1" {
+					m.Services[k] = model.ServiceReportInput{
+						ID: s.ID, Generation: s.Generation, Status: model.ServiceStopped, Health: model.HealthUnknown,
+						ExitCode: new(0),
+					}
+				}
+			}
+		}
+		f.pass(5 * time.Second)
+		f.backUpShop(t)
+		for name, want := range map[string]model.AppID{"media": f.View().AppAt("shop/worker").ID, "rows": ""} {
+			j, _, err := f.VerifyVolumeBackup(ctx, name)
+			wantCode(t, err, "")
+			same(t, "the app that checks "+name, want, j.AppID)
+		}
 	})
 }

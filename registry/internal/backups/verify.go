@@ -30,6 +30,7 @@ func (r *Area) verify(v View, w *Writes, set volumes.Set) (*model.VolumeJob, err
 	if err := r.checkTarget(); err != nil {
 		return nil, err
 	}
+	set = checkingReplica(v, set)
 	elsewhere := func(n *model.Node) bool { return !n.HasVolume(set.Mounted[0]) }
 	n, err := resticNode(v, nil, elsewhere)
 	if err == nil && set.App != nil {
@@ -47,6 +48,23 @@ func (r *Area) verify(v View, w *Writes, set volumes.Set) (*model.VolumeJob, err
 	}
 	return r.enqueue(v, w, j), nil
 }
+
+// checkingReplica replaces the set of a one-shot, which has no checks to pass, by that of another app with all of its
+// volumes. If there is none, the volumes are only restored.
+func checkingReplica(v View, set volumes.Set) volumes.Set {
+	if set.App == nil || !isOneShot(set.App) {
+		return set
+	}
+	for _, other := range groupAround(v, set) {
+		lacks := func(name string) bool { return !slices.Contains(other.Mounted, name) }
+		if !isOneShot(other.App) && !slices.ContainsFunc(set.Mounted, lacks) {
+			return other
+		}
+	}
+	return volumes.Set{Mounted: set.Mounted, BackedUp: set.BackedUp}
+}
+
+func isOneShot(a *model.App) bool { return a.HasCompleted() || a.Member != nil && a.Member.OneShot }
 
 // checkNode returns a node with room for the isolated replica of a set.
 func (r *Area) checkNode(v View, set volumes.Set, preferred func(*model.Node) bool) (*model.Node, error) {

@@ -117,27 +117,46 @@ func BenchmarkRequest(b *testing.B) {
 		n.startPeer(445, nginxConfig, "nginx", "-p", ".", "-c", "config", "-e", "stderr"),
 	}
 	for _, major := range []int{1, 2} {
+		requests := map[string]func() bool{}
 		for _, e := range engines {
 			c := e.client(n.site, major == 2)
-			answers := func() bool {
+			requests[e.name] = func() bool {
 				r, err := c.Get("https://" + host)
 				return bodyOf(r, err) == page && r.ProtoMajor == major
 			}
-			until(b, e.name+" answers", answers)
-			b.Run(fmt.Sprint("HTTP", major, "/", e.name), func(b *testing.B) { e.measure(b, answers) })
-			c.CloseIdleConnections()
+			until(b, e.name+" answers", requests[e.name])
+			sendRound(b, requests[e.name]) // opens the connections
 		}
+		b.Run(fmt.Sprint("HTTP", major), func(b *testing.B) { compareEngines(b, engines, requests) })
 	}
 }
 
-func (e engine) measure(b *testing.B, answers func() bool) {
-	before := e.cpuMicroseconds()
+// compareEngines lets the engines take turns, so that other work on the machine affects all alike.
+func compareEngines(b *testing.B, engines []engine, requests map[string]func() bool) {
+	before := map[string]float64{}
+	for _, e := range engines {
+		before[e.name] = e.cpuMicroseconds()
+	}
+	for b.Loop() {
+		for _, e := range engines {
+			sendRound(b, requests[e.name])
+		}
+	}
+	for _, e := range engines {
+		b.ReportMetric((e.cpuMicroseconds()-before[e.name])/float64(b.N*round), e.name+"-µs")
+		b.Logf("%s: at most %s resident, %s of it shared files", e.name, processField(e.pid, "VmHWM"), processField(e.pid, "RssFile"))
+	}
+}
+
+const round = 2000
+
+func sendRound(b *testing.B, request func() bool) {
 	var sent atomic.Int64
 	var callers sync.WaitGroup
 	for range 64 {
 		callers.Go(func() {
-			for sent.Add(1) <= int64(b.N) {
-				if !answers() {
+			for sent.Add(1) <= round {
+				if !request() {
 					b.Error("a request has failed")
 					return
 				}
@@ -145,6 +164,4 @@ func (e engine) measure(b *testing.B, answers func() bool) {
 		})
 	}
 	callers.Wait()
-	b.ReportMetric((e.cpuMicroseconds()-before)/float64(b.N), "CPU-µs/op")
-	b.ReportMetric(firstNumber(processField(e.pid, "VmHWM"))/1024, "MiB")
 }

@@ -152,6 +152,7 @@ func (n *node) await(what string, holds func() bool) {
 func (n *node) startProcess(context.Context) (*os.Process, error) {
 	cmd := exec.Command(n.host.Program, "shim", "ingress", n.host.Dir)
 	cmd.Stderr = os.Stderr
+	cmd.Env = []string{} // as on a node, it inherits no GOGC
 	must(0, cmd.Start())
 	n.mu.Lock()
 	defer n.mu.Unlock()

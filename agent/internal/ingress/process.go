@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"syscall"
@@ -23,7 +22,6 @@ const (
 	userID = 65521
 	// stopGrace is the time that requests get when the ingress is stopped.
 	stopGrace = 5 * time.Second
-	gcPercent = 200
 )
 
 // process is the state of the ingress.
@@ -43,7 +41,6 @@ type process struct {
 // Run is the process ingress, with its files in an existing directory. It returns when ctx ends, when the directory is
 // removed, or when a successor has taken over and the last connection has ended. It changes the user of the process.
 func Run(ctx context.Context, path string) error {
-	debug.SetGCPercent(gcPercent)
 	dir, err := os.Open(path)
 	if err != nil {
 		return err

@@ -3,6 +3,8 @@ package proxy
 import (
 	"context"
 	"errors"
+	"io"
+	"maps"
 	"net"
 	"net/http"
 	"sync"
@@ -38,7 +40,7 @@ type backend struct {
 
 	mu      sync.Mutex
 	conns   map[*upstreamConn]struct{}
-	streams map[*exchange]context.CancelFunc // WebSockets and event streams
+	streams map[*exchange]io.Closer // WebSockets and event streams
 }
 
 func newBackend(name, address string, u upstream) *backend {
@@ -47,7 +49,7 @@ func newBackend(name, address string, u upstream) *backend {
 		address: address,
 		scheme:  "http",
 		conns:   map[*upstreamConn]struct{}{},
-		streams: map[*exchange]context.CancelFunc{},
+		streams: map[*exchange]io.Closer{},
 	}
 	if u.tls != nil {
 		b.scheme = "https"
@@ -155,10 +157,10 @@ func (c *upstreamConn) Close() error {
 	return c.TCPConn.Close()
 }
 
-func (b *backend) addStream(x *exchange) {
+func (b *backend) addStream(x *exchange, body io.Closer) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.streams[x] = x.cancel
+	b.streams[x] = body
 }
 
 func (b *backend) removeStream(x *exchange) {
@@ -169,9 +171,10 @@ func (b *backend) removeStream(x *exchange) {
 
 func (b *backend) endStreams() {
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, cancel := range b.streams {
-		cancel()
+	streams := maps.Clone(b.streams)
+	b.mu.Unlock()
+	for _, body := range streams {
+		_ = body.Close()
 	}
 }
 

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"bufio"
-	"context"
 	"net"
 	"net/http"
 	"net/netip"
@@ -19,7 +18,6 @@ type exchange struct {
 	proxy     *Proxy
 	table     *table
 	request   *http.Request
-	cancel    context.CancelFunc
 	began     time.Time
 	body      requestBody
 	deadlines deadlines
@@ -106,7 +104,6 @@ func (x *exchange) watchBody() *requestBody {
 
 // release runs at the end of each request, also of an aborted one.
 func (x *exchange) release() {
-	x.cancel()
 	if x.isStream {
 		x.backend.removeStream(x)
 	}

@@ -127,3 +127,16 @@ func TestEventStream_FlowsUntilTheLastReplicaIsWithdrawn(t *testing.T) {
 	_, err := events.ReadByte()
 	expect(t, "the end", err, io.ErrUnexpectedEOF)
 }
+
+func TestWebSocket_EndsAfterTheLastReplicaIsWithdrawn(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, func(w http.ResponseWriter, _ *http.Request) {
+		conn, _, _ := w.(http.Hijacker).Hijack()
+		defer conn.Close()
+		fmt.Fprint(conn, "HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
+		_, _ = io.Copy(io.Discard, conn)
+	})
+	socket := s.open(home, nil, "Connection", "Upgrade", "Upgrade", "websocket")
+	s.ApplyDirectory(&directory.Update{GoneMembers: []string{"i-1"}})
+	expect(t, "the end", summarize(socket), "101")
+}

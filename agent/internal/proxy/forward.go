@@ -66,7 +66,7 @@ func (x *exchange) rewriteRequest(r *httputil.ProxyRequest) {
 func (x *exchange) adaptResponse(r *http.Response) error {
 	if r.StatusCode == http.StatusSwitchingProtocols || mediaType(r.Header) == eventStream {
 		x.isStream = true
-		x.backend.addStream(x)
+		x.backend.addStream(x, r.Body)
 	}
 	x.startCompression(r)
 	return nil

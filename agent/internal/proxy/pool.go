@@ -145,6 +145,9 @@ func (x *exchange) findBackend(tried []*backend) (*backend, *pool, error) {
 
 // RoundTrip sends the request to a backend of its route, and to another one if that is safe.
 func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Body != nil {
+		r.Body = io.NopCloser(r.Body) // a failed attempt closes it
+	}
 	var tried []*backend
 	for {
 		b, p, err := x.findBackend(tried)
@@ -152,14 +155,9 @@ func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
 		if err != nil {
 			return nil, err
 		}
-		attempt := *r // a transport may still read the previous one
-		attempt.URL = new(*r.URL)
-		attempt.URL.Scheme = x.backend.scheme
-		attempt.URL.Host = x.backend.address
-		if r.Body != nil {
-			attempt.Body = io.NopCloser(r.Body)
-		}
-		response, err := x.backend.sendRequest(&attempt)
+		r.URL.Scheme = b.scheme
+		r.URL.Host = b.address
+		response, err := b.sendRequest(r)
 		switch {
 		case err == nil:
 			p.outage.Store(nil)
@@ -172,6 +170,7 @@ func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
 		default:
 			return nil, err
 		}
+		r = r.Clone(r.Context()) // a transport may still read the previous one
 	}
 }
 

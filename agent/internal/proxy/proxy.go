@@ -105,6 +105,7 @@ func (p *Proxy) findCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, e
 
 func parseCertificate(chain, key string) (*tls.Certificate, error) {
 	c, err := tls.X509KeyPair([]byte(chain), []byte(key))
+	c.Leaf = nil // a server does not need it, and it is larger than the rest
 	return &c, err
 }
 

@@ -95,5 +95,11 @@ func (x *exchange) appendLogLine(line []byte) []byte {
 }
 
 func appendQuoted(line []byte, text string) []byte {
-	return strconv.AppendQuoteToASCII(append(line, ' '), text[:min(len(text), maxLogField)])
+	text = text[:min(len(text), maxLogField)]
+	for i := range len(text) {
+		if c := text[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
+			return strconv.AppendQuoteToASCII(append(line, ' '), text)
+		}
+	}
+	return append(append(append(line, ` "`...), text...), '"')
 }

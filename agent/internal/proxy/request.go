@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"context"
 	"net"
 	"net/http"
 	"net/url"
@@ -21,19 +20,18 @@ var (
 )
 
 func (p *Proxy) serveRequest(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithCancel(r.Context())
 	x := &exchange{
 		ResponseWriter: w,
 		proxy:          p,
 		table:          p.table.Load(),
-		request:        r.WithContext(ctx),
-		cancel:         cancel,
+		request:        r,
 		began:          time.Now(),
 		deadlines:      deadlines{writer: w},
 		host:           normalizeHost(r.Host),
 	}
 	defer x.release()
 	if r.ContentLength != 0 {
+		x.request = new(*r) // the server looks at its own body
 		x.request.Body = x.watchBody()
 	}
 	if x.answerChallenge() {

@@ -51,7 +51,7 @@ type Client struct {
 	sent, stored state
 }
 
-// state is what the ingress or its file has. The table is nil if that is unknown.
+// state has the settings and routes of the ingress or of its file. The table is nil if they are unknown.
 type state struct {
 	settings Settings
 	table    *routing.Table

@@ -13,7 +13,6 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -27,6 +26,7 @@ import (
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/internal/test/isolate"
 	"github.com/muster-cloud/muster/internal/test/testcert"
+	"github.com/muster-cloud/muster/internal/thread"
 )
 
 // TestMain runs each test in its own process and namespaces. The test binary is also the ingress.
@@ -119,9 +119,11 @@ func (n *node) startAgent(program string, sites ...*routing.Site) {
 	must(0, n.ApplyDirectory(ctx, "uid", n.names.Snapshot()))
 	var running sync.WaitGroup
 	running.Go(func() {
-		runtime.LockOSThread()
-		n.thread = unix.Gettid()
-		n.Run(ctx, func() ingress.Settings { return n.settings }, n.observe)
+		_ = thread.Run(func() error { // so that the benchmark can read its CPU time
+			n.thread = unix.Gettid()
+			n.Run(ctx, func() ingress.Settings { return n.settings }, n.observe)
+			return nil
+		})
 	})
 	n.stopAgent = func() {
 		cancel()

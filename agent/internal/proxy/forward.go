@@ -10,7 +10,7 @@ import (
 	"github.com/muster-cloud/muster/internal/routing"
 )
 
-// statusClientGone is what the log has for a client that left before the response.
+// statusClientGone is logged for a client that left before the response.
 const statusClientGone = 499
 
 func (x *exchange) forward() {

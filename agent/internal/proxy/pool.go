@@ -108,7 +108,7 @@ func (p *pool) awaitBackend(ctx context.Context, began time.Time) (*backend, err
 		if b := p.pickBackend(nil); b != nil {
 			return b, nil
 		}
-		// One more look lets the first request after an outage see the result of its own probe.
+		// Each request waits for one probe, because the outage may just have ended.
 		outage := p.outage.Load()
 		isOver := outage != nil && time.Since(*outage) >= holdTime && time.Since(began) > probePause+holdPoll
 		if isOver || time.Since(began) >= holdTime {
@@ -175,7 +175,8 @@ func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func isRepeatable(r *http.Request) bool {
-	return r.Body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions)
+	return r.Body == nil &&
+		(r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions)
 }
 
 // buffers is the pool of buffers for copying responses.

@@ -18,7 +18,8 @@ type ingressFlags struct {
 }
 
 func (i *ingressFlags) declare(f *pflag.FlagSet) {
-	f.BoolVar(&i.enabled, "ingress", true, "answer for the hosts of apps on this node; its ports open with the first host")
+	f.BoolVar(&i.enabled, "ingress", true,
+		"answer for the hosts of apps on this node; its ports open with the first host")
 	f.IntVar(&i.HTTPPort, "http-port", 80, "`PORT` of the ingress for HTTP")
 	f.IntVar(&i.HTTPSPort, "https-port", 443, "`PORT` of the ingress for HTTPS")
 	f.StringVar(&i.Address, "ingress-address", "", "IP `ADDRESS` of the ingress; if unset, those of published ports")

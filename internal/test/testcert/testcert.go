@@ -19,7 +19,8 @@ func New(t testing.TB, name string) (chain, key string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	template := &x509.Certificate{DNSNames: []string{name}, NotBefore: time.Now(), NotAfter: time.Now().AddDate(0, 0, 1)}
+	now := time.Now()
+	template := &x509.Certificate{DNSNames: []string{name}, NotBefore: now, NotAfter: now.AddDate(0, 0, 1)}
 	certificate, signErr := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	encoded, keyErr := x509.MarshalPKCS8PrivateKey(private)
 	if err := errors.Join(signErr, keyErr); err != nil {

@@ -13,7 +13,6 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -27,6 +26,7 @@ import (
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/internal/test/isolate"
 	"github.com/muster-cloud/muster/internal/test/testcert"
+	"github.com/muster-cloud/muster/internal/thread"
 )
 
 // TestMain runs each test in its own process and namespaces. The test binary is also the ingress.
@@ -119,9 +119,11 @@ func (n *node) startAgent(program string, sites ...*routing.Site) {
 	must(0, n.ApplyDirectory(ctx, "uid", n.names.Snapshot()))
 	var running sync.WaitGroup
 	running.Go(func() {
-		runtime.LockOSThread()
-		n.thread = unix.Gettid()
-		n.Run(ctx, func() ingress.Settings { return n.settings }, n.observe)
+		_ = thread.Run(func() error { // so that the benchmark can read its CPU time
+			n.thread = unix.Gettid()
+			n.Run(ctx, func() ingress.Settings { return n.settings }, n.observe)
+			return nil
+		})
 	})
 	n.stopAgent = func() {
 		cancel()
@@ -152,6 +154,7 @@ func (n *node) await(what string, holds func() bool) {
 func (n *node) startProcess(context.Context) (*os.Process, error) {
 	cmd := exec.Command(n.host.Program, "shim", "ingress", n.host.Dir)
 	cmd.Stderr = os.Stderr
+	cmd.Env = []string{} // as on a node, it inherits no GOGC
 	must(0, cmd.Start())
 	n.mu.Lock()
 	defer n.mu.Unlock()

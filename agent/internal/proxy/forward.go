@@ -10,7 +10,7 @@ import (
 	"github.com/muster-cloud/muster/internal/routing"
 )
 
-// statusClientGone is what the log has for a client that left before the response.
+// statusClientGone is logged for a client that left before the response.
 const statusClientGone = 499
 
 func (x *exchange) forward() {
@@ -66,7 +66,7 @@ func (x *exchange) rewriteRequest(r *httputil.ProxyRequest) {
 func (x *exchange) adaptResponse(r *http.Response) error {
 	if r.StatusCode == http.StatusSwitchingProtocols || mediaType(r.Header) == eventStream {
 		x.isStream = true
-		x.backend.addStream(x)
+		x.backend.addStream(x, r.Body)
 	}
 	x.startCompression(r)
 	return nil

@@ -108,7 +108,7 @@ func (p *pool) awaitBackend(ctx context.Context, began time.Time) (*backend, err
 		if b := p.pickBackend(nil); b != nil {
 			return b, nil
 		}
-		// One more look lets the first request after an outage see the result of its own probe.
+		// Each request waits for one probe, because the outage may just have ended.
 		outage := p.outage.Load()
 		isOver := outage != nil && time.Since(*outage) >= holdTime && time.Since(began) > probePause+holdPoll
 		if isOver || time.Since(began) >= holdTime {
@@ -145,6 +145,9 @@ func (x *exchange) findBackend(tried []*backend) (*backend, *pool, error) {
 
 // RoundTrip sends the request to a backend of its route, and to another one if that is safe.
 func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Body != nil {
+		r.Body = io.NopCloser(r.Body) // a failed attempt closes it
+	}
 	var tried []*backend
 	for {
 		b, p, err := x.findBackend(tried)
@@ -152,14 +155,9 @@ func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
 		if err != nil {
 			return nil, err
 		}
-		attempt := *r // a transport may still read the previous one
-		attempt.URL = new(*r.URL)
-		attempt.URL.Scheme = x.backend.scheme
-		attempt.URL.Host = x.backend.address
-		if r.Body != nil {
-			attempt.Body = io.NopCloser(r.Body)
-		}
-		response, err := x.backend.sendRequest(&attempt)
+		r.URL.Scheme = b.scheme
+		r.URL.Host = b.address
+		response, err := b.sendRequest(r)
 		switch {
 		case err == nil:
 			p.outage.Store(nil)
@@ -172,11 +170,13 @@ func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
 		default:
 			return nil, err
 		}
+		r = r.Clone(r.Context()) // a transport may still read the previous one
 	}
 }
 
 func isRepeatable(r *http.Request) bool {
-	return r.Body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions)
+	return r.Body == nil &&
+		(r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions)
 }
 
 // buffers is the pool of buffers for copying responses.

@@ -33,12 +33,13 @@ type down struct {
 func DownCommand(cli *kit.CLI) *cobra.Command {
 	d := &down{CLI: cli}
 	c := &cobra.Command{
-		Use:     "down",
-		Short:   "Remove the apps of a Compose project; volumes stay",
-		Long:    downLong,
-		Example: "  muster down\n  muster down -p shop --volumes --plan",
-		Args:    noServices("name the project with -p, or remove one app with muster rm"),
-		RunE:    func(c *cobra.Command, _ []string) error { return d.run(c.Context()) },
+		Use:         "down",
+		Short:       "Remove the apps of a Compose project; volumes stay",
+		Long:        downLong,
+		Example:     "  muster down\n  muster down -p shop --volumes --plan",
+		Args:        noServices("name the project with -p, or remove one app with muster rm"),
+		Annotations: kit.Ignores("no-color"),
+		RunE:        func(c *cobra.Command, _ []string) error { return d.run(c.Context()) },
 	}
 	f := c.Flags()
 	d.project.Declare(f)
@@ -106,10 +107,10 @@ func (d *down) finish(ctx context.Context, api *client.Client, r *Result) error 
 }
 
 func printRemoval(w io.Writer, r *Result) {
-	var rows [][3]string
+	var rows []row
 	for _, a := range r.Plan.Apps {
 		if a.Action == model.ActionRemove {
-			rows = append(rows, [3]string{"-", a.Name, a.Reason})
+			rows = append(rows, row{"-", a.Name, a.Reason})
 		}
 	}
 	printLine(w, "%s: %s to remove", r.Project, output.FormatCount(len(rows), "service"))

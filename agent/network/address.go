@@ -9,6 +9,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 )
 
 // Ranks of network interfaces. Other machines most likely reach the addresses of the lowest rank.
@@ -22,7 +24,7 @@ const (
 // the interface with the default route, then of other interfaces, then of tunnels, and of each interface IPv4 before
 // IPv6. Addresses of loopback and of bridges that only connect containers or virtual machines are left out.
 func HostAddresses() ([]netip.Addr, error) {
-	links, err := netlink.LinkList()
+	links, err := dump.Links()
 	if err != nil {
 		return nil, fmt.Errorf("list the network interfaces: %w", err)
 	}
@@ -52,7 +54,7 @@ func addressesOf(link netlink.Link) (found []netip.Addr, err error) {
 		netlink.FAMILY_V4: 0,
 		netlink.FAMILY_V6: unix.IFA_F_TENTATIVE | unix.IFA_F_DEPRECATED | unix.IFA_F_TEMPORARY,
 	} {
-		own, err := netlink.AddrList(link, family)
+		own, err := dump.Addresses(link, family)
 		if err != nil {
 			return nil, fmt.Errorf("list the addresses of %s: %w", link.Attrs().Name, err)
 		}
@@ -79,7 +81,7 @@ func rank(link netlink.Link, main int) int {
 // defaultLink returns the index of the interface with the preferred default route; 0: there is no default route.
 func defaultLink() (int, error) {
 	for _, family := range []int{netlink.FAMILY_V4, netlink.FAMILY_V6} {
-		all, err := netlink.RouteList(nil, family)
+		all, err := dump.Routes(family)
 		if err != nil {
 			return 0, fmt.Errorf("list routes: %w", err)
 		}

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/vishvananda/netlink"
+
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 )
 
 // bridge returns the bridge. It creates it if it is missing, sets it up and gives it the address.
@@ -66,7 +68,7 @@ func (n *Network) repairBridge(link netlink.Link) error {
 		n.kept = &netlink.Bridge{LinkAttrs: *link.Attrs()}
 		_ = netlink.LinkSetAlias(link, n.key) // for Keys; the kernel refuses keys above 255 bytes
 	}
-	addrs, err := netlink.AddrList(link, netlink.FAMILY_V4)
+	addrs, err := dump.Addresses(link, netlink.FAMILY_V4)
 	if err != nil {
 		return fmt.Errorf("list the addresses of bridge %s: %w", name, err)
 	}

@@ -7,13 +7,14 @@ import (
 
 	"github.com/vishvananda/netlink"
 
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 	"github.com/muster-cloud/muster/agent/network/internal/ruleset"
 )
 
 // Keys returns the keys of all networks that have a bridge on this machine, sorted. Bridges of earlier versions of
 // muster are missing until their agent runs again.
 func Keys() ([]string, error) {
-	links, err := netlink.LinkList()
+	links, err := dump.Links()
 	if err != nil {
 		return nil, fmt.Errorf("list interfaces: %w", err)
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
+
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 )
 
 // Dropper is a firewall of the node that drops packets forwarded to and from instances.
@@ -73,7 +75,7 @@ func (n *Network) nftDroppers() (found []Dropper, err error) {
 	if err != nil {
 		return nil, ifSupported(err)
 	}
-	chains, err := conn.ListChains()
+	chains, err := dump.Chains(conn)
 	if err != nil {
 		return nil, ifSupported(err)
 	}
@@ -82,7 +84,7 @@ func (n *Network) nftDroppers() (found []Dropper, err error) {
 		if !ours || c.Hooknum == nil || *c.Hooknum != *nftables.ChainHookForward || c.Type != nftables.ChainTypeFilter {
 			continue
 		}
-		rules, _ := conn.GetRules(c.Table, c) // if the rules cannot be read, the chain's policy decides
+		rules, _ := dump.Rules(conn, c.Table, c) // if the rules cannot be read, the chain's policy decides
 		if !drops(c, rules) {
 			continue
 		}

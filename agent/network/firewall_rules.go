@@ -10,6 +10,8 @@ import (
 	"github.com/google/nftables/expr"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 )
 
 // decidedIn reports whether the chains of a table have a rule about forwarded packets of instances. An administrator
@@ -37,7 +39,7 @@ func (n *Network) decidedIn(conn *nftables.Conn, table []*nftables.Chain) bool {
 		if elsewhere[c.Name] && !forwarded[c.Name] {
 			return false
 		}
-		rules, err := conn.GetRules(c.Table, c)
+		rules, err := dump.Rules(conn, c.Table, c)
 		if err != nil { // a single expression that the library cannot decode makes the whole chain unreadable
 			return bytes.Contains(raw[c.Name], []byte(n.Bridge()))
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 	"github.com/muster-cloud/muster/agent/network/internal/traffic"
 	"github.com/muster-cloud/muster/model"
 )
@@ -20,7 +21,9 @@ import (
 func forgetFlows(filters ...netlink.CustomConntrackFilter) {
 	if len(filters) > 0 {
 		// If this fails, flows expire when their senders stop.
-		_, _ = netlink.ConntrackDeleteFilters(netlink.ConntrackTable, unix.AF_INET, filters...)
+		_, _ = dump.Repeat(func() (uint, error) {
+			return netlink.ConntrackDeleteFilters(netlink.ConntrackTable, unix.AF_INET, filters...)
+		})
 	}
 }
 

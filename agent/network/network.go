@@ -14,6 +14,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 )
 
 const namespaces = "/run/netns"
@@ -176,7 +178,7 @@ func (n *Network) removeEmptyBridge() error {
 	if err != nil {
 		return fmt.Errorf("look for bridge %s: %w", n.Bridge(), err)
 	}
-	links, err := netlink.LinkList()
+	links, err := dump.Links()
 	if err != nil {
 		return fmt.Errorf("list interfaces: %w", err)
 	}

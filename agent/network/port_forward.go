@@ -16,6 +16,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -99,7 +100,7 @@ func (n *Network) addresses() (all []netip.Prefix, there bool, err error) {
 	if err != nil {
 		return nil, false, fmt.Errorf("look for bridge %s: %w", n.Bridge(), err)
 	}
-	addrs, err := netlink.AddrList(link, netlink.FAMILY_V4)
+	addrs, err := dump.Addresses(link, netlink.FAMILY_V4)
 	if err != nil {
 		return nil, false, fmt.Errorf("list the addresses of bridge %s: %w", n.Bridge(), err)
 	}
@@ -113,7 +114,7 @@ func (n *Network) addresses() (all []netip.Prefix, there bool, err error) {
 func (n *Network) portsFit(conn *nftables.Conn, beside []netip.Prefix) bool {
 	counts := map[string]int{"prerouting": 2 + len(n.limits()), "output": 2, postrouting: 1 + len(beside), "raw": 1}
 	for name, want := range counts {
-		rules, err := conn.GetRules(n.ports(), &nftables.Chain{Name: name, Table: n.ports()})
+		rules, err := dump.Rules(conn, n.ports(), &nftables.Chain{Name: name, Table: n.ports()})
 		if err != nil || len(rules) != want || !allHave(rules, n.noteOf(beside)) {
 			return false
 		}
@@ -166,7 +167,7 @@ func (n *Network) led() ([]Publication, error) {
 	if err != nil {
 		return nil, ifSupported(err)
 	}
-	tables, err := conn.ListTablesOfFamily(nftables.TableFamilyIPv4)
+	tables, err := dump.Tables(conn, nftables.TableFamilyIPv4)
 	if err != nil {
 		return nil, ifSupported(err)
 	}
@@ -178,7 +179,7 @@ func (n *Network) led() ([]Publication, error) {
 
 // ledIn reads the forwarded ports from the table, which must exist.
 func (n *Network) ledIn(conn *nftables.Conn, shared map[gate][]nftables.SetElement) ([]Publication, error) {
-	found, err := conn.GetSetElements(n.portMap())
+	found, err := dump.Elements(conn, n.portMap())
 	if err != nil {
 		return nil, fmt.Errorf("read the forwarded ports from the nftables table %s: %w", n.ports().Name, err)
 	}

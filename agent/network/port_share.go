@@ -8,6 +8,7 @@ import (
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -76,7 +77,7 @@ func lookUpShared(shared *nftables.Set) []expr.Any {
 
 // sharedIn reads the elements of sharedMap by port. The table of an earlier version has no such map.
 func (n *Network) sharedIn(conn *nftables.Conn) map[gate][]nftables.SetElement {
-	found, _ := conn.GetSetElements(n.sharedMap())
+	found, _ := dump.Elements(conn, n.sharedMap())
 	byGate := map[gate][]nftables.SetElement{}
 	for _, e := range found {
 		if p, ok := publicationOf(e); ok {

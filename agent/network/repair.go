@@ -9,6 +9,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
+
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 )
 
 // repairError is a problem that the agent cannot repair, with the command that does.
@@ -27,7 +29,7 @@ func (n *Network) Repair() (repaired []string, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.adoptRules()
-	links, err := netlink.LinkList()
+	links, err := dump.Links()
 	if err != nil {
 		return nil, fmt.Errorf("list interfaces: %w", err)
 	}
@@ -157,11 +159,11 @@ func inside(machine string, fn func(*netlink.Handle, netlink.Link) error) error 
 // gatewayOf returns the address of the bridge, as found in the default route of an instance.
 func gatewayOf(machine string) (address netip.Prefix, err error) {
 	err = inside(machine, func(h *netlink.Handle, eth0 netlink.Link) error {
-		addrs, err := h.AddrList(eth0, netlink.FAMILY_V4)
+		addrs, err := dump.Repeat(func() ([]netlink.Addr, error) { return h.AddrList(eth0, netlink.FAMILY_V4) })
 		if err != nil {
 			return err
 		}
-		routes, err := h.RouteList(eth0, netlink.FAMILY_V4)
+		routes, err := dump.Repeat(func() ([]netlink.Route, error) { return h.RouteList(eth0, netlink.FAMILY_V4) })
 		if err != nil {
 			return err
 		}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 )
 
 // Protocol marks the routes that a Router sets: `ip route show proto 213` lists them. No routing daemon uses this
@@ -27,7 +29,7 @@ type foreign struct {
 
 // routes returns the routes of the main table: those set by a Router, and all others except default routes.
 func routes() (ours map[netip.Prefix]hop, others []foreign, err error) {
-	all, err := netlink.RouteList(nil, netlink.FAMILY_V4)
+	all, err := dump.Routes(netlink.FAMILY_V4)
 	if err != nil {
 		return nil, nil, fmt.Errorf("list routes: %w", err)
 	}

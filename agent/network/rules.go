@@ -1,16 +1,14 @@
 package network
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
 
 	"github.com/google/nftables"
 	"github.com/vishvananda/netlink"
-	"github.com/vishvananda/netlink/nl"
-	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 	"github.com/muster-cloud/muster/agent/network/internal/ruleset"
 )
 
@@ -100,7 +98,7 @@ func transact(parts ...func(*transaction) error) (changed bool, err error) {
 		return false, fmt.Errorf("connect to nftables: %w", err)
 	}
 	t := &transaction{Conn: conn, tables: map[string]bool{}}
-	tables, err := conn.ListTablesOfFamily(nftables.TableFamilyIPv4)
+	tables, err := dump.Tables(conn, nftables.TableFamilyIPv4)
 	if err := ifSupported(err); err != nil { // without support, adding a table returns an error
 		return false, err
 	}
@@ -138,20 +136,7 @@ func (t *transaction) renew(table *nftables.Table) *nftables.Table {
 }
 
 // generation returns the generation number of the kernel's ruleset; 0: unknown.
-func generation() uint32 {
-	const kind, answer = unix.NFNL_SUBSYS_NFTABLES<<8 | unix.NFT_MSG_GETGEN, unix.NFNL_SUBSYS_NFTABLES<<8 | unix.NFT_MSG_NEWGEN
-	request := nl.NewNetlinkRequest(kind, 0)
-	request.AddData(&nl.Nfgenmsg{NfgenFamily: unix.AF_UNSPEC, Version: nl.NFNETLINK_V0})
-	messages, err := request.Execute(unix.NETLINK_NETFILTER, answer)
-	if err != nil || len(messages) != 1 || len(messages[0]) < 4 {
-		return 0
-	}
-	attributes, err := nl.ParseRouteAttrAsMap(messages[0][4:])
-	if id := attributes[unix.NFTA_GEN_ID].Value; err == nil && len(id) == 4 {
-		return binary.BigEndian.Uint32(id)
-	}
-	return 0
-}
+func generation() uint32 { return dump.Generation() }
 
 // queueMasquerade queues the changes of the masquerading table. there: the bridge exists.
 func (n *Network) queueMasquerade(t *transaction, there bool) error {
@@ -169,7 +154,7 @@ func (n *Network) queueMasquerade(t *transaction, there bool) error {
 		Hooknum: nftables.ChainHookPostrouting, Priority: nftables.ChainPriorityNATSource,
 	}
 	if t.tables[table.Name] {
-		if now, err := t.GetRules(table, chain); err == nil && len(now) == len(rules) && allHave(now, note) {
+		if now, err := dump.Rules(t.Conn, table, chain); err == nil && len(now) == len(rules) && allHave(now, note) {
 			return nil
 		}
 	}

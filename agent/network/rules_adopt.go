@@ -7,6 +7,8 @@ import (
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
+
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 )
 
 // adoptRules takes the rules that an earlier agent left as the desired state, until the server has sent it. They can
@@ -40,7 +42,7 @@ func (n *Network) presentMasquerade() *masquerade {
 	if err != nil {
 		return nil
 	}
-	rules, err := conn.GetRules(n.table(), &nftables.Chain{Name: postrouting})
+	rules, err := dump.Rules(conn, n.table(), &nftables.Chain{Name: postrouting})
 	if err != nil || len(rules) == 0 {
 		return nil
 	}

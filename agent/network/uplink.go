@@ -6,6 +6,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 )
 
 // The MTU of instances on a node without an uplink, and the minimum for all instances, in bytes.
@@ -14,7 +16,7 @@ const defaultMTU, leastMTU = 1500, 576
 // uplinkMTU returns the MTU for instances: the smallest MTU of the interfaces with a default route or a route to
 // another node. With a larger MTU, peers would send packets that the uplink drops silently, and connections would hang.
 func uplinkMTU() (int, error) {
-	routes, err := netlink.RouteList(nil, netlink.FAMILY_V4)
+	routes, err := dump.Routes(netlink.FAMILY_V4)
 	if err != nil {
 		return 0, fmt.Errorf("list routes: %w", err)
 	}

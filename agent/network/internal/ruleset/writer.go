@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/google/nftables"
+
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 )
 
 // Writer keeps both copies of a list of tables.
@@ -122,7 +124,7 @@ func (w *Writer) AvoidName(name string) {
 // FindCopies returns the name of a family's anchor or "", and whether its plain copy exists. Another process may have
 // written them.
 func (w *Writer) FindCopies(family nftables.TableFamily) (anchor string, plain bool) {
-	tables, _ := new(nftables.Conn).ListTablesOfFamily(family) // Write reports a kernel without nftables
+	tables, _ := dump.Tables(new(nftables.Conn), family) // Write reports a kernel without nftables
 	for _, table := range tables {
 		if strings.HasPrefix(table.Name, w.prefix) {
 			anchor = table.Name
@@ -136,7 +138,7 @@ func (w *Writer) FindCopies(family nftables.TableFamily) (anchor string, plain b
 func (w *Writer) ReadElements(family nftables.TableFamily, s *Set) ([]nftables.SetElement, error) {
 	anchor, _ := w.FindCopies(family)
 	table := &nftables.Table{Family: family, Name: cmp.Or(anchor, w.plain.name)}
-	return new(nftables.Conn).GetSetElements(s.in(table))
+	return dump.Elements(new(nftables.Conn), s.in(table))
 }
 
 // Close closes the anchor's socket in this process. Later calls of Write change only the plain copy.

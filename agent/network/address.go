@@ -39,6 +39,9 @@ func HostAddresses() ([]netip.Addr, error) {
 		if flags&net.FlagUp == 0 || flags&net.FlagLoopback != 0 || index != main && isInner(link, links) {
 			continue
 		}
+		if anyTunnel.MatchString(link.Attrs().Name) {
+			continue
+		}
 		own, err := addressesOf(link)
 		if err != nil {
 			return nil, err

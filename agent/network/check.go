@@ -13,7 +13,7 @@ import (
 )
 
 // Check returns CONFLICT if the subnet overlaps a route of the node, and names that route. It ignores default routes,
-// routes of the network's own bridge, and routes with Protocol, because a Router removes obsolete ones.
+// routes of the network's own interfaces, and routes with Protocol, because a Router removes obsolete ones.
 func (n *Network) Check(subnet netip.Prefix) error {
 	subnet = subnet.Masked()
 	own := 0
@@ -30,8 +30,9 @@ func (n *Network) Check(subnet netip.Prefix) error {
 	if err != nil {
 		return fmt.Errorf("list routes: %w", err)
 	}
+	tunnel := n.tunnelIndex()
 	for _, route := range routes {
-		if own != 0 && route.LinkIndex == own || route.Protocol == Protocol {
+		if own != 0 && route.LinkIndex == own || tunnel != 0 && route.LinkIndex == tunnel || route.Protocol == Protocol {
 			continue
 		}
 		if dst, ok := destination(route); ok && dst.Overlaps(subnet) {

@@ -7,8 +7,8 @@
 //
 // A Router adds a route to the main table for each other node in one of this node's networks, and marks it with
 // Protocol. It masquerades packets that leave the cluster, in a separate table of nftables. It changes no routes or
-// rules of other programs. It does NOT open firewalls that drop forwarded packets, but reports them, and it does NOT
-// route to nodes behind routers.
+// rules of other programs. It does NOT open firewalls that drop forwarded packets, but reports them. With
+// PathOptions, it probes these routes, and uses a tunnel where the server's plan says so.
 //
 // A Publisher forwards ports of the node to instances, in a second table.
 //

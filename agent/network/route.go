@@ -1,6 +1,7 @@
 package network
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -15,10 +16,12 @@ import (
 // number.
 const Protocol = 213
 
-// hop is the next hop of a route.
+// hop is the next hop of a route. The zero value drops packets.
 type hop struct {
-	gateway netip.Addr
+	gateway netip.Addr // zero: link is the tunnel
 	link    int
+	source  netip.Addr // for the node's own packets; zero: the kernel chooses
+	mtu     int        // 0: that of link
 }
 
 // foreign is a route that no Router has set.
@@ -27,26 +30,36 @@ type foreign struct {
 	text string
 }
 
-// routes returns the routes of the main table: those set by a Router, and all others except default routes.
-func routes() (ours map[netip.Prefix]hop, others []foreign, err error) {
+// routeTable is the main table of routes.
+type routeTable struct {
+	ours    map[netip.Prefix]hop // set by a Router
+	others  []foreign            // without default routes
+	gateway netip.Addr           // of the preferred default route; zero: there is none
+	tunnel  int                  // the index of this network's tunnel; 0: there is none
+}
+
+func readRoutes(tunnel int) (routeTable, error) {
+	t := routeTable{ours: map[netip.Prefix]hop{}, tunnel: tunnel}
 	all, err := dump.Routes(netlink.FAMILY_V4)
 	if err != nil {
-		return nil, nil, fmt.Errorf("list routes: %w", err)
+		return t, fmt.Errorf("list routes: %w", err)
 	}
-	ours = map[netip.Prefix]hop{}
 	for _, route := range all {
 		dst, ok := destination(route)
+		gateway, _ := netip.AddrFromSlice(route.Gw.To4())
+		source, _ := netip.AddrFromSlice(route.Src.To4())
 		switch {
 		case !ok:
-		case route.Protocol == Protocol && route.Gw == nil: // a block of app addresses
-		case route.Protocol == Protocol:
-			gateway, _ := netip.AddrFromSlice(route.Gw)
-			ours[dst] = hop{gateway: gateway.Unmap(), link: route.LinkIndex}
-		default:
-			others = append(others, foreign{dst: dst, text: describe(dst, route)})
+			t.gateway = cmp.Or(t.gateway, gateway)
+		case route.Protocol != Protocol:
+			t.others = append(t.others, foreign{dst: dst, text: describe(dst, route)})
+		case route.Type == unix.RTN_BLACKHOLE:
+			t.ours[dst] = hop{}
+		case route.Gw != nil, route.LinkIndex == tunnel: // the rest are blocks of app addresses
+			t.ours[dst] = hop{gateway, route.LinkIndex, source, route.MTU}
 		}
 	}
-	return ours, others, nil
+	return t, nil
 }
 
 // destination returns the destination of a route; false: it is a default route. VPNs that take all traffic set two
@@ -84,7 +97,7 @@ func hopOf(addr netip.Addr) (*hop, error) {
 // set adds the route, or replaces an existing one.
 func (h hop) set(dst netip.Prefix) error {
 	if err := netlink.RouteReplace(h.route(dst)); err != nil {
-		return fmt.Errorf("route %s via %s: %w", dst, h.gateway, err)
+		return fmt.Errorf("set the route %s: %w", describe(dst, *h.route(dst)), err)
 	}
 	return nil
 }
@@ -92,11 +105,22 @@ func (h hop) set(dst netip.Prefix) error {
 // remove removes the route. It is no error if it is missing.
 func (h hop) remove(dst netip.Prefix) error {
 	if err := netlink.RouteDel(h.route(dst)); err != nil && !errors.Is(err, unix.ESRCH) {
-		return fmt.Errorf("remove the route %s via %s: %w", dst, h.gateway, err)
+		return fmt.Errorf("remove the route %s: %w", describe(dst, *h.route(dst)), err)
 	}
 	return nil
 }
 
 func (h hop) route(dst netip.Prefix) *netlink.Route {
-	return &netlink.Route{Dst: ipNet(dst), Gw: h.gateway.AsSlice(), LinkIndex: h.link, Protocol: Protocol}
+	route := &netlink.Route{
+		Dst:       ipNet(dst),
+		Gw:        h.gateway.AsSlice(),
+		LinkIndex: h.link,
+		Src:       h.source.AsSlice(),
+		MTU:       h.mtu,
+		Protocol:  Protocol,
+	}
+	if h.link == 0 {
+		route.Type = unix.RTN_BLACKHOLE
+	}
+	return route
 }

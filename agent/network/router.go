@@ -3,7 +3,6 @@ package network
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net/netip"
@@ -12,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/muster-cloud/muster/agent/network/internal/paths"
 	"github.com/muster-cloud/muster/agent/network/internal/ruleset"
 	"github.com/muster-cloud/muster/agent/network/internal/traffic"
 	"github.com/muster-cloud/muster/model"
@@ -23,6 +23,7 @@ type RouterOptions struct {
 	NoMasquerade bool         // packets that leave the cluster keep their address; default: they get the node's
 	Logger       *slog.Logger // default: none
 	Publisher    *Publisher   // its ports are probed; default: none are
+	Paths        *PathOptions // default: direct routes only, which are not probed
 
 	// Keeper holds the socket of the anchor, the tables that a firewall reload cannot remove. Default: there is no
 	// anchor, and a reload resets translated connections.
@@ -45,10 +46,15 @@ type Router struct {
 	o       RouterOptions
 
 	mu   sync.Mutex
-	made map[netip.Prefix]bool // routes that this Router has set
-	told map[string]string     // last logged problem by node ID, or hiding
+	told map[string]string // last logged problem by node ID, or hiding
 
 	broken string // last error of Repair; it is logged when it changes
+
+	paths func() *paths.Node // loads them at the first call
+
+	routeMu   sync.Mutex            // taken after mu; a change of a path does not wait for a repair
+	made      map[netip.Prefix]bool // routes that this Router has set
+	hadTunnel bool
 }
 
 // hiding is the key of masquerading in told. It is not a valid node ID.
@@ -71,7 +77,9 @@ func NewRouter(n *Network, o RouterOptions) *Router {
 		fallback:   n.newFallback(),
 		redirected: map[netip.Addr]bool{},
 	}
-	return &Router{network: n, o: o, made: map[netip.Prefix]bool{}, told: map[string]string{}}
+	r := &Router{network: n, o: o, made: map[netip.Prefix]bool{}, told: map[string]string{}}
+	r.paths = sync.OnceValue(r.loadPaths)
+	return r
 }
 
 // Close leaves the anchor to the Keeper, and removes a bridge that was only kept for the addresses of apps.
@@ -95,20 +103,18 @@ func (r *Router) RouteProblem(node model.NodeID) string {
 func (r *Router) Route(_ context.Context, p *model.Peers) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	own, err := netip.ParsePrefix(p.Subnet)
+	own, cluster, err := networksOf(p)
 	if err != nil {
-		return model.InvalidField("subnet", "%.80q is not a network", p.Subnet)
-	}
-	cluster, err := netip.ParsePrefix(p.Network)
-	if err != nil {
-		return model.InvalidField("network", "%.80q is not a network", p.Network)
+		return err
 	}
 	complaints := map[string]string{}
-	err = r.route(p, own, cluster, complaints)
+	r.routeMu.Lock()
+	err = r.setRoutes(p, complaints)
+	r.routeMu.Unlock()
 	if failed := r.masquerade(p, own, cluster); failed != nil { // such as on an old kernel; routes work without
 		complaints[hiding] = failed.Error()
 	}
-	r.network.setSubnets(own.Masked(), p.Nodes)
+	r.network.setSubnets(own, p.Nodes)
 	r.tell(complaints)
 	return err
 }
@@ -205,79 +211,6 @@ func (r *Router) tell(complaints map[string]string) {
 		}
 	}
 	r.told = complaints
-}
-
-// route sets missing routes and removes obsolete ones.
-func (r *Router) route(p *model.Peers, own, cluster netip.Prefix, complaints map[string]string) error {
-	ours, others, err := routes()
-	if err != nil {
-		return err
-	}
-	wanted := map[netip.Prefix]hop{}
-	for _, peer := range p.Nodes {
-		if r.o.NoRoutes {
-			break
-		}
-		subnet, to, err := r.hopTo(peer, own, others)
-		if err != nil {
-			complaints[string(peer.ID)] = err.Error()
-		} else if to != nil {
-			wanted[subnet] = *to
-		}
-	}
-	var errs []error
-	added, removed := 0, 0
-	for dst, now := range ours {
-		if _, keep := wanted[dst]; keep || !r.made[dst] && !cluster.Overlaps(dst) {
-			continue // in another cluster's network, it belongs to another agent on this machine
-		}
-		if err := now.remove(dst); err != nil {
-			errs = append(errs, err)
-			continue
-		}
-		delete(r.made, dst)
-		removed++
-	}
-	for dst, to := range wanted {
-		if now, there := ours[dst]; !there || now != to {
-			if err := to.set(dst); err != nil {
-				errs = append(errs, err)
-				continue
-			}
-			added++
-		}
-		r.made[dst] = true
-	}
-	if added+removed > 0 {
-		r.o.Logger.Info("the routes to other nodes changed", "set", added, "removed", removed, "all", len(wanted))
-	}
-	return errors.Join(errs...)
-}
-
-// hopTo returns the subnet of a peer's instances and the next hop to it; nil without an error: it needs no route.
-func (r *Router) hopTo(peer *model.Peer, own netip.Prefix, others []foreign) (netip.Prefix, *hop, error) {
-	subnet, err := netip.ParsePrefix(peer.Subnet)
-	if err != nil {
-		return subnet, nil, fmt.Errorf("its network %.80q is invalid", peer.Subnet)
-	}
-	subnet = subnet.Masked()
-	if subnet.Overlaps(own) {
-		return subnet, nil, fmt.Errorf("its network %s overlaps the network of this node", subnet)
-	}
-	addr, err := netip.ParseAddr(peer.Addr)
-	if err != nil || !addr.Is4() {
-		return subnet, nil, fmt.Errorf("its address %.80q is not an IPv4 address: add the route to %s yourself if instances need it", peer.Addr, subnet)
-	}
-	to, err := hopOf(addr)
-	if err != nil || to == nil {
-		return subnet, nil, err
-	}
-	for _, o := range others {
-		if o.dst.Overlaps(subnet) {
-			return subnet, nil, fmt.Errorf("this node already has the route %s", o.text)
-		}
-	}
-	return subnet, to, nil
 }
 
 func comparePrefixes(a, b netip.Prefix) int {

@@ -32,7 +32,12 @@ func uplinkMTU() (int, error) {
 		if route.Type != unix.RTN_UNICAST || narrow && route.Protocol != Protocol {
 			continue
 		}
-		consider(route.MTU)
+		// Tunnels and narrow paths come and go, and their routes have their own MTU.
+		if route.Protocol != Protocol {
+			consider(route.MTU)
+		} else if route.Src != nil {
+			continue
+		}
 		links := []int{route.LinkIndex}
 		for _, hop := range route.MultiPath {
 			links = append(links, hop.LinkIndex)

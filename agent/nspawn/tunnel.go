@@ -1,0 +1,23 @@
+package nspawn
+
+import (
+	"context"
+	"os"
+
+	"github.com/muster-cloud/muster/agent/internal/tunnel"
+)
+
+// verbTunnel runs the process tunnel instead of a supervisor.
+const verbTunnel = "tunnel"
+
+func runTunnel(dir string) error {
+	if err := joinCompanionGroup(); err != nil {
+		return err
+	}
+	return tunnel.Run(dir)
+}
+
+// StartTunnel starts wireguard-go in a process that outlives the agent; see network.PathOptions.
+func (d *Driver) StartTunnel(ctx context.Context, dir string) (*os.Process, error) {
+	return d.launcher(ctx).startCompanion(ctx, verbTunnel, dir)
+}

@@ -1,0 +1,105 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/muster-cloud/muster/internal/mesh"
+	"github.com/muster-cloud/muster/model"
+)
+
+// pathReportRest is the least time between two reports about paths.
+const pathReportRest = 100 * time.Millisecond
+
+// pathRouter is a Router that may probe its paths and open tunnels, as network.Router does.
+type pathRouter interface {
+	HasPaths() bool
+	RunPaths(ctx context.Context, changed func([]model.NodeConditionInput))
+	PathReport(uid model.NodeUID) mesh.Report
+	SetPathPlan(plan *mesh.Plan)
+}
+
+// pathPlanner is a Registry that chooses paths.
+type pathPlanner interface {
+	ReportPaths(ctx context.Context, input model.ReportPathsInput) error
+	FollowPathPlans(ctx context.Context, uid model.NodeUID, incarnation int64, each func([]byte) error) error
+}
+
+// pathExchange passes reports from the router to the server, and plans back.
+type pathExchange struct {
+	agent     *Agent
+	router    pathRouter
+	planner   pathPlanner
+	reportDue signal
+}
+
+// newPathExchange returns nil if the router or the registry lacks the ability.
+func (a *Agent) newPathExchange() *pathExchange {
+	router, routes := a.o.Router.(pathRouter)
+	planner, plans := a.o.Registry.(pathPlanner)
+	if !routes || !plans || !router.HasPaths() {
+		return nil
+	}
+	return &pathExchange{a, router, planner, newSignal()}
+}
+
+// keepPaths keeps the paths to other nodes until ctx ends.
+func (a *Agent) keepPaths(ctx context.Context) error {
+	x := a.newPathExchange()
+	if x == nil {
+		return nil
+	}
+	var following sync.WaitGroup
+	defer following.Wait()
+	following.Go(func() { a.followStream(ctx, "paths", a.pathsDue, x.runConnection) })
+	x.router.RunPaths(ctx, func(found []model.NodeConditionInput) {
+		a.setConditions("paths", found)
+		x.reportDue.raise()
+	})
+	return nil
+}
+
+// runConnection begins with a report, because the server may have restarted.
+func (x *pathExchange) runConnection(ctx context.Context, is identity) error {
+	if err := x.sendReport(ctx, is); err != nil {
+		return err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return x.planner.FollowPathPlans(ctx, is.UID, is.Incarnation, x.applyPlan) })
+	group.Go(func() (err error) {
+		for err == nil && sleep(ctx, pathReportRest, nil) && x.reportDue.wait(ctx) {
+			err = x.sendReport(ctx, is)
+		}
+		return err
+	})
+	return group.Wait()
+}
+
+func (x *pathExchange) sendReport(ctx context.Context, is identity) error {
+	data, err := json.Marshal(x.router.PathReport(is.UID))
+	if err != nil {
+		return err
+	}
+	return x.planner.ReportPaths(ctx, model.ReportPathsInput{UID: is.UID, Incarnation: is.Incarnation, Data: data})
+}
+
+// applyPlan also has changed peers fetched, without waiting for a heartbeat.
+func (x *pathExchange) applyPlan(text []byte) error {
+	var plan mesh.Plan
+	if err := json.Unmarshal(text, &plan); err != nil {
+		return err
+	}
+	x.router.SetPathPlan(&plan)
+	a := x.agent
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.state.peersTag = plan.Peers
+	if a.state.peers == nil || a.state.peers.Tag != plan.Peers {
+		a.routeDue.raise()
+	}
+	return nil
+}

@@ -19,7 +19,12 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-func TestMain(m *testing.M) { os.Exit(isolate.Run(m, isolate.Options{})) }
+func TestMain(m *testing.M) {
+	if key, found := os.LookupEnv(peersVariable); found {
+		simulatePeers(key)
+	}
+	os.Exit(isolate.Run(m, isolate.Options{}))
+}
 
 // open returns a network that the test's end clears, and a unique prefix for names.
 func open(t *testing.T) (*network.Network, string) {

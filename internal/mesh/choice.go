@@ -83,10 +83,15 @@ func (p pair) current() (Kind, model.NodeID) {
 	if !p.peer.Present && p.peer.Key != "" { // it cannot follow
 		kind, via = p.back.Kind, p.back.Via
 	}
-	if kind == Direct && p.encrypt || kind == Relay && p.byID[via] == nil {
+	if kind == Direct && p.encrypt || kind == Relay && !p.mayRelay(p.byID[via]) {
 		return Tunnel, ""
 	}
 	return kind, via
+}
+
+// mayRelay reports whether a node is still in the cluster, and may have tunnels to both.
+func (p pair) mayRelay(n *Node) bool {
+	return n != nil && p.pairOf(p.own, n).fixedBecause() == "" && p.pairOf(p.peer, n).fixedBecause() == ""
 }
 
 // choose returns the best path that works. If there is none, it returns the present one and the remedy.

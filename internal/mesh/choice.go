@@ -74,6 +74,9 @@ func (p pair) fixedBecause() string {
 			return fmt.Sprintf("%s has a route to %s that muster has not set", n.ID, side[1].ID)
 		}
 	}
+	if p.encrypt && p.peer.Key == "" && p.out.Path == (Path{UID: p.peer.UID}) { // an earlier server knew a reason
+		return fmt.Sprintf("the agent of %s has not reported yet", p.peer.ID)
+	}
 	return ""
 }
 

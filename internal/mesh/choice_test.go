@@ -92,6 +92,11 @@ func TestPlan_Chooses(t *testing.T) {
 		"one machine":               {fails, func(s *site) { s.a.Site, s.b.Site = "x", "x" }, "direct"},
 		"encryption":                {works, func(s *site) { s.encrypt = true }, "tunnel"},
 		"and an older agent":        {works, func(s *site) { s.encrypt, s.b.Older = true, true }, "direct, plain"},
+		"an exception outlasts the server": {works, func(s *site) {
+			forget(s)
+			s.encrypt = true
+			s.a.Links["b"] = mesh.Link{Path: mesh.Path{UID: "b"}}
+		}, "direct, plain"},
 	} {
 		s := newSite(c.link)
 		if c.change != nil {

@@ -36,7 +36,7 @@ func TestPaths(t *testing.T) {
 	s.awaitPath(cloud, office, "WireGuard, MTU 1420")
 	s.awaitPath(home, office, "relayed by light1, MTU 1300")
 	t.Logf("the host has %d processes with wireguard-go", len(cloud.tunnelProcesses()))
-	s.launchOn(home, office)
+	s.takesAtMost(3*time.Second, "launches need no heartbeat", func() { s.launchOn(home, office) })
 	if s.showsPlainText(home, office) {
 		t.Error("the switch sees plain text")
 	}

@@ -39,7 +39,7 @@ func HostAddresses() ([]netip.Addr, error) {
 		if flags&net.FlagUp == 0 || flags&net.FlagLoopback != 0 || index != main && isInner(link, links) {
 			continue
 		}
-		if anyTunnel.MatchString(link.Attrs().Name) {
+		if anyTunnel().MatchString(link.Attrs().Name) {
 			continue
 		}
 		own, err := addressesOf(link)

@@ -2,17 +2,18 @@ package network
 
 import (
 	"errors"
-	"regexp"
 	"slices"
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 // anyTunnel matches the names of tunnels that agents create.
-var anyTunnel = regexp.MustCompile(`^mw[0-9a-f]{12}$`)
+var anyTunnel = lazy.Regexp(`^mw[0-9a-f]{12}$`)
 
 // Tunnel returns the name of the WireGuard interface.
 func (n *Network) Tunnel() string { return n.name("mw") }

@@ -83,6 +83,9 @@ func (s *Series) StartRound(now time.Time) []int {
 	}
 	s.sized++
 	if s.narrow == 0 && (s.MTU == s.Limit || s.sized%widenEvery != 1) {
+		if s.misses == 0 {
+			return []int{s.MTU}
+		}
 		return []int{s.MTU, SmallSize}
 	}
 	sizes := []int{s.Limit}
@@ -142,6 +145,7 @@ func (s *Series) RecordAnswer(size int) {
 	case s.State != mesh.Up, s.Limit > 0 && s.sized == 0:
 		s.Due = s.sent.Add(QuickPause)
 	case s.Limit == 0, s.largest >= s.MTU, s.narrow >= narrowRounds:
-		s.Due = s.sent.Add(Interval)
+		// Rounds at the same moments share the cost of waking up.
+		s.Due = s.sent.Add(Interval - s.sent.Sub(s.sent.Truncate(Interval/2)))
 	}
 }

@@ -44,8 +44,8 @@ func TestSeries_FollowsThePath(t *testing.T) {
 	}{
 		{"a new path fails soon", 2, 0, mesh.Down, 1500},
 		{"it returns", 3, 1500, mesh.Up, 1500},
-		{"a few losses", 12, 0, mesh.Up, 1500},
-		{"it narrows", 15, 1390, mesh.Up, 1380},
+		{"a few losses", 10, 0, mesh.Up, 1500},
+		{"it narrows", 16, 1390, mesh.Up, 1380},
 		{"it widens", 310, 1500, mesh.Up, 1500},
 		{"large pings are filtered", 60, 100, mesh.Up, 1500},
 		{"it is lost", 17, 0, mesh.Down, 1500},
@@ -60,7 +60,7 @@ func TestSeries_FollowsThePath(t *testing.T) {
 }
 
 func TestSeries_IsQuiet(t *testing.T) {
-	for width, want := range map[int]int{1500: 12, 0: 6} {
+	for width, want := range map[int]int{1500: 6, 0: 6} {
 		p := newPath()
 		p.run(time.Minute, width)
 		if sent := p.run(time.Minute, width); sent != want {

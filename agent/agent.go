@@ -78,7 +78,7 @@ type Options struct {
 type Agent struct {
 	o Options
 
-	fetchDue, passDue, reportDue, registerDue, attendDue, routeDue, tasksDue, storeDue signal
+	fetchDue, passDue, reportDue, registerDue, attendDue, routeDue, tasksDue, storeDue, pathsDue signal
 
 	services  *deploy.Manager
 	directory *directoryCopy
@@ -169,7 +169,7 @@ func New(o Options) (*Agent, error) {
 		o: o, ports: make(chan port, 1),
 		fetchDue: newSignal(), passDue: newSignal(), reportDue: newSignal(),
 		registerDue: newSignal(), attendDue: newSignal(), routeDue: newSignal(), tasksDue: newSignal(),
-		storeDue: newSignal(),
+		storeDue: newSignal(), pathsDue: newSignal(),
 		state: state{
 			interval: o.Interval,
 			busy:     map[string]step{}, failed: map[string]string{},
@@ -225,6 +225,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.updateResolvers(ctx) })
 	group.Go(func() error { return a.renew(ctx) })
 	group.Go(func() error { return a.route(ctx) })
+	group.Go(func() error { return a.keepPaths(ctx) })
 	group.Go(func() error { return a.watchNetwork(ctx) })
 	group.Go(func() error { return a.followDirectory(ctx) })
 	group.Go(func() error { return a.retryDirectory(ctx) })

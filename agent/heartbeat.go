@@ -93,6 +93,7 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 	a.reportDue.raise()
 	a.attendDue.raise()
 	a.directory.due.raise()
+	a.pathsDue.raise()
 	if a.ingress != nil {
 		a.ingress.followDue.raise()
 	}

@@ -46,6 +46,9 @@ func (a *Agent) features() []string {
 	if s := a.ingress; s != nil {
 		features = append(features, model.IngressFeature(s.settings.HTTPPort, s.settings.HTTPSPort))
 	}
+	if a.newPathExchange() != nil {
+		features = append(features, model.FeaturePaths)
+	}
 	if a.movedPort() != 0 {
 		features = append(features, agentport.Moved)
 	}

@@ -10,11 +10,12 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 	"github.com/muster-cloud/muster/agent/network/internal/traffic"
 )
 
 func (n *Network) findMachines() error {
-	links, err := netlink.LinkList()
+	links, err := dump.Links()
 	if err != nil {
 		return fmt.Errorf("list interfaces: %w", err)
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/network/internal/dump"
 )
 
 // routedBlocks records the routes that lead the blocks of app addresses to the bridge. With them, programs of the node
@@ -29,7 +31,7 @@ func (n *Network) routeBlocks(bridge netlink.Link) {
 	if t.blocks.bridge == index && slices.Equal(t.blocks.wanted, wanted) {
 		return
 	}
-	all, err := netlink.RouteList(nil, netlink.FAMILY_V4)
+	all, err := dump.Routes(netlink.FAMILY_V4)
 	errs := []error{err}
 	usable := slices.DeleteFunc(slices.Clone(wanted), func(block netip.Prefix) bool {
 		err := checkBlock(block, all)

@@ -82,7 +82,9 @@ func (l units) startCompanion(ctx context.Context, verb, dir string) (*os.Proces
 		return nil, err
 	}
 	name := fmt.Sprintf("%s-%s-%08x.service", l.opts.CgroupPrefix, verb, rand.Uint32())
-	purpose := map[string]string{verbNet: "DNS for the instances", verbIngress: "the ingress"}[verb]
+	purpose := map[string]string{
+		verbNet: "DNS for the instances", verbIngress: "the ingress", verbTunnel: "the tunnel",
+	}[verb]
 	properties := []systemd.Property{
 		systemd.PropDescription("muster, " + purpose + " of this node"),
 		systemd.PropExecStart([]string{self, "shim", verb, strings.ReplaceAll(dir, "$", "$$")}, false),

@@ -52,6 +52,7 @@ type supervisor struct {
 func Shim(args []string, reached failpoint.Hook) int {
 	verbs := []string{
 		verbRun, verbUnit, verbAdopt, verbService, verbServiceAdopt, verbExec, verbInstall, verbNet, verbIngress,
+		verbTunnel,
 	}
 	if len(args) != 2 || !slices.Contains(verbs, args[0]) {
 		fmt.Fprintln(os.Stderr, "shim is for the agent's own use")
@@ -74,6 +75,8 @@ func shim(verb, dir string, reached failpoint.Hook) error {
 		return execute(dir)
 	case verbNet:
 		return runNet(dir)
+	case verbTunnel:
+		return runTunnel(dir)
 	case verbIngress:
 		return runIngress(dir)
 	case verbInstall:

@@ -30,6 +30,7 @@ import (
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/agentport"
 	"github.com/muster-cloud/muster/internal/applog"
+	"github.com/muster-cloud/muster/internal/mesh"
 	"github.com/muster-cloud/muster/internal/units"
 	"github.com/muster-cloud/muster/model"
 )
@@ -56,6 +57,7 @@ type agentFlags struct {
 	appLogs                                       applog.Limits
 	artifactLimit, artifactKeep                   int64 // bytes
 	nodeRoutes, masquerade                        bool
+	tunnelPort                                    uint16
 	publishAt                                     string   // default address of node ports; empty: all addresses
 	hostPaths                                     []string // paths on this machine that instances may mount
 	ingress                                       ingressFlags
@@ -143,7 +145,8 @@ func nodeFlags(f *pflag.FlagSet, flags *agentFlags) {
 	f.DurationVar(&flags.grace, "stop-grace", 10*time.Second,
 		"time that a stopping instance or service gets before it is killed, unless the service sets its own")
 	f.BoolVar(&flags.nodeRoutes, "node-routes", true,
-		"add routes to instances on nodes in the same network as this one; false: you manage these routes")
+		"connect instances with those of other nodes, by routes or tunnels; false: you manage these routes")
+	f.Uint16Var(&flags.tunnelPort, "tunnel-port", mesh.DefaultPort, "UDP `PORT` of the tunnel to other nodes")
 	f.BoolVar(&flags.masquerade, "masquerade", true,
 		"send traffic that leaves the cluster from this machine's address (NAT); false: from the instance's own")
 	flags.artifactLimit, flags.artifactKeep = artifact.DefaultLimit, artifact.DefaultKeep

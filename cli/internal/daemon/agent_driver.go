@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"log/slog"
+	"path/filepath"
 
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/image"
@@ -30,6 +31,9 @@ func (f *agentFlags) router(machines *nspawn.Driver, p *network.Publisher, log *
 		Publisher:    p,
 		Keeper:       machines,
 		Logger:       log,
+		Paths: &network.PathOptions{
+			Dir: filepath.Join(f.stateDir, "tunnel"), Port: f.tunnelPort, StartTunnel: machines.StartTunnel,
+		},
 	})
 }
 

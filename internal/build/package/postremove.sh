@@ -14,6 +14,8 @@ end_instances() {
 remove_network() {
 	bridge=mb$(printf %s "$state" | sha256sum | cut -c 1-12)
 	ip link delete "$bridge" 2>/dev/null || true
+	ip link delete "mw${bridge#mb}" 2>/dev/null || true
+	nft delete table ip "muster-$bridge-tunnel" 2>/dev/null || true
 	nft delete table ip "muster-$bridge" 2>/dev/null || true
 	nft delete table ip "muster-$bridge-ports" 2>/dev/null || true
 	nft delete table ip "muster-$bridge-apps" 2>/dev/null || true

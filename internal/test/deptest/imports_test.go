@@ -49,10 +49,15 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/driver", []string{"model"}, "the seam: it knows no way to run an instance"},
 	{"agent/driver/drivertest", []string{"model", "agent/driver"}, "every driver passes it, so it knows none"},
 	{"agent/image", []string{"model", "archive", "agent/driver", "internal/distro"}, "a store of trees, which it unpacks"},
-	{"agent/network", []string{"model", "agent/driver", "agent/network/...", "internal/thread", "internal/directory"}, "a leaf like the others, which enters namespaces"},
-	{"agent/network/internal/ruleset", nil, "it writes tables, and knows no rule"},
+	{"agent/network", []string{"model", "agent/driver", "agent/network/...", "agent/internal/tunnel", "internal/mesh", "internal/thread", "internal/directory"}, "a leaf like the others, which enters namespaces"},
+	{"internal/mesh", []string{"model"}, "plans follow from reports alone"},
+	{"agent/internal/tunnel", nil, "it outlives the agent, and knows only keys and addresses"},
+	{"agent/network/internal/dump", nil, "it only lists"},
+	{"agent/network/internal/probe", []string{"internal/mesh"}, "it measures, and decides nothing"},
+	{"agent/network/internal/paths", []string{"model", "internal/mesh", "agent/internal/tunnel", "agent/network/internal/probe"}, "it leaves the routes to its caller"},
+	{"agent/network/internal/ruleset", []string{"agent/network/internal/dump"}, "it writes tables, and knows no rule"},
 	{"agent/network/internal/traffic", []string{"agent/network/internal/ruleset", "internal/directory"}, "it turns the directory into rules"},
-	{"agent/nspawn", []string{"model", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/netd", "internal/directory", "internal/nameserver", "internal/applog", "agent/internal/ingress", "internal/volumedir"}, "a driver is put together from parts that know neither it nor each other"},
+	{"agent/nspawn", []string{"model", "agent/internal/tunnel", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/netd", "internal/directory", "internal/nameserver", "internal/applog", "agent/internal/ingress", "internal/volumedir"}, "a driver is put together from parts that know neither it nor each other"},
 	{"agent/deploy", []string{"model", "agent/driver", "agent/proc", "agent/check", "agent/artifact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{"model", "internal/replace"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/thread"}, "it runs a program, and knows neither jobs nor instances"},
@@ -62,7 +67,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/internal/ingress", []string{"model", "agent/internal/companion", "agent/internal/proxy", "internal/applog", "internal/directory", "internal/replace", "internal/routing", "registry/auth"}, "it outlives the agent, and knows no instance"},
 	{"agent/internal/proxy", []string{"internal/directory", "internal/routing"}, "it forwards requests by the tables that it is given"},
 	{"agent/...", []string{"model", "agent/driver"}, "leaves never import each other: the agent connects them"},
-	{"agent", []string{"model", "internal/directory", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog", "internal/mailbox", "internal/routing", "internal/volumefill"}, "a node needs the API and its driver, nothing of the control plane"},
+	{"agent", []string{"model", "internal/mesh", "internal/directory", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog", "internal/mailbox", "internal/routing", "internal/volumefill"}, "a node needs the API and its driver, nothing of the control plane"},
 	{"cli/render", []string{"model", "client", "internal/replace", "internal/textfile", "cli/internal/yamlfile"}, "an output that reads the API"},
 	{"cli/render/tooltest", nil, "only a test"},
 	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
@@ -110,6 +115,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 // areaLayers returns the rows of the registry's areas: each may import only the areas before it.
 func areaLayers() (rows []layer) {
 	below := []string{
+		"internal/mesh",
 		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
 		"internal/hostcert", "internal/mailbox", "internal/routing",
 		"registry/watch", "registry/scheduler", "registry/liveness", "registry/auth",
@@ -130,7 +136,7 @@ func commandLayers() (rows []layer) {
 		"cli/render", "cli/sim", "cli/doctor", "cli/machine",
 		"cli/internal/buildversion", "cli/internal/envfile", "cli/internal/filecopy", "cli/internal/yamlfile",
 		"internal/backup", "internal/naming", "internal/phrase", "internal/textfile", "internal/units", "internal/upload",
-		"internal/imageref", "internal/distro", "internal/agentport", "internal/applog",
+		"internal/imageref", "internal/distro", "internal/mesh", "internal/agentport", "internal/applog",
 		"internal/compose", "internal/compose/composefile", "internal/routing", "internal/volumefill",
 	}
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help projectdir spec access image discovery volume host inspect

@@ -34,6 +34,7 @@ type machine struct {
 	name   string
 	number int
 	join   string // TOKEN@HOST; empty on the server's machine
+	router router // between it and the switch; empty: none
 
 	beforeStart string // a script that runs after a boot, before the agent starts
 }
@@ -51,7 +52,7 @@ func newProject(name, webPort string) *project {
 	return &project{name: name, web: name + "/web", db: name + "/db", webPort: webPort, version: "1"}
 }
 
-func newJourney(t *testing.T) *journey {
+func newJourney(t *testing.T, prepare ...func(*journey)) *journey {
 	o := testhost.Options{Packages: []string{"restic", "mount"}}
 	j := &journey{
 		t:      t,
@@ -60,6 +61,9 @@ func newJourney(t *testing.T) *journey {
 		second: &machine{node: newNodeOn(t, o), name: "second", number: 2},
 		shop:   newProject("shop", "8080"),
 		blog:   newProject("blog", "80"),
+	}
+	for _, change := range prepare {
+		change(j)
 	}
 	j.startUnits(j.first)
 	data := filepath.Join(j.first.Dir, "var-tmp/private/muster-server")
@@ -94,12 +98,16 @@ ip link set eth0 up
 ip addr add %s/24 dev eth0
 for dir in muster private; do mkdir -p -m 700 /var/tmp/$dir /var/lib/$dir; mount --bind /var/tmp/$dir /var/lib/$dir; done
 printf 'MUSTER_CPUS=8\nMUSTER_MEMORY=8G\nMUSTER_JOIN=%s\n' >/etc/default/muster-agent`, m.name, addressOf(m.number), m.join))
+	if m.router != "" {
+		j.net.putBehind(m.router, m.number, fmt.Sprintf("/proc/%d/ns/net", m.PID()))
+	}
 	if m == j.first {
 		m.Run(j.t, "sh", "-ec", fmt.Sprintf(`mkdir -p /var/lib/private/muster-server/volume-backups
 cat >/etc/default/muster-server <<END
 MUSTER_LISTEN=0.0.0.0:9000
 MUSTER_VOLUME_BACKUP_TO=/var/lib/muster-server/volume-backups
 MUSTER_DEFAULT_REGISTRY=none
+MUSTER_ALLOWED_HOSTS=10.77.0.2
 MUSTER_HEARTBEAT_INTERVAL=%s
 MUSTER_UNHEALTHY_AFTER=%s
 MUSTER_REPLACE_AFTER=%s

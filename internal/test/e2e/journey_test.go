@@ -13,8 +13,9 @@ import (
 // must answer and every acknowledged row must be there. With -short, it ends before the first reboot.
 //
 // Add a step for each new capability.
-func TestJourney(t *testing.T) {
-	j := newJourney(t)
+func TestJourney(t *testing.T) { newJourney(t).runSteps() }
+
+func (j *journey) runSteps() {
 	j.step("deploy", j.deployProjects)
 	j.step("close a project", j.closeShop)
 	j.step("update", j.updateShop)

@@ -41,6 +41,8 @@ func rules() []rule {
 		newRule(all, "a change among 10,000 replicas", e2e+`\.TestDirectory_AmongManyReplicas`, "root"),
 		newRule(all, "the larger Compose stacks", e2e+`\.TestStack_(WordPress|APIWithWorker)`, "root"),
 		newRule(all, "transfers of over a minute", `agent/internal/proxy\.TestSlowTransfers`),
+		newRule(all, "failures of paths, and the journey across NATs", e2e+`\.TestPaths_.*`, "root"),
+		newRule(all, "the cost of probes among 250 peers", `agent/network\.TestProbes_.*`, "root"),
 		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, "root"),
 		newRule(ci, "backups of volumes in S3", e2e+`\.TestOCI_VolumeBackupsInS3`, "root", "weed"),
 		newRule(ci, "end-to-end scenarios", e2e+`\..*`, "root"),

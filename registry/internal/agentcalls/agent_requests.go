@@ -19,6 +19,7 @@ type agentRequests struct {
 
 type connectedAgent struct {
 	incarnation int64
+	addr        string // from which it has connected; empty: unknown
 	requests    chan *model.AgentRequest
 	nudged      chan struct{} // holds at most one nudge
 	gone        chan struct{} // closed when the connection ends
@@ -26,9 +27,10 @@ type connectedAgent struct {
 }
 
 // connect adds the connection of an agent and ends the earlier one of the same node.
-func (d *agentRequests) connect(uid model.NodeUID, incarnation int64) *connectedAgent {
+func (d *agentRequests) connect(uid model.NodeUID, incarnation int64, addr string) *connectedAgent {
 	v := &connectedAgent{
 		incarnation: incarnation,
+		addr:        addr,
 		requests:    make(chan *model.AgentRequest),
 		nudged:      make(chan struct{}, 1),
 		gone:        make(chan struct{}),
@@ -62,14 +64,15 @@ func (d *agentRequests) agent(uid model.NodeUID) *connectedAgent {
 	return d.agents[uid]
 }
 
-// nudgeIfMoved nudges an agent that has left its default port, and reports whether it did. The agent must be
-// connected.
-func (d *agentRequests) nudgeIfMoved(n *model.Node) bool {
-	if !slices.Contains(n.Features, agentport.Moved) {
-		return false
-	}
+// nudgeIfHidden nudges an agent that has left its default port or is behind a NAT, and reports whether it did. The
+// agent must be connected.
+func (d *agentRequests) nudgeIfHidden(n *model.Node) bool {
 	v := d.agent(n.UID)
 	if v == nil {
+		return false
+	}
+	behindNAT := v.addr != n.Addr && slices.Contains(n.Features, model.FeaturePaths) // older ones expect no such nudge
+	if !behindNAT && !slices.Contains(n.Features, agentport.Moved) {
 		return false
 	}
 	select {
@@ -139,9 +142,9 @@ func (r *Area) AgentRequests(
 	if err != nil {
 		return err
 	}
-	v := r.Requests.connect(uid, incarnation)
+	v := r.Requests.connect(uid, incarnation, model.PrincipalOf(ctx).Addr)
 	defer r.Requests.disconnect(uid, v)
-	r.Requests.nudgeIfMoved(node) // for changes while it was not connected
+	r.Requests.nudgeIfHidden(node) // for changes while it was not connected
 	for {
 		select {
 		case <-v.nudged:

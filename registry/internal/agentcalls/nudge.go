@@ -11,7 +11,7 @@ func (r *Area) QueueNudges(b *state.Batch) {
 	v := r.View()
 	for uid, n := range b.Nudges {
 		node := v.NodeByUID(uid)
-		if node == nil || !node.Live() || r.Requests.nudgeIfMoved(node) {
+		if node == nil || !node.Live() || r.Requests.nudgeIfHidden(node) {
 			continue
 		}
 		n.UID, n.Secure = uid, node.Secure

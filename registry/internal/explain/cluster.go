@@ -84,7 +84,7 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 		w.advise(model.Remedy{Title: "List the nodes", Text: "see the reason of each: %s", Command: "muster host nodes"})
 	case model.AuthorityExpiring:
 		w.advise(model.Remedy{
-			Title: "Replace the authority", Text: "replace it, which interrupts nothing: %s", Command: "muster ca rotate",
+			Title: "Replace the authority", Text: "replace it; nothing stops: %s", Command: "muster ca rotate",
 		})
 	case model.DiskLow, model.DiskFailed:
 		w.advise(model.Remedy{

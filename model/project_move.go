@@ -101,7 +101,7 @@ func (in *RecoverProjectInput) Validate() error {
 // BackupHook has the commands that one replica runs around a backup of several apps.
 type BackupHook struct {
 	Service ServiceID `json:"service"`
-	Volume  string    `json:"volume"` // one that the replica mounts
+	Volume  string    `json:"volume"` // mounted by the replica
 	Before  []string  `json:"before"`
 	After   []string  `json:"after"`
 }

@@ -69,7 +69,7 @@ type part struct {
 	Sums  [][sha256.Size]byte
 }
 
-// content has the blocks of a part. Those that match their checksums are empty.
+// content has the blocks of a part. A block is empty if it matches its checksum.
 type content struct {
 	Stamp  stamp // after they were read; zero: the file is gone
 	Blocks [][]byte

@@ -33,10 +33,11 @@ const recoverPatience = 30 * time.Minute
 func backupCommand(cli *kit.CLI) *cobra.Command {
 	var detach bool
 	c := &cobra.Command{
-		Use:   "backup PROJECT",
-		Short: "Back up all volumes of a project together",
-		Long:  backupLong,
-		Args:  kit.ExactArgs(1, "the name of a project"),
+		Use:         "backup PROJECT",
+		Short:       "Back up all volumes of a project together",
+		Long:        backupLong,
+		Args:        kit.ExactArgs(1, "the name of a project"),
+		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := cli.Connect()
 			if err != nil {
@@ -87,10 +88,11 @@ func recoverCommand(cli *kit.CLI) *cobra.Command {
 	var node string
 	var detach bool
 	c := &cobra.Command{
-		Use:   "recover PROJECT",
-		Short: "Start the apps of a lost node elsewhere, from their backups",
-		Long:  recoverLong,
-		Args:  kit.ExactArgs(1, "the name of a project"),
+		Use:         "recover PROJECT",
+		Short:       "Start the apps of a lost node elsewhere, from their backups",
+		Long:        recoverLong,
+		Args:        kit.ExactArgs(1, "the name of a project"),
+		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			in.Name = args[0]
 			in.NodeID = flagvalue.NilIfEmpty(node)

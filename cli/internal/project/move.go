@@ -39,8 +39,9 @@ func moveCommand(cli *kit.CLI) *cobra.Command {
 		Long:  moveLong,
 		Example: "  muster project move shop --to b --plan\n  muster project move shop --to b\n" +
 			"  muster project move shop --cancel",
-		Args: kit.ExactArgs(1, "the name of a project"),
-		RunE: func(c *cobra.Command, args []string) error { return moveProject(c.Context(), cli, args[0], f) },
+		Args:        kit.ExactArgs(1, "the name of a project"),
+		Annotations: kit.Ignores("no-color"),
+		RunE:        func(c *cobra.Command, args []string) error { return moveProject(c.Context(), cli, args[0], f) },
 	}
 	c.Flags().StringVar(&f.to, "to", "", "the new `NODE`, by id or uid")
 	c.Flags().StringVar(&f.from, "from", "", "move only what is on this `NODE`")

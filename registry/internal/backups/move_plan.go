@@ -13,7 +13,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
-// warnDiskStays is the code of the warning that a moved volume has a disk of its own.
+// warnDiskStays is the code of the warning that a moved volume has a separate disk.
 const warnDiskStays = "VOLUME_DISK_STAYS"
 
 // planMove returns a PLANNED move, or the same one in progress.

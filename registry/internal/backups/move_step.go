@@ -156,7 +156,7 @@ func (r *Area) beginStop(v View, w *Writes, m *state.Move) error {
 	return r.setStep(w, m, model.MoveStopping, "stopping the replicas")
 }
 
-// stopReplicas removes the replicas, each after those that depend on it. Then it starts the final copy.
+// stopReplicas removes the replicas, dependents first. Then it starts the final copy.
 func (r *Area) stopReplicas(v View, w *Writes, m *state.Move) error {
 	var left []*model.Service
 	needed := map[string]bool{}

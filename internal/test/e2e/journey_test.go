@@ -36,6 +36,7 @@ func TestJourney(t *testing.T) {
 	j.outage("work on a stopped database", j.maintainDatabase)
 	j.outage("reboot", func() { j.reboot(j.first, true) })
 	j.outage("power failure", j.bootWithoutServer)
+	j.outage("move the projects", j.swapHosts)
 	j.step("drain", j.drainFirstHost)
 	j.step("spread again", j.spreadShop)
 	j.step("back up", j.backUpDatabases)

@@ -41,6 +41,7 @@ func rules() []rule {
 		newRule(all, "a change among 10,000 replicas", e2e+`\.TestDirectory_AmongManyReplicas`, "root"),
 		newRule(all, "the larger Compose stacks", e2e+`\.TestStack_(WordPress|APIWithWorker)`, "root"),
 		newRule(all, "transfers of over a minute", `agent/internal/proxy\.TestSlowTransfers`),
+		newRule(all, "moves with kills, and recovery of projects", e2e+`\.TestProjectData_.*`, "root"),
 		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, "root"),
 		newRule(ci, "backups of volumes in S3", e2e+`\.TestOCI_VolumeBackupsInS3`, "root", "weed"),
 		newRule(ci, "end-to-end scenarios", e2e+`\..*`, "root"),

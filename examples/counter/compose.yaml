@@ -1,4 +1,5 @@
-# A page that counts its visits. The image minimal is busybox, which every node has, so this needs no registry.
+# A page that counts its visits. It needs no registry: make run, or muster image build-minimal on a node, makes the
+# image minimal from busybox.
 services:
   page:
     image: minimal

@@ -53,13 +53,14 @@ type devFlags struct {
 	up        string
 	ephemeral bool
 
-	given func(flag string) bool // whether the user has set a flag or its variable
+	deployFile FileDeployer
+	given      func(flag string) bool // whether the user has set a flag or its variable
 }
 
 // DevCommand returns `muster dev`.
-func DevCommand(cli *kit.CLI) *cobra.Command {
+func DevCommand(cli *kit.CLI, deployFile FileDeployer) *cobra.Command {
 	var logs kit.LogFlags
-	d := devFlags{server: server.Defaults()}
+	d := devFlags{server: server.Defaults(), deployFile: deployFile}
 	c := &cobra.Command{
 		Use:         "dev",
 		Short:       "Run a server and an agent on this machine, to try muster",

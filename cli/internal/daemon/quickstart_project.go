@@ -10,10 +10,13 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/stack"
 )
 
+// FileDeployer deploys a Compose file on a server, whatever the shared flags and the context select.
+type FileDeployer func(ctx context.Context, std kit.Std, server *kit.Endpoint, file string) (stack.Result, error)
+
 // reportProject deploys the Compose file of --up, and prints its first address.
 func (t *quickstart) reportProject(ctx context.Context) error {
 	began := time.Now()
-	r, err := stack.Deploy(ctx, t.CLI, t.api, t.flags.up, kit.WaitFlags{Wanted: true, Timeout: 2 * startTimeout})
+	r, err := t.flags.deployFile(ctx, t.Std, t.devServer, t.flags.up)
 	if err != nil {
 		return err
 	}

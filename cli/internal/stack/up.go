@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/cli/internal/access"
 	"github.com/muster-cloud/muster/cli/internal/exit"
@@ -45,13 +46,14 @@ type Result struct {
 	Addresses map[string][]string `json:"addresses,omitzero"` // by app
 }
 
-// Deploy is `muster up -f FILE --wait` without output and questions.
-func Deploy(ctx context.Context, cli *kit.CLI, api *client.Client, file string, wait kit.WaitFlags) (Result, error) {
-	silent := *cli
-	silent.Std.In = strings.NewReader("")
-	silent.Std.Out = io.Discard
-	silent.Std.Err = io.Discard
-	u := &up{CLI: &silent, api: api, flags: upFlags{Flags: projectdir.Flags{Files: []string{file}}, wait: wait}}
+// Deploy is `muster up -f FILE --wait` on a given server, without output and questions. Of std, it uses the variables.
+func Deploy(ctx context.Context, std kit.Std, server *kit.Endpoint, file string) (Result, error) {
+	const timeout = 2 * time.Minute
+	u := &up{CLI: kit.New(kit.Std{Out: io.Discard, Err: io.Discard, LookupEnv: std.LookupEnv})}
+	u.Endpoint = server
+	u.Timeout = timeout
+	u.flags.Files = []string{file}
+	u.flags.wait = kit.WaitFlags{Wanted: true, Timeout: timeout}
 	err := u.run(ctx)
 	return u.result, err
 }
@@ -116,10 +118,8 @@ func (u *up) readProject(ctx context.Context) error {
 }
 
 func (u *up) readBinds(ctx context.Context, project string) (_ []model.Bind, err error) {
-	if u.api == nil {
-		if u.api, err = u.Connect(); err != nil {
-			return nil, err
-		}
+	if u.api, err = u.Connect(); err != nil {
+		return nil, err
 	}
 	applied, err := projectdir.Applied(ctx, u.api, project)
 	if applied == nil {

@@ -5,6 +5,9 @@ import "strings"
 // tryComposeFile deploys the example from the laptop, and finds its data again after down and up.
 func (j *journey) tryComposeFile() {
 	const file = "--file=../../../examples/counter/compose.yaml"
+	state := j.t.TempDir()
+	j.muster("image", "build-minimal", "--state-dir", state)
+	j.muster("image", "import", "minimal", state+"/images/minimal")
 	visit := func() string {
 		return j.muster("exec", "counter/page", "--", "wget", "-q", "-O", "-", "http://127.0.0.1:8080/")
 	}

@@ -48,7 +48,8 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 		session.ExecCommand(cli), session.RunCommand(cli), session.CopyCommand(cli), session.ForwardCommand(cli),
 		access.ConsoleCommand(cli))
 	group("Commands to run a cluster",
-		daemon.DevCommand(cli), daemon.ServerCommand(cli), daemon.AgentCommand(cli), daemon.DoctorCommand(cli),
+		daemon.DevCommand(cli, stack.Deploy),
+		daemon.ServerCommand(cli), daemon.AgentCommand(cli), daemon.DoctorCommand(cli),
 		machine, node.Command(cli), cluster.Command(cli), cluster.BrakeCommand(cli), cluster.BackupCommand(cli))
 	group("Commands for access",
 		access.LoginCommand(cli), access.LogoutCommand(cli), access.ContextCommand(cli), access.WhoamiCommand(cli),

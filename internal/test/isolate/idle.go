@@ -1,7 +1,6 @@
 package isolate
 
 import (
-	"syscall"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -19,17 +18,12 @@ func hasIdleProcessor(interrupt <-chan struct{}) bool {
 	}
 }
 
-// idleSeconds returns the idle time of all processors since the boot, or 0 if it is unknown. Unless this process has a
-// lowered priority, it includes the time of such processes, which give way.
+// idleSeconds returns the idle time of all processors since the boot, or 0 if it is unknown.
 func idleSeconds() float64 {
 	proc, err := procfs.NewDefaultFS()
 	if err != nil {
 		return 0
 	}
 	stat, _ := proc.Stat()
-	const normal = 20 // as the system call returns it
-	if priority, _ := syscall.Getpriority(syscall.PRIO_PROCESS, 0); priority >= normal {
-		return stat.CPUTotal.Idle + stat.CPUTotal.Nice
-	}
 	return stat.CPUTotal.Idle
 }

@@ -96,7 +96,8 @@ func TestHosts_SharePort80WithNobody(t *testing.T) {
 		same(t, "the release of the older publisher", 2, f.View().AppAt("web").CurrentRelease)
 		same(t, "orders and conditions", []any{0, "NO_INGRESS"}, []any{len(f.orders), f.hostConditions()})
 
-		f.deployApp(model.DeployAppInput{Replicas: new(0)})
+		_, _, err := f.StopApp(ctx, "web")
+		same(t, "the error", nil, err)
 		f.runReplicas()
 		same(t, "orders and conditions", []any{1, ""}, []any{len(f.orders), f.hostConditions()})
 		f.deployApp(proxy)
@@ -104,7 +105,7 @@ func TestHosts_SharePort80WithNobody(t *testing.T) {
 		if a := f.View().AppAt("web"); !strings.Contains(a.StatusReason, "muster node label n1 ingress=off") {
 			t.Errorf("the app is %s: %s", a.Status, a.StatusReason)
 		}
-		_, _, err := f.LabelNode(ctx, model.LabelInput{ID: "n1", Set: model.Map{"ingress": "off"}})
+		_, _, err = f.LabelNode(ctx, model.LabelInput{ID: "n1", Set: model.Map{"ingress": "off"}})
 		same(t, "the error", nil, err)
 		f.runReplicas()
 		same(t, "the app", model.AppRunning, f.View().AppAt("web").Status)

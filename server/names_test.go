@@ -200,6 +200,10 @@ func TestCursors_EveryListRefusesThoseOfOthers(t *testing.T) {
 		t.Fatal(got.body)
 	}
 	w.must(admin, `mutation { deployApp(input: {name: "a1", replicas: 0, command: "x"}) { revision } }`)
+	w.must(admin, `mutation { setConsoleHost(input: {name: "a1.internal"}) { revision } }`)
+	eventually(t, "the host has a certificate", func() bool {
+		return mentions(w.ask(admin, `{ hostCertificates { edges { node { name } } } }`).body, "a1")
+	})
 	w.must(admin, `mutation { setVolumeBackupKey(input: {}) { revision } }`)
 	w.must(admin, fmt.Sprintf(`mutation { reportInstances(input: {uid: %q, incarnation: 1, sequence: 99, epoch: "", appliedRevision: 0,
 		instances: [], volumes: ["on-a1"], features: ["restic", "volume-tasks"]}) { revision } }`, w.ids["own uid"]))

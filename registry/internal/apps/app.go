@@ -210,6 +210,9 @@ func (r *Area) WriteChangedApp(w *Writes, a *model.App, reason string) {
 		a.Status = model.AppRemoving
 	case model.WantStopped:
 		a.Status = model.AppStopping
+	}
+	w.App(a, reason) // before the removals, which read it
+	if a.Desired == model.WantStopped {
 		w.Then(func(v View, w *Writes) error { // at once, so that a deployment that follows cannot undo the stop
 			for s := range v.ReplicasOf(a.ID) {
 				r.fleet.BeginRemoval(v, w, s, "its app is being stopped")
@@ -217,7 +220,6 @@ func (r *Area) WriteChangedApp(w *Writes, a *model.App, reason string) {
 			return nil
 		})
 	}
-	w.App(a, reason)
 }
 
 func beingRemoved(a *model.App) error {

@@ -246,6 +246,6 @@ func hostStops() bool {
 		return false
 	}
 	defer conn.Close()
-	state, _ := conn.GetManagerProperty("SystemState") // without an answer, it counts as running
+	state, _ := conn.GetManagerPropertyContext(ctx, "SystemState") // without an answer, it counts as running
 	return strings.Contains(state, "stopping")
 }

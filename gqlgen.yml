@@ -135,6 +135,14 @@ models:
     model: github.com/muster-cloud/muster/model.CheckResult
   RestartPolicyInput:
     model: github.com/muster-cloud/muster/model.RestartPolicy
+  SecretChange:
+    model: github.com/muster-cloud/muster/model.Event
+    fields:
+      kind: {fieldName: ObjectKind}
+  NamedSecretInput:
+    model: github.com/muster-cloud/muster/model.NamedSecret
+  SecretVariableInput:
+    model: github.com/muster-cloud/muster/model.SecretVariable
   SecretMountInput:
     model: github.com/muster-cloud/muster/model.SecretMount
   VolumeFillInput:

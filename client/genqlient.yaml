@@ -289,3 +289,15 @@ bindings:
     type: github.com/muster-cloud/muster/model.MoveProjectInput
   RecoverProjectInput:
     type: github.com/muster-cloud/muster/model.RecoverProjectInput
+  Secret:
+    type: github.com/muster-cloud/muster/model.Secret
+  SecretConnection:
+    type: github.com/muster-cloud/muster/model.SecretConnection
+  SetSecretInput:
+    type: github.com/muster-cloud/muster/model.SetSecretInput
+  SetSecretPayload:
+    type: github.com/muster-cloud/muster/model.SetSecretPayload
+  Encryption:
+    type: github.com/muster-cloud/muster/model.Encryption
+  EnableEncryptionPayload:
+    type: github.com/muster-cloud/muster/model.EnableEncryptionPayload

@@ -107,7 +107,7 @@ func (r Runtime) checkMountFiles(volumes []VolumeMount) error {
 		}
 		taken[m.Path] = true
 	}
-	return first(r.checkSecrets(taken), r.checkVolumeFills())
+	return first(r.checkSecrets(taken), r.checkNamedSecrets(taken), r.checkVolumeFills())
 }
 
 func (m FileMount) checkContent(at string) error {

@@ -8,7 +8,7 @@ type Object struct {
 	Kind     ChangeKind `gorm:"column:kind"`
 	Revision int64      `gorm:"column:revision"` // of the last change
 	Body     string     `gorm:"column:body"`     // JSON, as in the change log
-	// Sealed is the part that stays out of the change log. It is stored, replicated and backed up as given.
+	// Sealed is the part that stays out of the change log. Encryption at rest covers it.
 	Sealed []byte `gorm:"column:sealed"`
 	// Decoded caches the value of Body in memory. It may be nil.
 	Decoded *atomic.Value `gorm:"-"`

@@ -17,6 +17,10 @@ type Runtime struct {
 	MountFiles []FileMount `json:"mountFiles,omitzero" feature:"mounted-files" of:"instance"`
 	// Secrets lists files to mount from memory.
 	Secrets []SecretMount `json:"secrets,omitzero" feature:"secrets" of:"instance"`
+	// NamedSecrets lists secrets of the cluster to mount from memory.
+	NamedSecrets []NamedSecret `json:"namedSecrets,omitzero" feature:"named-secrets" of:"instance"`
+	// SecretEnv lists variables whose values are secrets of the cluster.
+	SecretEnv []SecretVariable `json:"secretEnv,omitzero" feature:"named-secrets" of:"instance"`
 	// VolumeFills lists files to copy into volumes that the instance mounts.
 	VolumeFills []VolumeFill `json:"volumeFills,omitzero" feature:"volume-fills" of:"instance"`
 	// Init says whether muster-init is process 1. If false, the program is. The default is true, except for images

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// MaxSecretBytes is the maximum size of the value of a SecretMount.
-const MaxSecretBytes = 500 << 10
+// MaxSecretBytes is the maximum size of the value of a Secret or a SecretMount.
+const MaxSecretBytes = 1 << 20
 
 // SecretMount is a read-only file of an instance whose content is only in the memory of its node.
 type SecretMount struct {
@@ -33,10 +33,10 @@ func (m SecretMount) String() string { return m.File().String() }
 // SecretField returns the field of an element of Runtime.Secrets, for errors.
 func SecretField(index int) string { return fmt.Sprintf("runtime.secrets[%d]", index) }
 
-// FilesAndSecrets returns MountFiles, followed by Secrets without their values.
+// FilesAndSecrets returns MountFiles, followed by SecretMounts without their values.
 func (r Runtime) FilesAndSecrets() (all []FileMount) {
 	all = append(all, r.MountFiles...)
-	for _, m := range r.Secrets {
+	for _, m := range r.SecretMounts() {
 		all = append(all, m.File())
 	}
 	return all
@@ -55,7 +55,7 @@ func (r Runtime) checkSecrets(taken map[string]bool) error {
 		case taken[m.Path]:
 			return InvalidField(at+".path", "two mounts have the path %s; use different paths", m.Path)
 		case len(m.Value) > MaxSecretBytes:
-			return InvalidField(at+".value", "it has more than %d KiB; mount it as a file", MaxSecretBytes>>10)
+			return InvalidField(at+".value", "it has more than %d MiB; mount it as a file", MaxSecretBytes>>20)
 		case m.ID != "" && (len(m.Value) > 0 || m.Source != ""):
 			return InvalidField(at+".id", "it cannot be combined with a value; set only one")
 		}

@@ -301,3 +301,23 @@ bindings:
     type: github.com/muster-cloud/muster/model.Encryption
   EnableEncryptionPayload:
     type: github.com/muster-cloud/muster/model.EnableEncryptionPayload
+  Alerting:
+    type: github.com/muster-cloud/muster/model.Alerting
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalAlerting
+    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalAlerting
+  AlertSettings:
+    type: github.com/muster-cloud/muster/model.AlertSettings
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalAlertSettings
+    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalAlertSettings
+  AddAlertTargetPayload:
+    type: github.com/muster-cloud/muster/model.AddAlertTargetPayload
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalAddAlertTargetPayload
+    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalAddAlertTargetPayload
+  AddAlertTargetInput:
+    type: github.com/muster-cloud/muster/model.AddAlertTargetInput
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalAddAlertTargetInput
+  SilenceAlertsInput:
+    type: github.com/muster-cloud/muster/model.SilenceAlertsInput
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalSilenceAlertsInput
+  AlertSilence:
+    type: github.com/muster-cloud/muster/model.AlertSilence

@@ -65,6 +65,8 @@ type App struct {
 	Rollout   Rollout         `gorm:"column:rollout;serializer:json" json:"rollout"`
 	// Backup has the settings for the backups of its volumes as the user gave them.
 	Backup BackupSettings `gorm:"column:backup;serializer:json" json:"backup"`
+	// AlertSettings say whether and when its problems are sent.
+	AlertSettings AlertSettings `gorm:"column:alert_settings;serializer:json" json:"alertSettings,omitzero"`
 	// DefaultsVersion selects the defaults of the version of muster that created the app, so that an upgrade changes
 	// no app. See CurrentDefaults.
 	DefaultsVersion int `gorm:"column:defaults_version" json:"defaultsVersion,omitempty"`

@@ -70,6 +70,7 @@ type DeployAppInput struct {
 	AppSettings
 	RolloutSettings
 	BackupSettings
+	AlertSettings
 	Env       Map      `json:"env,omitzero"` // added to the variables of the app
 	RemoveEnv []string `json:"removeEnv,omitzero"`
 	// Reset names the settings that return to their default.
@@ -87,7 +88,7 @@ type DeployAppInput struct {
 
 // AppSettingNames returns the names that DeployAppInput.Reset accepts.
 func AppSettingNames() (names []string) {
-	for _, settings := range []any{AppSettings{}, RolloutSettings{}, BackupSettings{}, Runtime{}} {
+	for _, settings := range []any{AppSettings{}, RolloutSettings{}, BackupSettings{}, AlertSettings{}, Runtime{}} {
 		for f := range reflect.TypeOf(settings).Fields() {
 			if f.Type.Kind() != reflect.Struct {
 				names = append(names, settingName(f))
@@ -132,6 +133,7 @@ func (in *DeployAppInput) Validate() error {
 		in.validateReservation(),
 		in.RolloutSettings.validate(),
 		in.BackupSettings.validate(),
+		in.AlertSettings.validate(),
 		in.Runtime.validate(),
 		checkOnePortForm(in.Publish, in.Runtime.Ports),
 		in.Runtime.checkMountFiles(in.Volumes),

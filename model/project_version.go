@@ -120,6 +120,7 @@ type VersionApp struct {
 	DependsOn []Dependency    `json:"dependsOn,omitempty"`
 	Rollout   RolloutSettings `json:"rollout,omitzero"`
 	Backup    BackupSettings  `json:"backup,omitzero"`
+	Alerts    AlertSettings   `json:"alerts,omitzero"`
 	// Ended reports that the release has run to its end as a one-shot.
 	Ended bool `json:"ended,omitempty"`
 }

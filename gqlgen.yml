@@ -78,6 +78,10 @@ models:
     model: github.com/muster-cloud/muster/model.Event
     fields:
       kind: {fieldName: ObjectKind}
+  JobChange:
+    model: github.com/muster-cloud/muster/model.Event
+    fields:
+      kind: {fieldName: ObjectKind}
   BindInput:
     model: github.com/muster-cloud/muster/model.Bind
   DependencyInput:

@@ -321,3 +321,11 @@ bindings:
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalSilenceAlertsInput
   AlertSilence:
     type: github.com/muster-cloud/muster/model.AlertSilence
+  Job:
+    type: github.com/muster-cloud/muster/model.Job
+    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalJob
+  JobInput:
+    type: github.com/muster-cloud/muster/model.JobInput
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalJobInput
+  JobRun:
+    type: github.com/muster-cloud/muster/model.JobRun

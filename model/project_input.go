@@ -19,6 +19,8 @@ type ApplyProjectInput struct {
 	// Source identifies where the description comes from, such as the path of its directory.
 	Source string            `json:"source,omitzero"`
 	Apps   []ProjectAppInput `json:"apps"`
+	// Jobs replace the applied jobs, except for those of apps that stay without being in Apps.
+	Jobs []JobInput `json:"jobs,omitzero"`
 	// Prune removes the apps of earlier versions that are neither in Apps nor in Keep.
 	Prune bool     `json:"prune,omitzero"`
 	Keep  []string `json:"keep,omitzero"`

@@ -137,6 +137,7 @@ type ProjectPlan struct {
 	TakesOver string       `json:"takesOver"`
 	Closes    string       `json:"closes"`
 	Apps      []PlannedApp `json:"apps"` // each after its dependencies
+	Jobs      []PlannedJob `json:"jobs,omitempty"`
 	// Volumes has the volumes of the apps that are removed.
 	Volumes  []LeftVolume `json:"volumes"`
 	Warnings []Warning    `json:"warnings"`

@@ -26,6 +26,7 @@ var conditionTitles = map[model.ConditionName]string{
 	model.CertificateFailing:     "a host lacks a certificate, or is about to",
 	model.NoIngress:              "no node answers for hosts",
 	model.AuthorityExpiring:      "the certificate authority expires within a year",
+	model.AlertsUndelivered:      "a target of alerts accepts no messages",
 	model.DiskLow:                "the disk of the server is almost full",
 	model.DiskFailed:             "the server cannot write its database",
 }
@@ -85,6 +86,13 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 	case model.AuthorityExpiring:
 		w.advise(model.Remedy{
 			Title: "Replace the authority", Text: "replace it; nothing stops: %s", Command: "muster ca rotate",
+		})
+	case model.AlertsUndelivered:
+		name, _, _ := strings.Cut(c.Reason, ":")
+		w.advise(model.Remedy{
+			Title:   "Test " + name,
+			Text:    "repair the receiver, or correct its URL with muster alert add --replace. Then, as an ADMIN: %s",
+			Command: "muster alert test " + name,
 		})
 	case model.DiskLow, model.DiskFailed:
 		w.advise(model.Remedy{

@@ -18,6 +18,7 @@ type Survey struct {
 
 // problem is a problem that is explained only if it is among the worst.
 type problem struct {
+	subject  string // KIND/NAME, which stays the same while the problem lasts
 	severity model.Severity
 	explain  func() *model.Why
 }
@@ -31,10 +32,16 @@ type surveyor struct {
 // Survey judges all objects. Each problem is listed once, under its cause: a silent node stands for its instances, and
 // an app for its replicas. capacity returns what a node offers.
 func (e Explainer) Survey(capacity func(*model.Node) model.Capacity) Survey {
+	s := e.judgeAll(capacity)
+	s.Why = s.cluster()
+	return s.Survey
+}
+
+func (e Explainer) judgeAll(capacity func(*model.Node) model.Capacity) *surveyor {
 	s := &surveyor{Explainer: e}
 	for _, c := range e.Facts.Conditions() {
 		if conditionTitles[c.Name] != "" {
-			s.note(conditionSeverity(c.Name), func() *model.Why { return e.condition(c) })
+			s.note(ConditionSubject(c.Name), conditionSeverity(c.Name), func() *model.Why { return e.condition(c) })
 		}
 	}
 	for n := range e.View.Nodes() {
@@ -51,10 +58,9 @@ func (e Explainer) Survey(capacity func(*model.Node) model.Capacity) Survey {
 		}
 	}
 	for _, p := range e.Facts.FailedPulls() {
-		s.note(model.SeverityWarning, func() *model.Why { return e.failedPull(p) })
+		s.note("image/"+p.Name, model.SeverityWarning, func() *model.Why { return e.failedPull(p) })
 	}
-	s.Why = s.cluster()
-	return s.Survey
+	return s
 }
 
 // LostNode returns the node of that name that was pruned last, unless a node in the cluster has the name.
@@ -71,9 +77,9 @@ func (e Explainer) LostNode(id model.NodeID) (last *model.Node) {
 	return last
 }
 
-func (s *surveyor) note(severity model.Severity, explain func() *model.Why) {
+func (s *surveyor) note(subject string, severity model.Severity, explain func() *model.Why) {
 	if severity.IsProblem() {
-		s.problems = append(s.problems, problem{severity, explain})
+		s.problems = append(s.problems, problem{subject, severity, explain})
 	}
 }
 
@@ -96,7 +102,7 @@ func (s *surveyor) node(n *model.Node, total model.Capacity) {
 		}
 	}
 	s.Summaries = append(s.Summaries, o)
-	s.note(o.Severity, func() *model.Why { return s.Node(n) })
+	s.note(nodeSubject(n), o.Severity, func() *model.Why { return s.Node(n) })
 }
 
 func (s *surveyor) app(a *model.App) {
@@ -109,7 +115,7 @@ func (s *surveyor) app(a *model.App) {
 		o.Image = release.Spec.Image
 	}
 	s.Summaries = append(s.Summaries, o)
-	s.note(o.Severity, func() *model.Why { return s.App(a) })
+	s.note(AppSubject(a), o.Severity, func() *model.Why { return s.App(a) })
 }
 
 // instance adds an instance and its services.
@@ -143,7 +149,7 @@ func (s *surveyor) instance(i *model.Instance) {
 		}
 	}
 	if own.State == stuck || o.AppID == "" && !i.Isolated && own.State != unreachable {
-		s.note(own.Severity, func() *model.Why { return s.Instance(i) })
+		s.note("instance/"+o.ID, own.Severity, func() *model.Why { return s.Instance(i) })
 	}
 }
 
@@ -167,7 +173,7 @@ func (s *surveyor) service(v *model.Service, i *model.Instance, n *model.Node, i
 	}
 	s.Summaries = append(s.Summaries, o)
 	if i.Status == model.Running && !i.Isolated && (o.State == stuck || v.Replica == nil && !o.Stale) {
-		s.note(o.Severity, func() *model.Why { return s.Service(v) })
+		s.note("service/"+o.ID, o.Severity, func() *model.Why { return s.Service(v) })
 	}
 	return o
 }

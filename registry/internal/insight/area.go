@@ -3,9 +3,11 @@ package insight
 import (
 	"context"
 
+	"github.com/muster-cloud/muster/registry/internal/alerts"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
+	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
@@ -30,6 +32,7 @@ type Area struct {
 	fleet      *fleet.Area
 	discovery  *discovery.Area
 	hosts      *hosts.Area
+	alerts     *alerts.Area
 
 	disk      diskState
 	surveys   surveys
@@ -50,6 +53,7 @@ type Areas struct {
 	Fleet      *fleet.Area
 	Discovery  *discovery.Area
 	Hosts      *hosts.Area
+	Alerts     *alerts.Area
 }
 
 // New returns the area. It starts nothing.
@@ -63,6 +67,7 @@ func New(c *core.Core, uses Areas) *Area {
 		fleet:      uses.Fleet,
 		discovery:  uses.Discovery,
 		hosts:      uses.Hosts,
+		alerts:     uses.Alerts,
 	}
 	r.Pasts.loading = make(chan struct{}, 1)
 	r.histories.of = map[string]*series.Series{}
@@ -70,7 +75,11 @@ func New(c *core.Core, uses Areas) *Area {
 	return r
 }
 
-// Run watches the server's disk and samples resource usage until ctx ends.
+// Run watches the server's disk, samples resource usage and sends alerts until ctx ends.
 func (r *Area) Run(ctx context.Context) error {
-	return core.RunAll(ctx, r.watchDisk, r.sampleUsage)
+	return core.RunAll(ctx, r.watchDisk, r.sampleUsage, r.sendAlerts)
+}
+
+func (r *Area) sendAlerts(ctx context.Context) error {
+	return r.alerts.Run(ctx, func() explain.Findings { return r.explainer(ctx, false).Findings() })
 }

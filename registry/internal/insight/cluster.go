@@ -105,7 +105,7 @@ func (r *Area) conditions(v View) []*model.Condition {
 	out = append(out, volumes.BackupConditions(v, r.Opts.Now())...)
 	for _, c := range []*model.Condition{
 		volumes.PauseCondition(v, r.Opts.Now()), r.ServersCondition(), r.catalog.FilesCondition(v), r.disk.condition(),
-		r.authorityCondition(),
+		r.authorityCondition(), r.alerts.Condition(v),
 	} {
 		if c != nil {
 			out = append(out, c)

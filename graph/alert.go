@@ -1,0 +1,48 @@
+package graph
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
+)
+
+func (r *queryResolver) Alerting(ctx context.Context) (*model.Alerting, error) {
+	return r.registry.Alerts().List(ctx), nil
+}
+
+func (r *mutationResolver) AddAlertTarget(
+	ctx context.Context, input model.AddAlertTargetInput,
+) (*model.AddAlertTargetPayload, error) {
+	return r.registry.Alerts().AddTarget(ctx, input)
+}
+
+func (r *mutationResolver) RemoveAlertTarget(
+	ctx context.Context, input generated.RemoveAlertTargetInput,
+) (*generated.RemoveAlertTargetPayload, error) {
+	discarded, revision, err := r.registry.Alerts().RemoveTarget(ctx, input.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RemoveAlertTargetPayload{Discarded: discarded, Revision: revision}, nil
+}
+
+func (r *mutationResolver) TestAlertTarget(
+	ctx context.Context, input generated.TestAlertTargetInput,
+) (*generated.TestAlertTargetPayload, error) {
+	problem, err := r.registry.Alerts().TestTarget(ctx, input.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.TestAlertTargetPayload{Problem: problem}, nil
+}
+
+func (r *mutationResolver) SilenceAlerts(
+	ctx context.Context, input model.SilenceAlertsInput,
+) (*generated.SilenceAlertsPayload, error) {
+	silence, revision, err := r.registry.Alerts().Silence(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.SilenceAlertsPayload{Silence: silence, Revision: revision}, nil
+}

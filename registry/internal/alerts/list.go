@@ -1,0 +1,89 @@
+package alerts
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// List returns the targets, the open alerts and the silences. A key with a scope sees none.
+func (r *Area) List(ctx context.Context) *model.Alerting {
+	v := r.core.ViewFor(ctx)
+	out := &model.Alerting{Targets: []*model.AlertTarget{}, Alerts: []*model.Alert{}, Silences: []*model.AlertSilence{}}
+	for _, t := range allTargets(v) {
+		out.Targets = append(out.Targets, r.describeTarget(v, t))
+	}
+	if open := core.ValueOrZero(r.open.Load()); len(out.Targets) > 0 {
+		out.AlertCount = len(open)
+		out.Alerts = append(out.Alerts, open[:min(len(open), model.MaxPage)]...)
+	}
+	for _, s := range silences.From(v, "") {
+		if r.now().Before(s.Until) {
+			out.Silences = append(out.Silences, s)
+		}
+	}
+	return out
+}
+
+func (r *Area) describeTarget(v View, t *target) *model.AlertTarget {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	l := core.ValueOrZero(r.links[t.UID])
+	return &model.AlertTarget{
+		Name:           t.Name,
+		Service:        t.Service,
+		After:          t.After,
+		HeartbeatEvery: t.HeartbeatEvery,
+		Waiting:        core.Count(storedKeys(v, t)),
+		DeliveredAt:    l.deliveredAt,
+		Problem:        l.problem,
+	}
+}
+
+// listOpen returns the alerts that were sent and those that may be, oldest first. Only the first page is explained.
+func (r *round) listOpen() (open []*model.Alert) {
+	for subject, o := range r.records {
+		if o.isOpen() {
+			open = append(open, r.describeAlert(subject, o))
+		}
+	}
+	for subject, e := range r.episodes {
+		if !r.records[subject].isOpen() && r.Problems[subject] != nil {
+			open = append(open, r.describeAlert(subject, &record{ID: e.id, Since: r.now.Add(-time.Since(e.began))}))
+		}
+	}
+	slices.SortFunc(open, func(a, b *model.Alert) int {
+		return cmp.Or(cmp.Compare(a.Since.Unix(), b.Since.Unix()), cmp.Compare(a.Subject, b.Subject))
+	})
+	for _, a := range open[:min(len(open), model.MaxPage)] {
+		if f := r.Problems[a.Subject]; f != nil {
+			a.Severity = f.Severity
+			a.Summary = f.Explain().Summary
+		}
+	}
+	return open
+}
+
+func (r *round) describeAlert(subject string, o *record) *model.Alert {
+	a := &model.Alert{
+		ID:       o.ID,
+		Subject:  subject,
+		Severity: o.Severity,
+		Summary:  o.Summary,
+		Since:    state.Stamp(o.Since),
+		Targets:  []string{},
+		Silenced: r.isMuted(subject),
+		Over:     r.Problems[subject] == nil && len(o.Covers) == 0,
+	}
+	for _, t := range r.targets {
+		if o.awaitsAllClear(t) {
+			a.Targets = append(a.Targets, t.Name)
+		}
+	}
+	return a
+}

@@ -1,0 +1,71 @@
+package alerts
+
+import (
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/notify"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+func newID() string { return strings.ToLower(rand.Text()[:16]) }
+
+func newMessage(v View, kind, subject string, o *record, now time.Time) notify.Message {
+	return notify.Message{
+		Alert:    o.ID,
+		Type:     kind,
+		Cluster:  state.ShortID(v.Meta().ClusterUID),
+		Subject:  subject,
+		Severity: o.Severity,
+		Summary:  o.Summary,
+		Since:    state.Stamp(o.Since),
+		At:       now,
+	}
+}
+
+func (r *round) problemMessage(subject string, o *record, why *model.Why) notify.Message {
+	m := newMessage(r.view, notify.Problem, subject, o, r.now)
+	m.Because = slices.Clone(why.Because)
+	if effects := r.effects[subject]; len(effects) > 0 {
+		m.Affected = effects[:min(len(effects), model.MaxPage)]
+		m.Because = append(m.Because, "it also affects "+core.JoinFirst(slices.Clone(effects), ", "))
+	}
+	if o.Flapping {
+		m.Because = append(m.Because, "the problem has returned, so its all-clear follows after 10 minutes without it")
+	}
+	for _, remedy := range why.Remedies {
+		m.Remedies = append(m.Remedies, remedy.Text)
+	}
+	return m
+}
+
+func (r *round) allClear(subject string, o *record) notify.Message {
+	m := newMessage(r.view, notify.Resolved, subject, o, r.now)
+	m.Severity = model.SeverityOK
+	m.Because = []string{"the problem was: " + o.Summary}
+	kind, name, _ := strings.Cut(subject, "/")
+	switch verdict, exists := r.Verdicts[subject]; {
+	case exists:
+		m.Summary = fmt.Sprintf("%s %s is %s", kind, name, verdict.State)
+	case kind == "node", kind == "app", kind == "instance", kind == "service":
+		m.Summary = fmt.Sprintf("%s %s is no longer in the cluster", kind, name)
+	case kind == "cluster":
+		m.Summary = fmt.Sprintf("the condition %s has ended", name)
+	default:
+		m.Summary = fmt.Sprintf("%s %s is no longer listed as a problem", kind, name)
+	}
+	return m
+}
+
+func testMessage(v View, t *target, now time.Time) *notify.Message {
+	o := &record{ID: newID(), Severity: model.SeverityOK, Since: now}
+	o.Summary = "alerts reach the target " + t.Name
+	m := newMessage(v, notify.Test, "target/"+t.Name, o, now)
+	m.ID = newID()
+	return &m
+}

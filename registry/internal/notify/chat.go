@@ -1,0 +1,75 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/url"
+
+	"github.com/nicholas-fedor/shoutrrr/pkg/types"
+)
+
+// errNotSent is all that a driver learns of a failure. With a status or a network error, some would sleep and retry.
+var errNotSent = errors.New("not sent")
+
+type httpClient func(*http.Request) (*http.Response, error)
+
+func (c httpClient) Do(request *http.Request) (*http.Response, error) { return c(request) }
+
+// checkChat runs a driver up to its first request, because some check their tokens only then.
+func checkChat(u *url.URL) error {
+	valid := false
+	_ = runDriver(u, &Message{Type: Test}, func(request *http.Request) (*http.Response, error) {
+		valid = request.URL.Hostname() != ""
+		return nil, errNotSent
+	})
+	// With a password, each message would register another Matrix device.
+	if !valid || u.Scheme == "matrix" && u.User.Username() != "" {
+		return fmt.Errorf("a part or an option of it is not valid; write it as %s", chatServices()[u.Scheme].form)
+	}
+	return nil
+}
+
+func (s Sender) sendChat(ctx context.Context, u *url.URL, m *Message) error {
+	var failure error
+	err := runDriver(u, m, func(request *http.Request) (*http.Response, error) {
+		answer, err := s.sendRequest(request.WithContext(ctx))
+		if err != nil {
+			failure = err
+			return nil, errNotSent
+		}
+		return answer, nil
+	})
+	if failure == nil && err != nil {
+		return fmt.Errorf("%w; check the token and the channel", ErrRejected)
+	}
+	return failure
+}
+
+// runDriver sends a message with the library. Its error may contain tokens.
+func runDriver(u *url.URL, m *Message, client httpClient) (err error) {
+	defer func() {
+		if recover() != nil { // an odd URL or answer must not end the server
+			err = errNotSent
+		}
+	}()
+	service := chatServices()[u.Scheme]
+	// Initialize uses the client in one driver, and replaces it in others.
+	service.driver.SetHTTPClient(client)
+	if err := service.driver.Initialize(new(*u), log.New(io.Discard, "", 0)); err != nil {
+		return err
+	}
+	service.driver.SetHTTPClient(client)
+	text := m.text(cmp.Or(service.limit, defaultChatBytes), service.escape)
+	if service.asCode {
+		text = "```\n" + text + "\n```"
+	}
+	if u.Scheme == "slack" { // its driver makes an attachment of each line, and passes only the title whole
+		return service.driver.Send("", &types.Params{"title": text})
+	}
+	return service.driver.Send(text, &service.params)
+}

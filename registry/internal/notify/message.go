@@ -1,0 +1,75 @@
+package notify
+
+import (
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// The types of messages.
+const (
+	Problem  = "problem"
+	Resolved = "resolved"
+	Test     = "test"
+)
+
+const maxSummaryBytes = 200
+
+// Message is an alert, an all-clear or a test. Its JSON is both stored and sent.
+type Message struct {
+	ID       string         `json:"id"`    // the same in each attempt
+	Alert    string         `json:"alert"` // shared by a problem and its all-clear
+	Type     string         `json:"type"`
+	Cluster  string         `json:"cluster"`
+	Subject  string         `json:"subject"`
+	Severity model.Severity `json:"severity"`
+	Summary  string         `json:"summary"`
+	Because  []string       `json:"because,omitempty"`
+	Remedies []string       `json:"remedies,omitempty"`
+	Affected []string       `json:"affected,omitempty"`
+	Since    time.Time      `json:"since"`
+	At       time.Time      `json:"timestamp"`
+}
+
+// title returns the message in one line.
+func (m *Message) title() string {
+	label := strings.ToUpper(m.Type)
+	if m.Type == Problem {
+		label = string(m.Severity)
+	}
+	return "[muster] " + label + ": " + model.Printable(m.Summary, maxSummaryBytes)
+}
+
+// text returns the message in at most limit bytes. Long reasons displace neither the first remedies nor the id.
+func (m *Message) text(limit int, escape func(string) string) string {
+	head := escape(m.title()) + "\n"
+	foot := escape("since " + m.Since.UTC().Format(time.RFC3339) + ", cluster " + m.Cluster + ", message " + m.ID)
+	room := limit - len(head) - len(foot)
+	reasons := escape(section("Why:", m.Because))
+	remedies := shorten(escape(section("What to do:", m.Remedies)), max(room/2, room-len(reasons)))
+	return head + shorten(reasons, room-len(remedies)) + remedies + foot
+}
+
+func section(heading string, items []string) string {
+	if len(items) == 0 {
+		return ""
+	}
+	lines := []string{heading}
+	for _, item := range items {
+		indent := "- "
+		for line := range strings.SplitSeq(item, "\n") {
+			lines = append(lines, indent+model.Printable(line, model.MaxReasonBytes))
+			indent = "  "
+		}
+	}
+	return strings.Join(lines, "\n") + "\n"
+}
+
+func shorten(lines string, limit int) string {
+	const mark = "…\n"
+	if len(lines) <= limit {
+		return lines
+	}
+	return strings.ToValidUTF8(lines[:max(limit-len(mark), 0)], "") + mark
+}

@@ -1,0 +1,123 @@
+package notify
+
+import (
+	"bytes"
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	keyPrefix      = "whsec_"
+	maxAnswerBytes = 256 << 10
+)
+
+// NewSigningKey returns a random key in the format of Standard Webhooks.
+func NewSigningKey() string {
+	key := make([]byte, 32)
+	_, _ = rand.Read(key) // never fails
+	return keyPrefix + base64.StdEncoding.EncodeToString(key)
+}
+
+// checkWebhook refuses the URLs that chat services hand out, which do not accept our JSON.
+func checkWebhook(u *url.URL) error {
+	scheme := map[string]string{
+		"hooks.slack.com":     "slack",
+		"discord.com":         "discord",
+		"api.telegram.org":    "telegram",
+		"chat.googleapis.com": "googlechat",
+	}[strings.ToLower(u.Hostname())]
+	if scheme != "" {
+		return fmt.Errorf("this service has its own format; write the URL as %s", chatServices()[scheme].form)
+	}
+	return nil
+}
+
+func (s Sender) postJSON(ctx context.Context, to Address, m *Message) error {
+	body, err := json.Marshal(m)
+	if err != nil {
+		return err
+	}
+	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(to.SigningKey, keyPrefix))
+	if err != nil {
+		return errors.New("its signing key is damaged; remove the target and add it again")
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.URL, bytes.NewReader(body))
+	if err != nil {
+		return errNoURL
+	}
+	now := strconv.FormatInt(time.Now().Unix(), 10)
+	mac := hmac.New(sha256.New, key)
+	_, _ = fmt.Fprintf(mac, "%s.%s.%s", m.ID, now, body)
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Webhook-Id", m.ID)
+	request.Header.Set("Webhook-Timestamp", now)
+	request.Header.Set("Webhook-Signature", "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
+	_, err = s.sendRequest(request)
+	return err
+}
+
+// SendHeartbeat makes one GET request.
+func (s Sender) SendHeartbeat(ctx context.Context, to Address) error {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, to.URL, nil)
+	if err != nil {
+		return errNoURL
+	}
+	_, err = s.sendRequest(request)
+	return err
+}
+
+// sendRequest returns an answer with a status of 2xx, whose body is in memory.
+func (s Sender) sendRequest(request *http.Request) (*http.Response, error) {
+	client := &http.Client{
+		Transport:     s.Transport,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	if s.Transport == nil {
+		client.Transport = &http.Transport{
+			Proxy:               http.ProxyFromEnvironment,
+			DisableKeepAlives:   true,
+			TLSHandshakeTimeout: Timeout,
+		}
+	}
+	defer client.CloseIdleConnections() // also ends a dial, which outlives its request
+	request.Header.Set("User-Agent", "muster")
+	answer, err := client.Do(request)
+	if err != nil {
+		return nil, describeFailure(request.Context(), err, "it gives no valid answer; check the scheme and the port")
+	}
+	stream := answer.Body
+	defer func() { _ = stream.Close() }()
+	if err := checkStatus(answer.StatusCode); err != nil {
+		return nil, err
+	}
+	body, _ := io.ReadAll(io.LimitReader(stream, maxAnswerBytes)) // the status has acknowledged the request
+	answer.Body = io.NopCloser(bytes.NewReader(body))
+	return answer, nil
+}
+
+func checkStatus(code int) error {
+	status := strings.TrimSpace(fmt.Sprintf("%d %s", code, http.StatusText(code)))
+	switch code / 100 {
+	case 2:
+		return nil
+	case 3:
+		return fmt.Errorf("it redirects with %s, which is not followed; use the final URL", status)
+	case 4:
+		return fmt.Errorf("%w with %s", ErrRejected, status)
+	}
+	return fmt.Errorf("it answers %s", status)
+}

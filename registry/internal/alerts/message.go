@@ -33,7 +33,7 @@ func (r *round) problemMessage(subject string, o *record, why *model.Why) notify
 	m.Because = slices.Clone(why.Because)
 	if effects := r.effects[subject]; len(effects) > 0 {
 		m.Affected = effects[:min(len(effects), model.MaxPage)]
-		m.Because = append(m.Because, "it also affects "+core.JoinFirst(slices.Clone(effects), ", "))
+		m.Because = append(m.Because, "it also affects "+core.JoinFirst(effects, ", "))
 	}
 	if o.Flapping {
 		m.Because = append(m.Because, "the problem has returned, so its all-clear follows after 10 minutes without it")

@@ -16,8 +16,8 @@ import (
 	"time"
 )
 
-// Timeout limits one attempt.
-const Timeout = 10 * time.Second
+// Timeout limits one attempt. It is below that of a client, which waits for the result of a test.
+const Timeout = 8 * time.Second
 
 // ErrRejected marks a refusal that may concern only this message.
 var ErrRejected = errors.New("it rejects the message")

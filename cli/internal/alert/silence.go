@@ -36,6 +36,7 @@ func silenceCommand(cli *kit.CLI) *cobra.Command {
 		Long:    silenceLong,
 		Example: silenceExample,
 		Args:    cobra.ArbitraryArgs,
+		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			in := model.SilenceAlertsInput{Subject: strings.Join(args, ""), Duration: duration, Reason: reason}
 			switch {

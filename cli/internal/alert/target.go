@@ -53,6 +53,7 @@ func addCommand(cli *kit.CLI) *cobra.Command {
 		Long:    addLong,
 		Example: addExample,
 		Args:    kit.ExactArgs(2, "a name and a URL"),
+		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			in := model.AddAlertTargetInput{Name: args[0], URL: args[1], Replace: replace}
 			if c.Flags().Changed("after") {
@@ -103,6 +104,7 @@ func testCommand(cli *kit.CLI) *cobra.Command {
 		Use:   "test TARGET",
 		Short: "Send a test message, and wait for the answer",
 		Args:  kit.ExactArgs(1, "the name of a target"),
+		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := cli.Connect()
 			if err != nil {
@@ -127,6 +129,7 @@ func removeCommand(cli *kit.CLI) *cobra.Command {
 		Use:   "remove TARGET",
 		Short: "Remove a target and the messages that wait for it",
 		Args:  kit.ExactArgs(1, "the name of a target"),
+		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := cli.Connect()
 			if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
-	"github.com/muster-cloud/muster/registry/internal/notify"
+	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/notify"
+	"github.com/muster-cloud/muster/internal/notify"
 )
 
 const (
@@ -72,7 +72,7 @@ func (w *watcher) startAttempts(ctx context.Context) {
 		l.busy = true
 		l.next = time.Now().Add(t.HeartbeatEvery)
 		w.attempts.Go(func() {
-			if err := t.sendMessage(ctx, v, m); ctx.Err() == nil {
+			if err := w.sendMessage(ctx, v, t, m); ctx.Err() == nil {
 				w.finishAttempt(t, key, m, err)
 			}
 		})

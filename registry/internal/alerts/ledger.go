@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/notify"
+	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 

@@ -4,19 +4,22 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/notify"
+	"github.com/muster-cloud/muster/internal/notify"
 )
 
 const (
 	maxTargets  = 16
 	maxURLBytes = 4096
 )
+
+var errNoSender = errors.New("this server cannot send alerts")
 
 // target is the part of a target that is not secret.
 type target struct {
@@ -40,11 +43,14 @@ func (t *target) address(v View) (a notify.Address) {
 }
 
 // sendMessage makes one attempt. A target of heartbeats gets one in place of m.
-func (t *target) sendMessage(ctx context.Context, v View, m *notify.Message) error {
-	if t.isHeartbeat() {
-		return notify.Sender{}.SendHeartbeat(ctx, t.address(v))
+func (r *Area) sendMessage(ctx context.Context, v View, t *target, m *notify.Message) error {
+	if r.core.AlertSender == nil {
+		return errNoSender
 	}
-	return notify.Sender{}.Send(ctx, t.address(v), m)
+	if t.isHeartbeat() {
+		return r.core.AlertSender.SendHeartbeat(ctx, t.address(v))
+	}
+	return r.core.AlertSender.Send(ctx, t.address(v), m)
 }
 
 func allTargets(v View) (all []*target) {
@@ -77,7 +83,7 @@ func findTarget(v View, name string) (*target, error) {
 }
 
 // checkInput returns the scheme of a valid input.
-func checkInput(in model.AddAlertTargetInput) (string, error) {
+func (r *Area) checkInput(in model.AddAlertTargetInput) (string, error) {
 	err := cmp.Or(checkName(in.Name), model.CheckText("url", in.URL, maxURLBytes),
 		model.CheckAlertAfter("after", in.After))
 	if err != nil {
@@ -86,7 +92,10 @@ func checkInput(in model.AddAlertTargetInput) (string, error) {
 	if d := in.HeartbeatEvery; d != nil && (*d < time.Second || *d > 24*time.Hour) {
 		return "", model.InvalidField("heartbeatEvery", "%s is not between 1s and 24h", *d)
 	}
-	scheme, err := notify.Check(in.URL)
+	if r.core.AlertSender == nil {
+		return "", model.Errorf(model.Conflict, "%s", errNoSender)
+	}
+	scheme, err := r.core.AlertSender.Check(in.URL)
 	if err != nil {
 		return "", model.InvalidField("url", "%s", err)
 	}
@@ -117,7 +126,7 @@ func mergeInput(v View, in model.AddAlertTargetInput, scheme string) (*target, e
 
 // AddTarget stores a target, and sends nothing. CONFLICT: the name is taken; LIMIT: there are too many.
 func (r *Area) AddTarget(ctx context.Context, in model.AddAlertTargetInput) (*model.AddAlertTargetPayload, error) {
-	scheme, err := checkInput(in)
+	scheme, err := r.checkInput(in)
 	if err = cmp.Or(core.RequireWholeCluster(ctx), err); err != nil {
 		return nil, err
 	}
@@ -175,7 +184,7 @@ func (r *Area) TestTarget(ctx context.Context, name string) (problem string, err
 	if err = cmp.Or(core.RequireWholeCluster(ctx), err); err != nil {
 		return "", err
 	}
-	if err := t.sendMessage(ctx, v, testMessage(v, t, r.now())); err != nil {
+	if err := r.sendMessage(ctx, v, t, testMessage(v, t, r.now())); err != nil {
 		return err.Error(), nil
 	}
 	r.retryNow(t, func(l *link) { l.markWorking(r.now()) })

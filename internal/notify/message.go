@@ -32,8 +32,8 @@ type Message struct {
 	At       time.Time      `json:"timestamp"`
 }
 
-// title returns the message in one line.
-func (m *Message) title() string {
+// Title returns the message in one line.
+func (m *Message) Title() string {
 	label := strings.ToUpper(m.Type)
 	if m.Type == Problem {
 		label = string(m.Severity)
@@ -41,9 +41,9 @@ func (m *Message) title() string {
 	return "[muster] " + label + ": " + model.Printable(m.Summary, maxSummaryBytes)
 }
 
-// text returns the message in at most limit bytes. Long reasons displace neither the first remedies nor the id.
-func (m *Message) text(limit int, escape func(string) string) string {
-	head := escape(m.title()) + "\n"
+// Text returns the message in at most limit bytes. Long reasons displace neither the first remedies nor the id.
+func (m *Message) Text(limit int, escape func(string) string) string {
+	head := escape(m.Title()) + "\n"
 	foot := escape("since " + m.Since.UTC().Format(time.RFC3339) + ", cluster " + m.Cluster + ", message " + m.ID)
 	room := limit - len(head) - len(foot)
 	reasons := escape(section("Why:", m.Because))

@@ -1,4 +1,4 @@
-package notify
+package sender
 
 import (
 	"context"
@@ -14,30 +14,20 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/notify"
 )
 
 // Timeout limits one attempt. It is below that of a client, which waits for the result of a test.
 const Timeout = 8 * time.Second
 
-// ErrRejected marks a refusal that may concern only this message.
-var ErrRejected = errors.New("it rejects the message")
-
 var errNoURL = errors.New("it is no URL; write SCHEME://HOST/..., with special characters in percent-encoding")
-
-// Address says where messages go. Both fields are secret.
-type Address struct {
-	URL        string `json:"url"`
-	SigningKey string `json:"signingKey,omitempty"`
-}
 
 // Sender delivers messages. Its zero value works, and its methods are safe for concurrent use.
 type Sender struct {
 	// Transport carries HTTP requests. The default uses the proxy of the environment, and keeps no connection open.
 	Transport http.RoundTripper
 }
-
-// IsHTTP reports whether URLs of a scheme get signed JSON.
-func IsHTTP(scheme string) bool { return scheme == "http" || scheme == "https" }
 
 func isMail(scheme string) bool { return scheme == "smtp" || scheme == "smtps" }
 
@@ -52,7 +42,7 @@ func parseURL(text string) (*url.URL, error) {
 	if _, known := chatServices()[u.Scheme]; known {
 		return u, nil
 	}
-	if !IsHTTP(u.Scheme) && !isMail(u.Scheme) {
+	if !notify.IsHTTP(u.Scheme) && !isMail(u.Scheme) {
 		return nil, fmt.Errorf("its scheme is unknown; use https, http, smtp, smtps, %s",
 			strings.Join(slices.Sorted(maps.Keys(chatServices())), ", "))
 	}
@@ -63,12 +53,12 @@ func parseURL(text string) (*url.URL, error) {
 }
 
 // Check returns the scheme of a URL, or what is wrong with the URL. It connects to nothing.
-func Check(text string) (scheme string, err error) {
+func (Sender) Check(text string) (scheme string, err error) {
 	u, err := parseURL(text)
 	switch {
 	case err != nil:
 		return "", err
-	case IsHTTP(u.Scheme):
+	case notify.IsHTTP(u.Scheme):
 		err = checkWebhook(u)
 	case isMail(u.Scheme):
 		_, err = newMail(u)
@@ -79,14 +69,14 @@ func Check(text string) (scheme string, err error) {
 }
 
 // Send makes one attempt to deliver a message.
-func (s Sender) Send(ctx context.Context, to Address, m *Message) error {
+func (s Sender) Send(ctx context.Context, to notify.Address, m *notify.Message) error {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	u, err := parseURL(to.URL)
 	switch {
 	case err != nil:
 		return err
-	case IsHTTP(u.Scheme):
+	case notify.IsHTTP(u.Scheme):
 		return s.postJSON(ctx, to, m)
 	case isMail(u.Scheme):
 		return sendMail(ctx, u, m)

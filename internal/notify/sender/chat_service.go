@@ -1,4 +1,4 @@
-package notify
+package sender
 
 import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/discord"

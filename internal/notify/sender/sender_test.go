@@ -1,4 +1,4 @@
-package notify_test
+package sender_test
 
 import (
 	"context"
@@ -16,7 +16,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/test/inbox"
-	"github.com/muster-cloud/muster/registry/internal/notify"
+	"github.com/muster-cloud/muster/internal/notify"
+	"github.com/muster-cloud/muster/internal/notify/sender"
 )
 
 const token = inbox.Token
@@ -32,11 +33,11 @@ func oddMessage() *notify.Message {
 }
 
 // confinedTo returns a sender whose HTTP requests all go to a test's server, whatever their host.
-func confinedTo(addr string) notify.Sender {
+func confinedTo(addr string) sender.Sender {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", addr)
 	}
-	return notify.Sender{Transport: &http.Transport{DialContext: dial, DialTLSContext: dial}}
+	return sender.Sender{Transport: &http.Transport{DialContext: dial, DialTLSContext: dial}}
 }
 
 func check(t *testing.T, err error) {
@@ -56,7 +57,7 @@ func failsWith(t *testing.T, err error, want string) {
 func TestSend_SignsJSON(t *testing.T) {
 	box := inbox.HTTP(t)
 	to := notify.Address{URL: box.URL, SigningKey: notify.NewSigningKey()}
-	check(t, notify.Sender{}.Send(t.Context(), to, oddMessage()))
+	check(t, sender.Sender{}.Send(t.Context(), to, oddMessage()))
 	got := box.Accepted()[0]
 	key, err := base64.StdEncoding.DecodeString(to.SigningKey[len("whsec_"):])
 	check(t, err)
@@ -69,7 +70,7 @@ func TestSend_SignsJSON(t *testing.T) {
 
 func TestSend_TextStaysTextInMail(t *testing.T) {
 	box := inbox.SMTP(t)
-	check(t, notify.Sender{}.Send(t.Context(), notify.Address{URL: box.URL}, oddMessage()))
+	check(t, sender.Sender{}.Send(t.Context(), notify.Address{URL: box.URL}, oddMessage()))
 	got, err := mail.ReadMessage(strings.NewReader(box.Accepted()[0].Body))
 	check(t, err)
 	subject, err := new(mime.WordDecoder).DecodeHeader(got.Header.Get("Subject"))
@@ -102,7 +103,7 @@ func TestSend_ToEachService(t *testing.T) {
 		t.Run(scheme, func(t *testing.T) {
 			box := inbox.HTTPOn(t, inbox.Listen(t), c.answer)
 			to := notify.Address{URL: strings.Replace(c.url, "ADDR", box.Addr, 1)}
-			_, err := notify.Check(to.URL)
+			_, err := sender.Sender{}.Check(to.URL)
 			check(t, err)
 			check(t, confinedTo(box.Addr).Send(t.Context(), to, oddMessage()))
 			all := box.Accepted()
@@ -129,7 +130,7 @@ func TestSend_LeavesATargetThatHangs(t *testing.T) {
 		ctx, expire := context.WithCancel(t.Context())
 		result := make(chan error)
 		to := notify.Address{URL: strings.Replace(form, "ADDR", l.Addr().String(), 1)}
-		go func() { result <- notify.Sender{}.Send(ctx, to, oddMessage()) }()
+		go func() { result <- sender.Sender{}.Send(ctx, to, oddMessage()) }()
 		conn, err := l.Accept()
 		expire()
 		check(t, err)
@@ -156,7 +157,7 @@ func TestCheck_RefusesWithoutRepeatingTheURL(t *testing.T) {
 		"matrix://a:" + token + "@a.test":           "ACCESS_TOKEN",
 		"ntfy://a.test/a?" + token + "=1":           "an option",
 	} {
-		_, err := notify.Check(text)
+		_, err := sender.Sender{}.Check(text)
 		failsWith(t, err, want)
 	}
 }

@@ -1,4 +1,4 @@
-package notify
+package sender
 
 import (
 	"cmp"
@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/wneessen/go-mail"
+
+	"github.com/muster-cloud/muster/internal/notify"
 )
 
 const (
@@ -38,16 +40,16 @@ func newMail(u *url.URL) (*mail.Msg, error) {
 	return letter, nil
 }
 
-func sendMail(ctx context.Context, u *url.URL, m *Message) error {
+func sendMail(ctx context.Context, u *url.URL, m *notify.Message) error {
 	letter, err := newMail(u)
 	if err != nil {
 		return err
 	}
 	// A reader would decode "=?" as the start of an encoded word.
-	letter.Subject(strings.ReplaceAll(m.title(), "=?", "= ?"))
+	letter.Subject(strings.ReplaceAll(m.Title(), "=?", "= ?"))
 	letter.SetMessageIDWithValue(m.ID + "@muster.internal")
 	letter.SetGenHeader("Auto-Submitted", "auto-generated")
-	letter.SetBodyString(mail.TypeTextPlain, m.text(maxMailBytes, verbatim))
+	letter.SetBodyString(mail.TypeTextPlain, m.Text(maxMailBytes, verbatim))
 	client, err := mail.NewClient(u.Hostname(), mailOptions(ctx, u)...)
 	if err != nil {
 		return errNoURL
@@ -56,7 +58,7 @@ func sendMail(ctx context.Context, u *url.URL, m *Message) error {
 		return nil
 	}
 	if e, ok := errors.AsType[*mail.SendError](err); ok && e.ErrorCode() != 0 {
-		return fmt.Errorf("%w with code %d (%s)", ErrRejected, e.ErrorCode(), e.Reason)
+		return fmt.Errorf("%w with code %d (%s)", notify.ErrRejected, e.ErrorCode(), e.Reason)
 	}
 	if e, ok := errors.AsType[*textproto.Error](err); ok {
 		return fmt.Errorf("it refuses the session with code %d; check the user and the password", e.Code)

@@ -1,4 +1,4 @@
-package notify
+package sender
 
 import (
 	"cmp"
@@ -11,6 +11,8 @@ import (
 	"net/url"
 
 	"github.com/nicholas-fedor/shoutrrr/pkg/types"
+
+	"github.com/muster-cloud/muster/internal/notify"
 )
 
 // errNotSent is all that a driver learns of a failure. With a status or a network error, some would sleep and retry.
@@ -23,7 +25,7 @@ func (c httpClient) Do(request *http.Request) (*http.Response, error) { return c
 // checkChat runs a driver up to its first request, because some check their tokens only then.
 func checkChat(u *url.URL) error {
 	valid := false
-	_ = runDriver(u, &Message{Type: Test}, func(request *http.Request) (*http.Response, error) {
+	_ = runDriver(u, &notify.Message{Type: notify.Test}, func(request *http.Request) (*http.Response, error) {
 		valid = request.URL.Hostname() != ""
 		return nil, errNotSent
 	})
@@ -34,7 +36,7 @@ func checkChat(u *url.URL) error {
 	return nil
 }
 
-func (s Sender) sendChat(ctx context.Context, u *url.URL, m *Message) error {
+func (s Sender) sendChat(ctx context.Context, u *url.URL, m *notify.Message) error {
 	var failure error
 	err := runDriver(u, m, func(request *http.Request) (*http.Response, error) {
 		answer, err := s.sendRequest(request.WithContext(ctx))
@@ -45,13 +47,13 @@ func (s Sender) sendChat(ctx context.Context, u *url.URL, m *Message) error {
 		return answer, nil
 	})
 	if failure == nil && err != nil {
-		return fmt.Errorf("%w; check the token and the channel", ErrRejected)
+		return fmt.Errorf("%w; check the token and the channel", notify.ErrRejected)
 	}
 	return failure
 }
 
 // runDriver sends a message with the library. Its error may contain tokens.
-func runDriver(u *url.URL, m *Message, client httpClient) (err error) {
+func runDriver(u *url.URL, m *notify.Message, client httpClient) (err error) {
 	defer func() {
 		if recover() != nil { // an odd URL or answer must not end the server
 			err = errNotSent
@@ -64,7 +66,7 @@ func runDriver(u *url.URL, m *Message, client httpClient) (err error) {
 		return err
 	}
 	service.driver.SetHTTPClient(client)
-	text := m.text(cmp.Or(service.limit, defaultChatBytes), service.escape)
+	text := m.Text(cmp.Or(service.limit, defaultChatBytes), service.escape)
 	if service.asCode {
 		text = "```\n" + text + "\n```"
 	}

@@ -1,10 +1,9 @@
-package notify
+package sender
 
 import (
 	"bytes"
 	"context"
 	"crypto/hmac"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
@@ -16,19 +15,11 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/notify"
 )
 
-const (
-	keyPrefix      = "whsec_"
-	maxAnswerBytes = 256 << 10
-)
-
-// NewSigningKey returns a random key in the format of Standard Webhooks.
-func NewSigningKey() string {
-	key := make([]byte, 32)
-	_, _ = rand.Read(key) // never fails
-	return keyPrefix + base64.StdEncoding.EncodeToString(key)
-}
+const maxAnswerBytes = 256 << 10
 
 // checkWebhook refuses the URLs that chat services hand out, which do not accept our JSON.
 func checkWebhook(u *url.URL) error {
@@ -44,12 +35,12 @@ func checkWebhook(u *url.URL) error {
 	return nil
 }
 
-func (s Sender) postJSON(ctx context.Context, to Address, m *Message) error {
+func (s Sender) postJSON(ctx context.Context, to notify.Address, m *notify.Message) error {
 	body, err := json.Marshal(m)
 	if err != nil {
 		return err
 	}
-	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(to.SigningKey, keyPrefix))
+	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(to.SigningKey, notify.KeyPrefix))
 	if err != nil {
 		return errors.New("its signing key is damaged; remove the target and add it again")
 	}
@@ -69,7 +60,7 @@ func (s Sender) postJSON(ctx context.Context, to Address, m *Message) error {
 }
 
 // SendHeartbeat makes one GET request.
-func (s Sender) SendHeartbeat(ctx context.Context, to Address) error {
+func (s Sender) SendHeartbeat(ctx context.Context, to notify.Address) error {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, to.URL, nil)
@@ -117,7 +108,7 @@ func checkStatus(code int) error {
 	case 3:
 		return fmt.Errorf("it redirects with %s, which is not followed; use the final URL", status)
 	case 4:
-		return fmt.Errorf("%w with %s", ErrRejected, status)
+		return fmt.Errorf("%w with %s", notify.ErrRejected, status)
 	}
 	return fmt.Errorf("it answers %s", status)
 }

@@ -64,7 +64,7 @@ func setSilence(ctx context.Context, cli *kit.CLI, in model.SilenceAlertsInput) 
 	}
 	s, err := api.SilenceAlerts(ctx, in)
 	if err != nil {
-		return err
+		return withFlagName(err)
 	}
 	outcome := "lasts until " + output.FormatTime(s.Until)
 	if in.Duration == 0 {

@@ -2,6 +2,7 @@ package alert
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -88,7 +89,7 @@ func addTarget(ctx context.Context, cli *kit.CLI, in model.AddAlertTargetInput) 
 	}
 	added, err := api.AddAlertTarget(ctx, in)
 	if err != nil {
-		return err
+		return withFlagName(err)
 	}
 	return cli.PrintResult(added, func(w io.Writer) {
 		_, _ = fmt.Fprintf(w, "the target %s gets %s; try it with muster alert test %[1]s\n",
@@ -97,6 +98,15 @@ func addTarget(ctx context.Context, cli *kit.CLI, in model.AddAlertTargetInput) 
 			_, _ = fmt.Fprintln(w, "its signing key, which is not shown again:", output.OneLine(added.SigningKey))
 		}
 	})
+}
+
+// withFlagName replaces the field in a validation error by its flag.
+func withFlagName(err error) error {
+	flags := map[string]string{"after": "--after", "heartbeatEvery": "--heartbeat", "duration": "--for"}
+	if e, ok := errors.AsType[*model.Error](err); ok && flags[e.Field] != "" {
+		return exit.UsageError("%s: %s", flags[e.Field], strings.TrimPrefix(e.Message, e.Field+": "))
+	}
+	return err
 }
 
 func testCommand(cli *kit.CLI) *cobra.Command {

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/cli/internal/access"
+	"github.com/muster-cloud/muster/cli/internal/alert"
 	"github.com/muster-cloud/muster/cli/internal/app"
 	"github.com/muster-cloud/muster/cli/internal/cluster"
 	"github.com/muster-cloud/muster/cli/internal/daemon"
@@ -50,6 +51,7 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 	group("Commands to run a cluster",
 		daemon.DevCommand(cli, stack.Deploy),
 		daemon.ServerCommand(cli), daemon.AgentCommand(cli), daemon.DoctorCommand(cli),
+		alert.Command(cli),
 		machine, node.Command(cli), cluster.Command(cli), cluster.BrakeCommand(cli), cluster.BackupCommand(cli))
 	group("Commands for access",
 		access.LoginCommand(cli), access.LogoutCommand(cli), access.ContextCommand(cli), access.WhoamiCommand(cli),

@@ -2,6 +2,7 @@ package graph
 
 import (
 	"context"
+	"strings"
 
 	"github.com/99designs/gqlgen/graphql"
 
@@ -51,7 +52,8 @@ func targetOf(ctx context.Context, field *graphql.FieldContext) string {
 		args = input
 	}
 	for _, name := range []string{"id", "uid", "name", "nodeId"} {
-		if text, ok := args[name].(string); ok && text != "" {
+		// A URL in place of a name may contain a token.
+		if text, ok := args[name].(string); ok && text != "" && !strings.Contains(text, "://") {
 			return text
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/access"
 	"github.com/muster-cloud/muster/registry/internal/agentcalls"
+	"github.com/muster-cloud/muster/registry/internal/alerts"
 	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
@@ -42,6 +43,7 @@ type Registry struct {
 	discovery  *discovery.Area
 	apps       *apps.Area
 	backups    *backups.Area
+	alerts     *alerts.Area
 	insight    *insight.Area
 	projects   *projects.Area
 	traffic    *traffic.Area
@@ -89,6 +91,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		AgentCalls: r.agentcalls,
 		Fleet:      r.fleet,
 	}, r.volumes, r.backups)
+	r.alerts = alerts.New(c)
 	r.insight = insight.New(c, insight.Areas{
 		Network:    r.network,
 		Volumes:    r.volumes,
@@ -96,6 +99,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Catalog:    r.catalog,
 		Fleet:      r.fleet,
 		Discovery:  r.discovery,
+		Alerts:     r.alerts,
 		Hosts:      r.hosts,
 	})
 }
@@ -108,6 +112,9 @@ func (r *Registry) Backups() *backups.Area { return r.backups }
 
 // Versions returns the area that applies, rolls back and removes whole projects.
 func (r *Registry) Versions() *versions.Area { return r.versions }
+
+// Alerts returns the area that sends problems to targets.
+func (r *Registry) Alerts() *alerts.Area { return r.alerts }
 
 // Hosts returns the area with host names and their certificates.
 func (r *Registry) Hosts() *hosts.Area { return r.hosts }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/notify/sender"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
@@ -73,7 +74,7 @@ func open(t testing.TB, s setup) *world {
 	}
 	deps := registry.Deps{
 		Store: durable, History: st, Hub: w.hub, Agents: w.agents, Logger: slog.New(slog.DiscardHandler),
-		Certificates: s.certs, KeysChanged: s.keysChanged, HasVolumeTarget: true,
+		Certificates: s.certs, KeysChanged: s.keysChanged, HasVolumeTarget: true, AlertSender: sender.Sender{},
 	}
 	if s.feed != nil {
 		deps.Feed = s.feed

@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/hostcert"
 
+	"github.com/muster-cloud/muster/internal/test/inbox"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -81,6 +82,7 @@ func queries() map[string]rule {
 		"hosts":               reading(plain(`hosts { totalCount }`), nil, ""),
 		"hostCertificates":    reading(plain(`hostCertificates { totalCount }`), nil, ""),
 		"ingress":             only(admin+operator+viewer, plain(`ingress { internalRoot }`)),
+		"alerting":            reading(plain(`alerting { alertCount }`), nil, ""),
 		"reachUrl":            only(admin+operator+viewer, plain(`reachUrl(url: "https://none.internal") { summary }`)),
 		"reach":               none(admin+operator, plain(`reach(from: "none", to: "db:1") { summary }`)),
 		"apps":                reading(plain(`apps { totalCount }`), nil, ""),
@@ -226,6 +228,12 @@ func mutations() map[string]rule {
 		}),
 		"removeHostCertificate": none(admin+operator, plain(`removeHostCertificate(input: {name: "none"}) { revision }`)),
 		"renewHostCertificate":  none(admin+operator, plain(`renewHostCertificate(input: {name: "none"}) { revision }`)),
+		"addAlertTarget": only(admin, func(w *town) string {
+			return fmt.Sprintf(`addAlertTarget(input: {name: "a", url: %q, after: "24h", replace: true}) { revision }`, inbox.HTTP(w.t).URL)
+		}),
+		"removeAlertTarget":     none(admin, plain(`removeAlertTarget(input: {name: "none"}) { revision }`)),
+		"testAlertTarget":       none(admin, plain(`testAlertTarget(input: {name: "none"}) { problem }`)),
+		"silenceAlerts":         only(admin+operator, plain(`silenceAlerts(input: {duration: "1h"}) { revision }`)),
 		"setConsoleHost":        only(admin, plain(`setConsoleHost(input: {name: ""}) { revision }`)),
 		"reportPaths":           ofAgents(`reportPaths(input: {uid: %q, incarnation: 1, data: "eyJrZXkiOiJrIn0="}) { accepted }`),
 		"reportIngress":         ofAgents(`reportIngress(input: {uid: %q, incarnation: 1, sequence: 1, applied: 0, problem: ""}) { revision }`),

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/notify/sender"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/watch"
 	"github.com/muster-cloud/muster/server/internal/quorum"
@@ -56,6 +57,7 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 	rules := o.registry()
 	rules.Probe = t.heard(newProbe(s.Addr(), s.authority))
 	deps := registry.Deps{
+		AlertSender: sender.Sender{},
 		Store: s.store, History: s.store, Hub: t.hub, Agents: s.agents, Logger: s.log, KeysChanged: t.expel,
 		RolloutStep: o.RolloutStep, Backups: t.backups, Uploads: s.uploads, HasVolumeTarget: s.repositories != nil,
 		ImageSource: imageSource{s.images, t}, Logins: s.store, Feed: t.discovery, Servers: &t.members,

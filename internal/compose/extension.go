@@ -29,6 +29,8 @@ func (s *Service) translateExtension() {
 		"stable_for":       &app.StableFor,
 		"drain_for":        &app.DrainFor,
 		"deadline":         &app.Deadline,
+		"alerts":           &app.Alerts,
+		"alert_after":      &app.AlertAfter,
 		"backup_every":     &app.BackupEvery,
 		"backup_keep":      &app.BackupKeep,
 		"backup_keep_days": &app.BackupKeepDays,

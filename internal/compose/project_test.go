@@ -126,6 +126,7 @@ func TestTranslate_Settings(t *testing.T) {
 		{web("secrets: [s]") + "secrets: {s: {environment: OUTER}}", "secrets:[{path:/run/secrets/s,value:b3V0ZXI=}]"},
 		{web("configs: [c]") + "configs: {c: {content: $OUTER}}", "secrets:[{path:/c,value:b3V0ZXI=}]"},
 		{web("configs: [{source: c, uid: '7', mode: 0440}]") + "configs: {c: {content: a}}", "uid:7,mode:0440"},
+		{web("x-muster: {alerts: false, alert_after: 1s}"), "alerts:false,alertAfter:1"},
 		{web("x-muster: {backup_keep: '${N:-3}', before_backup: a b}"), "backupKeep:3,beforeBackup:[/bin/sh,-c,a b]"},
 		{web("x-muster: {hosts: [a.example, {host: b.example, port: 1}]}"), "[{host:a.example},{host:b.example,port:1}]"},
 		{web("build: .") + "  job: {image: web}\n-- Dockerfile --", "name:job,replicas:1,image:shop.web"},

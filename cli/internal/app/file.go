@@ -26,6 +26,7 @@ func readAppFile(
 		model.AppSettings
 		model.RolloutSettings
 		model.BackupSettings
+		model.AlertSettings
 		spec.LimitKeys
 		ReservationKeys
 	}
@@ -38,6 +39,7 @@ func readAppFile(
 	}
 	maps.Copy(rules, map[string]yamlfile.Field{
 		"project": {Example: model.DefaultProject}, "replicas": {Example: "3"}, "deadline": {Example: "5m"},
+		"alertAfter": {Example: "5m"},
 		"backupEvery": {Example: "1h"}, "verifyEvery": {Example: "24h"}, "backupPause": {Example: "30s"},
 	})
 	if file, err = spec.DecodeFile(stdin, name, &content, rules); err != nil {
@@ -64,6 +66,6 @@ func readAppFile(
 	return model.DeployAppInput{
 		Name: content.Name, Project: content.Project, Replicas: content.Replicas, Env: content.Env,
 		AppSettings: *s, RolloutSettings: content.RolloutSettings, BackupSettings: content.BackupSettings,
-		Hosts: content.Hosts, Replace: true,
+		AlertSettings: content.AlertSettings, Hosts: content.Hosts, Replace: true,
 	}, content.Upload, file, nil
 }

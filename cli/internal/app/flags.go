@@ -31,6 +31,7 @@ type appFlags struct {
 	removeEnv, reset             []string
 	temporary, acknowledge       []string
 	size                         sizeFlags
+	alerts                       appAlertFlags
 	backup                       appBackupFlags
 	exclusive, onePerNode        bool
 	plan, pull                   bool
@@ -89,6 +90,7 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 		"serve HTTPS for `NAME[/PATH][,KEY=VALUE,…]`; adds or changes this host; may be repeated")
 	f.StringSliceVar(&d.removeHosts, "remove-host", nil, "`NAME[/PATH]` of a host to remove; may be repeated")
 	d.size.declare(f)
+	d.alerts.declare(f)
 	d.backup.declare(f)
 	f.StringSliceVar(&d.removeEnv, "remove-env", nil, "`NAME` of a variable to remove; may be repeated")
 	f.StringSliceVar(&d.reset, "reset", nil,
@@ -256,6 +258,7 @@ func (d *appFlags) rollout(in *model.DeployAppInput) error {
 	set(f, "deadline", &in.Deadline, d.deadline)
 	set(f, "exclusive", &in.Exclusive, d.exclusive)
 	set(f, "one-per-node", &in.OnePerNode, d.onePerNode)
+	d.alerts.onto(f, &in.AlertSettings)
 	err := cmp.Or(setCommand(f, "before-deploy", &in.BeforeDeploy, d.beforeDeploy),
 		d.backup.onto(f, &in.BackupSettings))
 	if err != nil {

@@ -85,6 +85,7 @@ type appDetails struct {
 	Releases []*client.Release  `json:"releases"`
 	Services []*client.Service  `json:"services"`
 	Backups  *client.AppBackups `json:"backups"`
+	Alerts model.AlertSettings `json:"alertSettings,omitzero"`
 	Hosts    []model.Host       `json:"hosts,omitempty"`
 	Requests model.RequestStats `json:"requests,omitzero"`
 }
@@ -97,6 +98,9 @@ func readApp(ctx context.Context, api *client.Client, id model.AppID) (d appDeta
 		return d, err
 	}
 	if d.Backups, err = api.AppBackups(ctx, d.App.ID); err != nil {
+		return d, err
+	}
+	if d.Alerts, err = api.AppAlertSettings(ctx, d.App.ID); err != nil {
 		return d, err
 	}
 	if d.Hosts, d.Requests, err = api.AppTraffic(ctx, d.App.ID); err != nil {
@@ -148,6 +152,7 @@ func printApp(cli *kit.CLI, w io.Writer, d appDetails) {
 	if r := shownRelease(o, d.Releases); r != nil {
 		shown = append(shown, releaseFields(r)...)
 	}
+	shown = append(shown, alertFields(d.Alerts)...)
 	records := make([]*model.VolumeRecord, len(d.Backups.VolumeRecords))
 	for k := range records {
 		records[k] = &d.Backups.VolumeRecords[k]

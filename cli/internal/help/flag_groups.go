@@ -19,7 +19,7 @@ func workloadSubjects() []subject {
 		{"size and placement", "replicas type *cpu* *memory* disk node selector one-per-node instance queue*"},
 		{"volumes and files", "*volume mount-file tmpfs"},
 		{"backups", "*backup* verify-every"},
-		{"health and restarts", "*check restart* stable-for"},
+		{"health and restarts", "*check restart* stable-for alert*"},
 		{"updates and stops", "before-deploy surge unavailable deadline exclusive drain-for stop-*"},
 		{"logs", "log-*"},
 		{"permissions", "cap* device group-add no-new-privileges read-only"},

@@ -71,6 +71,7 @@ func FlagOfField(field string) (flag, below string) {
 		"hosts": "--host", "removeHosts": "--remove-host",
 		"exclusive": "--exclusive", "onePerNode": "--one-per-node", "backupEvery": "--backup-every",
 		"backupKeep": "--backup-keep", "backupKeepDays": "--backup-keep-days", "backupPause": "--backup-pause",
+		"alerts": "--alerts", "alertAfter": "--alert-after",
 		"beforeBackup": "--before-backup", "afterBackup": "--after-backup", "verifyEvery": "--verify-every",
 		"skipImageCheck": "--skip-image-check", "requireReachable": "--require-reachable",
 	}

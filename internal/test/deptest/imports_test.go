@@ -42,7 +42,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
 	{"server/internal/zone", []string{"model", "internal/directory", "internal/nameserver"}, "it answers from what it is given"},
-	{"server", []string{"model", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
+	{"server", []string{"model", "internal/notify/sender", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
 	{"client/internal/replay", nil, "it knows streams, and nothing of the API"},
 	{"client", []string{"model", "client/internal/replay", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
@@ -106,6 +106,8 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/test/runner", []string{"internal/test/load", "internal/test/program"}, "it sets the variables that tests read"},
 	{"internal/compose", []string{"model", "internal/compose/composefile", "internal/routing", "internal/units", "internal/upload"}, "it translates a project, and calls no server"},
 	{"internal/compose/composefile", []string{"model", "internal/textfile"}, "a file format knows no command"},
+	{"internal/notify", []string{"model"}, "the registry and the sender share it"},
+	{"internal/notify/sender", []string{"internal/notify"}, "it delivers one message, and stores nothing"},
 	{"internal/mailbox", []string{"model"}, "server and agents share it"},
 	{"internal/volumefill", []string{"model", "internal/upload"}, "commands and agents share it"},
 	{"server/internal/acmeclient", []string{"internal/hostcert", "internal/routing"}, "it orders certificates, and stores nothing"},
@@ -117,12 +119,12 @@ func areaLayers() (rows []layer) {
 	below := []string{
 		"internal/mesh",
 		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
-		"internal/hostcert", "internal/mailbox", "internal/routing",
+		"internal/notify", "internal/hostcert", "internal/mailbox", "internal/routing",
 		"registry/watch", "registry/scheduler", "registry/liveness", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 	}
 	for area := range strings.FieldsSeq(`controller core hosts network volumes heartbeats access catalog agentcalls fleet
-		discovery projects traffic apps backups versions nodesync insight`) {
+		discovery projects traffic apps backups versions nodesync alerts insight`) {
 		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})
 		below = append(below, "registry/internal/"+area)
 	}
@@ -140,7 +142,7 @@ func commandLayers() (rows []layer) {
 		"internal/compose", "internal/compose/composefile", "internal/routing", "internal/volumefill",
 	}
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help projectdir spec access image discovery volume host inspect
-		session instance service app project stack node cluster daemon`) {
+		session instance service app project stack alert node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
 			below = append(below, "server", "agent")
 		}

@@ -28,6 +28,7 @@ func (j *journey) runSteps() {
 	if testing.Short() {
 		return
 	}
+	j.step("alerts", j.receiveAlerts)
 	j.step("a Compose file", j.tryComposeFile)
 	j.step("more ports", j.addPorts)
 	j.step("mount a file", j.mountVersionFile)

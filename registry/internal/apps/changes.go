@@ -44,6 +44,8 @@ func appChanges(before, after *model.App) []model.FieldChange {
 			{"surge", strconv.Itoa(a.Rollout.Surge)},
 			{"unavailable", strconv.Itoa(a.Rollout.Unavailable)},
 			{"deadline", a.Rollout.Deadline.String()},
+			{"alerts", givenText(a.AlertSettings.Alerts)},
+			{"alertAfter", givenText(a.AlertSettings.AlertAfter)},
 			{"backupEvery", givenText(b.BackupEvery)},
 			{"backupKeep", givenText(b.BackupKeep)},
 			{"backupKeepDays", givenText(b.BackupKeepDays)},

@@ -256,6 +256,7 @@ func (r *Area) merge(
 			requested.Unavailable = nil
 		}
 	}
+	a.AlertSettings = in.AlertsOnto(a.AlertSettings)
 	if a.Backup = in.BackupOnto(a.Backup); in.BackupEvery != nil && *in.BackupEvery > 0 && !release.HasVolumes() &&
 		a.Member == nil {
 		return nil, model.InvalidField("backupEvery",

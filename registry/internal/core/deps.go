@@ -39,6 +39,8 @@ type Deps struct {
 	KeysChanged func()
 	// RolloutStep is called after each committed step of an app, for tests that kill the server. It may be nil.
 	RolloutStep func(step, app string)
+	// AlertSender delivers alerts; nil: targets are refused.
+	AlertSender AlertSender
 }
 
 // Checkpointer is a Store that can copy its write-ahead log into its database file. Checkpoint returns false when it

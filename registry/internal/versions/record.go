@@ -117,6 +117,7 @@ func versionApps(v View, project string) (all []model.VersionApp) {
 				Replicas:  a.Replicas,
 				DependsOn: a.Member.DependsOn,
 				Rollout:   a.Requested,
+				Alerts:    a.AlertSettings,
 				Backup:    a.Backup,
 				Ended:     a.HasCompleted(),
 			})

@@ -86,6 +86,7 @@ func formerMember(v View, project string, a model.VersionApp) *member {
 		Reset:           []string{"surge", "unavailable", "deadline"},
 	}
 	if v.AppAt(model.AppPath(project, a.Name)) == nil { // a rollback ends no backups
+		m.App.AlertSettings = a.Alerts
 		m.App.BackupSettings = a.Backup
 	}
 	return m

@@ -26,6 +26,9 @@ func (s *Store) Commit(ctx context.Context, b *model.Batch) error {
 	if err != nil {
 		return err
 	}
+	if err := s.prepareSecrets(ctx, b); err != nil {
+		return s.refused("the change was not saved", err)
+	}
 	if err := s.lockWrites(ctx); err != nil {
 		return s.refused("the change was not saved", err)
 	}
@@ -64,6 +67,10 @@ func (s *Store) write(tx *gorm.DB, b *model.Batch, changes []*model.Change) erro
 		return err
 	}
 	if err := advance(tx, b); err != nil {
+		return err
+	}
+	b, err := s.encryptBatch(tx, b)
+	if err != nil {
 		return err
 	}
 	if err := writeBatch(tx, b, changes); err != nil {

@@ -9,6 +9,7 @@
 //   - The change log contains every change above its floor, and below it the newest change of each live object. So a
 //     replay from the beginning gives the present state, and the newest change of each object up to a revision, from
 //     the floor on, gives the state at that revision.
+//   - The values of secrets are encrypted, and after EncryptAll also variables, passwords and private keys.
 //   - Reading the log never blocks a commit.
 //   - A database that is damaged, belongs to another program, or is newer than this binary is refused and not modified.
 //

@@ -43,6 +43,9 @@ func (s *Store) inspect(ctx context.Context, known int64) error {
 		return fmt.Errorf("open %s: %w", s.path(), err)
 	}
 	found, err := look(ctx, db)
+	if err == nil && found.application == applicationID && found.version <= known && found.damage == "ok" {
+		err = s.checkKey(ctx, db)
+	}
 	if err := errors.Join(err, db.Close()); err != nil {
 		return s.unusable(err)
 	}

@@ -14,8 +14,10 @@ import (
 func (s *Store) Load(ctx context.Context) (*model.State, error) {
 	var state *model.State
 	err := s.view(ctx, func(tx *gorm.DB) (err error) {
-		state, err = readState(tx)
-		return err
+		if state, err = readState(tx); err != nil {
+			return err
+		}
+		return s.newCoder(tx, true).convertState(state)
 	})
 	if err != nil {
 		return nil, s.refused("load", err)

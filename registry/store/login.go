@@ -10,7 +10,15 @@ import (
 
 // RegistryLogins returns the settings of all OCI registries, sorted by host.
 func (s *Store) RegistryLogins(ctx context.Context) (all []*model.RegistryLogin, err error) {
-	if err := s.history.WithContext(ctx).Order("host").Find(&all).Error; err != nil {
+	err = s.view(ctx, func(tx *gorm.DB) error {
+		if err := tx.Order("host").Find(&all).Error; err != nil {
+			return err
+		}
+		c := s.newCoder(tx, true)
+		all = copies(all, c.convertLogin)
+		return c.err
+	})
+	if err != nil {
 		return nil, s.refused("read the logins of registries", err)
 	}
 	return all, nil
@@ -18,7 +26,15 @@ func (s *Store) RegistryLogins(ctx context.Context) (all []*model.RegistryLogin,
 
 // SaveRegistryLogin adds or replaces the settings of a registry. It causes no revision.
 func (s *Store) SaveRegistryLogin(ctx context.Context, l model.RegistryLogin) error {
-	if err := s.tx(ctx, func(tx *gorm.DB) error { return upsert(tx, []*model.RegistryLogin{&l}) }); err != nil {
+	err := s.tx(ctx, func(tx *gorm.DB) error {
+		c := s.newCoder(tx, false)
+		c.convertLogin(&l)
+		if c.err != nil {
+			return c.err
+		}
+		return upsert(tx, []*model.RegistryLogin{&l})
+	})
+	if err != nil {
 		return s.refused("save the login of a registry", err)
 	}
 	return nil

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"io/fs"
 	"log/slog"
 	"time"
@@ -30,6 +31,10 @@ type Options struct {
 	Remains []string
 	// Replica is set on one of several servers. Open then begins no term: see Replicate and TakeOver.
 	Replica bool
+	// ShareKey gives the other servers the encryption key before its first use. Default: there are none.
+	ShareKey func(ctx context.Context, key []byte) error
+	// ForgetSecrets lets Open delete the values of secrets if their key cannot be used, and nothing else is encrypted.
+	ForgetSecrets bool
 	// Fault injects errors in tests: the error that it returns for a point occurs there. It is nil in production.
 	Fault func(Point) error
 

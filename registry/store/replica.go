@@ -120,6 +120,7 @@ func (s *Store) apply(ctx context.Context, index uint64, e *entry) (taken bool, 
 func (s *Store) TakeOver(ctx context.Context) error {
 	var c counter
 	err := s.tx(ctx, func(tx *gorm.DB) error {
+		s.encryption = nil // another leader may have changed it
 		if err := tx.Raw("UPDATE counter SET term = term + 1 RETURNING *").Scan(&c).Error; err != nil {
 			return err
 		}

@@ -84,9 +84,9 @@ func copyPages(ctx context.Context, to, from *sqlite3.SQLiteConn) error {
 	return errors.Join(err, b.Finish())
 }
 
-// Examine reads a whole database file that no server uses, and returns its state as Load does. It does not modify the
-// file. If the schema is older, it returns an empty state. INVALID: the file is damaged or not a database of muster;
-// CONFLICT: a newer muster wrote it.
+// Examine reads a whole database file that no server uses, and returns its state without decrypting it. It does not
+// modify the file. If the schema is older, it returns an empty state. INVALID: the file is damaged or not a database of
+// muster; CONFLICT: a newer muster wrote it.
 func Examine(ctx context.Context, path string) (state *model.State, err error) {
 	known, err := newest(embedded())
 	if err != nil {

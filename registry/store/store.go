@@ -38,13 +38,18 @@ type Store struct {
 	writing chan struct{} // held for each write, except Apply and Install
 	log     Log           // nil: this server is the only one
 
+	key         atomic.Pointer[encryptionKey] // nil: none is loaded
+	keying      sync.Mutex                    // held while the file of the key is used
+	encryption  *encryptionRow                // cached for commits; nil: unknown. Guarded by writing
+	lostSecrets bool                          // Open is to forget them
+
 	closing  sync.Once
 	closed   atomic.Bool
 	closeErr error
 }
 
 // Open locks the data directory, creates or migrates the database and increments the term. INVALID: the directory
-// cannot be used; CONFLICT: another server uses it, or this binary cannot use the database.
+// cannot be used; CONFLICT: another server uses it, this binary cannot use the database, or its key is missing.
 func Open(ctx context.Context, o Options) (*Store, error) {
 	o = o.withDefaults()
 	if o.Dir != "" {
@@ -99,6 +104,15 @@ func (s *Store) open(ctx context.Context) error {
 	if err := begin(ctx); err != nil {
 		return s.unusable(err)
 	}
+	if s.lostSecrets {
+		if err := s.forgetSecrets(ctx); err != nil {
+			return s.unusable(err)
+		}
+	}
+	if c := s.newCoder(s.writer.WithContext(ctx), false); c.err == nil { // otherwise the first commit reads it
+		s.encryption = &c.encryptionRow
+	}
+	_ = s.loadKey("") // a replica may get encrypted rows later; checkKey has refused to go without a required key
 	keeper, err := s.connect(s.writerDSN(), 1)
 	if err != nil {
 		return err

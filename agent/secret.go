@@ -19,12 +19,12 @@ type secretSource interface {
 func (a *Agent) fetchSecrets(ctx context.Context, s step) bool {
 	host, mounts := a.o.Driver.(driver.Secrets)
 	server, serves := a.o.Registry.(secretSource)
-	if !mounts || !serves || s.wanted == nil || len(s.wanted.Runtime.Secrets) == 0 {
+	if !mounts || !serves || s.wanted == nil || len(s.wanted.Runtime.SecretMounts()) == 0 {
 		return true
 	}
 	return a.downloadFor(ctx, s, "fetching its secrets", func(ctx context.Context) (err error) {
 		values := map[string][]byte{}
-		for _, m := range s.wanted.Runtime.Secrets {
+		for _, m := range s.wanted.Runtime.SecretMounts() {
 			if values[m.ID], err = a.fetchSecret(ctx, server, m.ID); err != nil {
 				return fmt.Errorf("fetch the secret %s: %w", m.Path, err)
 			}
@@ -40,7 +40,8 @@ func (a *Agent) fetchSecret(ctx context.Context, server secretSource, id string)
 	for {
 		is, _ := a.identity()
 		value, err := server.AssignedSecret(ctx, is.UID, is.Incarnation, id)
-		if err == nil || model.CodeOf(err) == model.NotFound || !delay.Sleep(ctx, retry.Next()) {
+		code := model.CodeOf(err)
+		if err == nil || code == model.NotFound || code == model.Forbidden || !delay.Sleep(ctx, retry.Next()) {
 			return value, err
 		}
 	}

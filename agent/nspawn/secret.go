@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -32,7 +33,7 @@ func (d *Driver) SetSecrets(machine string, values map[string][]byte) {
 // openReadyPipe returns the agent's and the supervisor's end of the pipe on which the latter reports. A unit inherits
 // no further descriptor, so for a machine with secrets it is a socket, in which their values wait.
 func (d *Driver) openReadyPipe(r record) (ours, theirs *os.File, err error) {
-	if len(r.Spec.Runtime.Secrets) == 0 {
+	if len(r.Spec.Runtime.SecretMounts()) == 0 {
 		return os.Pipe()
 	}
 	values, provided := d.secrets.Load(r.Spec.Machine)
@@ -79,7 +80,7 @@ func receiveSecrets(agent *os.File) (values map[string][]byte, err error) {
 }
 
 func (r record) secretBinds() (binds []bind) {
-	for n, m := range r.Spec.Runtime.Secrets {
+	for n, m := range r.Spec.Runtime.SecretMounts() {
 		binds = append(binds, bind{Root: secretsDir, Rel: strconv.Itoa(n), At: m.Path, ReadOnly: true})
 	}
 	return binds
@@ -97,7 +98,7 @@ func (r record) stageSecrets(agent *os.File) error {
 	}
 	first := len(r.allBinds()) - len(binds)
 	for n, b := range binds {
-		m := r.Spec.Runtime.Secrets[n]
+		m := r.Spec.Runtime.SecretMounts()[n]
 		value, found := values[m.ID]
 		if !found {
 			return fmt.Errorf("the value of the secret %s is missing", m.Path)
@@ -128,4 +129,32 @@ func writeSecret(path string, value []byte, m model.SecretMount) error {
 	root := new(0)
 	return cmp.Or(os.WriteFile(path, value, 0o600),
 		os.Chown(path, *cmp.Or(m.UID, root), *cmp.Or(m.GID, root)), os.Chmod(path, fs.FileMode(mode)))
+}
+
+// secretVariables returns the variables from secrets that a command does not set itself.
+func (r record) secretVariables(own map[string]string) (variables []model.SecretVariable) {
+	for _, v := range r.Spec.Runtime.SecretEnv {
+		if _, set := own[v.Variable]; !set {
+			variables = append(variables, v)
+		}
+	}
+	return variables
+}
+
+// readSecretVariable reads the mounted value, so that a restart needs no server. The thread has to be in the machine,
+// which may have replaced the file by a pipe.
+func readSecretVariable(v model.SecretVariable) (string, error) {
+	f, err := os.OpenFile(v.Mount().Path, os.O_RDONLY|unix.O_NONBLOCK|unix.O_NOCTTY, 0)
+	if err != nil {
+		return "", fmt.Errorf("read the secret of %s: %v", v.Variable, err) // not wrapped: the program exists
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
+		return "", fmt.Errorf("%s of the instance is not a regular file", f.Name())
+	}
+	value, err := io.ReadAll(io.LimitReader(f, model.MaxSecretVariableBytes))
+	if line, ends := strings.CutSuffix(string(value), "\n"); ends {
+		return strings.TrimSuffix(line, "\r"), err
+	}
+	return string(value), err
 }

@@ -8,23 +8,13 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
-// secretValues has the values of secrets as the sealed parts of its objects, by random id. They never change.
-const secretValues = state.Kind[struct{}](model.KindSecretValue)
-
-func storeSecret(w *Writes, value []byte, reason string) (id string, err error) {
+// storeValue stores a value under a new id. secret is the key of a named secret, or "".
+func storeValue(w *Writes, secret string, value []byte, reason string) (id string, err error) {
 	id = strings.ToLower(rand.Text())
-	return id, secretValues.Put(w, id, &struct{}{}, value, reason)
-}
-
-func loadSecret(v View, id string) (value []byte, found bool) {
-	v.Scope = state.Scope{}
-	if row := secretValues.Row(v, id); row != nil {
-		return row.Sealed, true
-	}
-	return nil, false
+	return id, core.SecretValues.Put(w, id, &core.SecretValue{Secret: secret}, value, reason)
 }
 
 // SealSecrets stores the values of mounts, and returns the mounts with ids in their place. A value keeps the id that it
@@ -41,7 +31,7 @@ func SealSecrets(v View, w *Writes, app *model.App, mounts []model.SecretMount) 
 	for i := range mounts {
 		m := &mounts[i]
 		k := slices.IndexFunc(known, func(old model.SecretMount) bool {
-			value, found := loadSecret(v, old.ID)
+			value, found := core.LoadSecret(v, old.ID)
 			return found && (m.ID == old.ID || m.ID == "" && m.Path == old.Path && bytes.Equal(m.Value, value))
 		})
 		switch {
@@ -51,7 +41,7 @@ func SealSecrets(v View, w *Writes, app *model.App, mounts []model.SecretMount) 
 			return nil, model.InvalidField(model.SecretField(i)+".id",
 				"it is not from a release of the same app; give the value")
 		default:
-			if m.ID, err = storeSecret(w, m.Value, "stored for "+m.Path); err != nil {
+			if m.ID, err = storeValue(w, "", m.Value, "stored for "+m.Path); err != nil {
 				return nil, err
 			}
 		}
@@ -62,50 +52,55 @@ func SealSecrets(v View, w *Writes, app *model.App, mounts []model.SecretMount) 
 
 // AssignedSecret returns the value of a secret. NOT_FOUND: no service on the calling node mounts it.
 func (r *Area) AssignedSecret(ctx context.Context, uid model.NodeUID, incarnation int64, id string) ([]byte, error) {
+	if err := core.RequireNodeKey(ctx, "secrets"); err != nil {
+		return nil, err
+	}
 	v := r.View()
 	if _, err := r.CallingNode(ctx, v, uid, incarnation); err != nil {
 		return nil, err
 	}
 	mounts := func(s *model.Service) bool {
-		return !s.Gone() && slices.ContainsFunc(s.Runtime.Secrets, func(m model.SecretMount) bool { return m.ID == id })
+		return !s.Gone() &&
+			slices.ContainsFunc(s.Runtime.SecretMounts(), func(m model.SecretMount) bool { return m.ID == id })
 	}
-	if value, found := loadSecret(v, id); found {
+	if value, found := core.LoadSecret(v, id); found {
 		for i := range v.InstancesOn(uid) {
 			if slices.ContainsFunc(v.ServicesOf(i.ID), mounts) {
 				return value, nil
 			}
 		}
 	}
-	return nil, model.Errorf(model.NotFound, "the server has no such secret for this node: deploy its value again")
+	return nil, model.Errorf(model.NotFound, "the server has no such secret for this node: set its value again")
 }
 
-// DeleteUnusedSecrets deletes the values that no release and no service has.
+// DeleteUnusedSecrets deletes the values that nothing needs.
 func DeleteUnusedSecrets(v View, w *Writes) {
 	var used map[string]bool
-	for id := range secretValues.From(v, "") {
+	for id := range core.SecretValues.From(v, "") {
 		if used == nil {
 			used = secretsInUse(v)
 		}
 		if !used[id] {
-			secretValues.Delete(v, w, id, "nothing mounts it any more")
+			core.SecretValues.Delete(v, w, id, "nothing mounts it any more")
 		}
 	}
 }
 
+// secretsInUse returns the ids of values to keep. A rollback restores those of Runtime.Secrets, but no earlier value
+// of a named secret.
 func secretsInUse(v View) map[string]bool {
 	used := map[string]bool{}
-	add := func(settings model.Runtime) {
-		for _, m := range settings.Secrets {
+	add := func(mounts []model.SecretMount) {
+		for _, m := range mounts {
 			used[m.ID] = true
 		}
 	}
 	for release := range allReleases(v) {
-		add(release.Spec.Runtime)
+		add(release.Spec.Runtime.Secrets)
 	}
-	for s := range v.Services() {
-		if !s.Gone() {
-			add(s.Runtime)
-		}
+	visitActiveSettings(v, func(_ string, settings *model.Runtime) { add(settings.SecretMounts()) })
+	for _, s := range secrets.From(v, "") {
+		used[s.ValueID] = true
 	}
 	return used
 }

@@ -1,0 +1,52 @@
+package graph
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+type secretChangeResolver struct{ *Resolver }
+
+// SecretChange returns the resolver of a change's secret.
+func (r *Resolver) SecretChange() generated.SecretChangeResolver { return &secretChangeResolver{r} }
+
+func (r *secretChangeResolver) Secret(_ context.Context, e *model.Event) (*model.Secret, error) {
+	return r.registry.ChangedSecret(e.Change), nil
+}
+
+func (r *queryResolver) Secrets(ctx context.Context, first *int, after *string) (*model.SecretConnection, error) {
+	return r.registry.Secrets(ctx, model.PageInput{First: first, After: after})
+}
+
+func (r *mutationResolver) SetSecret(ctx context.Context, input model.SetSecretInput) (*model.SetSecretPayload, error) {
+	return r.registry.SetSecret(ctx, input)
+}
+
+func (r *mutationResolver) RemoveSecret(
+	ctx context.Context, input generated.RemoveSecretInput,
+) (*generated.RemoveSecretPayload, error) {
+	s, revision, err := r.registry.RemoveSecret(ctx, input.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RemoveSecretPayload{Secret: s, Revision: revision}, nil
+}
+
+func (r *subscriptionResolver) SecretChanges(
+	ctx context.Context, _ *model.Cursor, _ *bool,
+) (<-chan *model.Event, error) {
+	return r.registry.WatchSecrets(ctx, watch.Request{})
+}
+
+func (r *queryResolver) Encryption(ctx context.Context) (*model.Encryption, error) {
+	return r.registry.Encryption(ctx)
+}
+
+func (r *mutationResolver) EnableEncryption(
+	ctx context.Context, input generated.EnableEncryptionInput,
+) (*model.EnableEncryptionPayload, error) {
+	return r.registry.EnableEncryption(ctx, input.Plan != nil && *input.Plan)
+}

@@ -1,0 +1,113 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// SetSecret creates a secret or replaces its value. In the same commit, each app with another value gets a release.
+func (r *Area) SetSecret(ctx context.Context, in model.SetSecretInput) (out *model.SetSecretPayload, err error) {
+	in.Value, err = catalog.SecretValueOf(in)
+	if err := cmp.Or(core.RequireWholeCluster(ctx), err); err != nil {
+		return nil, err
+	}
+	actor := model.PrincipalOf(ctx).Actor().Name
+	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+		id, changed, err := r.catalog.WriteSecret(v, w, in, actor)
+		out = &model.SetSecretPayload{Changed: changed, Apps: []string{}}
+		if err == nil && (changed || !in.IfMissing) {
+			out.Apps, err = r.rollOutSecret(v, w, in, id, actor)
+		}
+		w.Then(func(v View, _ *Writes) error {
+			out.Secret = catalog.DescribeSecret(v, in.Name)
+			return nil
+		})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	out.Revision = revision
+	return out, nil
+}
+
+// rollOutSecret returns the names of the apps that get a release. It starts no app, resumes no rollout, and repeats no
+// completed one-shot.
+func (r *Area) rollOutSecret(v View, w *Writes, in model.SetSecretInput, id, actor string) ([]string, error) {
+	names := []string{}
+	for target := range v.AllReleases() {
+		before := v.App(target.AppID)
+		if before == nil || target.Number != before.TargetRelease || before.Desired == model.WantTerminated ||
+			before.HasCompleted() {
+			continue
+		}
+		release := target.Clone()
+		replaced, err := catalog.ReplaceSecret(before.Project, &release.Spec.Runtime, in, id)
+		if replaced {
+			err = volumes.CheckNotMoving(v, before)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if !replaced {
+			continue
+		}
+		a := before.Clone()
+		if !a.RollsOut() { // otherwise it is still the deployment or the restart that it was
+			release.RestartOf = target.Number
+		}
+		r.addRelease(v, w, a, release, actor)
+		a.Paused = before.Paused
+		r.WriteChangedApp(w, a, fmt.Sprintf("rolling out the secret %s as release %d", in.Name, release.Number))
+		names = append(names, core.AppPath(a))
+	}
+	slices.Sort(names)
+	return names, nil
+}
+
+// restoreWithPresentSecrets rolls out a copy of an earlier release if its named secrets have changed since, because a
+// replaced password must not return. Otherwise it returns nil.
+func (r *Area) restoreWithPresentSecrets(
+	ctx context.Context, v View, w *Writes, a *model.App, earlier *model.Release,
+) (*model.Release, error) {
+	if earlier.Number == a.CurrentRelease { // its replicas still run
+		return nil, nil
+	}
+	release := earlier.Clone()
+	err := catalog.ResolveSecrets(v, a.Project, &release.Spec.Runtime, nil)
+	if err != nil || release.SameReplicas(earlier) {
+		return nil, err
+	}
+	release.RestartOf = earlier.Number
+	a.Desired = model.WantRunning
+	r.addRelease(v, w, a, release, model.PrincipalOf(ctx).Actor().Name)
+	r.WriteChangedApp(w, a,
+		fmt.Sprintf("rolling back to release %d with the present secrets, as release %d", earlier.Number, release.Number))
+	return release, nil
+}
+
+// secretChanges returns the named secrets that stay in their place, and get another value.
+func secretChanges(before, after model.Runtime) (changes []model.FieldChange) {
+	earlier := before.SecretMounts()
+	add := func(name string, m model.SecretMount) {
+		change := model.FieldChange{Field: "secret." + name, From: "(a value)", To: "(another value)"}
+		replaced := func(old model.SecretMount) bool { return old.Path == m.Path && old.ID != m.ID }
+		if slices.ContainsFunc(earlier, replaced) && !slices.Contains(changes, change) {
+			changes = append(changes, change)
+		}
+	}
+	for _, s := range after.NamedSecrets {
+		add(s.Name, s.Mount())
+	}
+	for _, s := range after.SecretEnv {
+		add(s.Name, s.Mount())
+	}
+	return changes
+}

@@ -28,6 +28,8 @@ type Manifest struct {
 	ImagesLeftOut []string `json:"imagesLeftOut"`
 	// UploadsLeftOut describes each service whose upload was missing or damaged on the server.
 	UploadsLeftOut []string `json:"uploadsLeftOut,omitempty"`
+	// HasKey reports that the backup includes the key of the encrypted values in its database.
+	HasKey bool `json:"hasEncryptionKey,omitempty"`
 	// Size is the uncompressed size of the content in bytes.
 	Size int64 `json:"size"`
 }

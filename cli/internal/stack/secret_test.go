@@ -1,0 +1,51 @@
+package stack_test
+
+import (
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+func TestUp_WithExternalSecrets(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", `services:
+  web:
+    image: stand-in
+    secrets: [{source: key, mode: 0400}]
+    x-muster: {stable_for: 0s, drain_for: 0s, secret_env: {PW: pw}}
+secrets:
+  key: {external: true, name: shared/tls}
+  pw: {external: true}
+`)
+	c.write("value", strings.Repeat("x", model.MaxSecretBytes+1))
+	c.muster(2, "secret set shared/tls -f value", "more than 1 MiB")
+	c.write("value", strings.Repeat("x", model.MaxSecretBytes))
+	c.muster(0, "secret set shared/tls -f value")
+	c.muster(2, "secret set pw", "empty")
+	c.muster(2, "secret set pw "+secret, "standard input")
+	c.muster(0, "secret set pw --generate")
+	c.muster(3, "up", "compose.yaml:5", "muster secret set shop/pw", "default/pw")
+	c.muster(0, "secret set shop/pw --generate")
+	c.muster(0, "up --wait")
+	c.write("value", secret)
+	c.muster(0, "secret set shop/pw -f value --wait", "version 2", "rolls out to shop/web", "on release 2 RUNNING")
+	c.muster(0, "up --plan", "not ~")
+	c.muster(0, "app show shop/web", "shared/tls:/run/secrets/key:mode=0400", "PW=pw")
+	c.muster(0, "secret list -p shop", "shop/pw 2", "shop/web", "not tls")
+	c.muster(4, "secret remove shop/pw", "in use by shop/web")
+	c.muster(0, "secret remove pw")
+
+	identity, err := age.GenerateX25519Identity()
+	check(t, err)
+	c.write("identity", identity.String())
+	c.muster(0, "backup create plain", "includes the key of its secrets")
+	c.muster(0, "encryption enable --plan", "SECRETS_ONLY")
+	c.muster(0, "encryption enable", "ON since", "the file from muster backup create")
+	c.muster(2, "backup create safe --encrypt-to=", "not a public key")
+	c.muster(0, "backup create safe --encrypt-to "+identity.Recipient().String(), "not warning")
+	c.muster(2, "backup show safe", "--identity")
+	c.muster(0, "backup restore safe --identity identity --data-dir restored")
+}

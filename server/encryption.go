@@ -186,7 +186,7 @@ func (e encryptor) Enable(ctx context.Context) error {
 	}
 	if err := e.orderAll(ctx, encryptionOrder{Erase: true, Entry: e.store.Applied()}); err != nil {
 		return model.Errorf(model.Unavailable,
-			"encryption is on, but remains of plain values were not erased: %v; run muster encryption enable again", err)
+			"encryption is on, but the plain values were not erased: %v; run muster encryption enable again", err)
 	}
 	e.log.Info("encryption at rest is on")
 	return e.store.MarkErased(ctx)

@@ -24,7 +24,7 @@ func (s *Service) translateSecretEnv(names model.Map) {
 		declared, found := s.project.spec.Secrets[name]
 		if found && !bool(declared.External) {
 			s.refuse(s.key("x-muster", "secret_env", variable),
-				"the secret %s is not external; store it with muster secret set, and declare it with external: true", name)
+				"the secret %s is not external; store it with muster secret set, and declare it as external", name)
 			continue
 		}
 		s.App.Runtime.SecretEnv = append(s.App.Runtime.SecretEnv,

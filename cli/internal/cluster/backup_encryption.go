@@ -80,7 +80,7 @@ func (k *backupKeys) receive(
 		return err
 	})
 	if err == nil && m.HasKey && len(recipients) == 0 {
-		cli.Notify("warning: the backup includes the key of its secrets; encrypt it with --encrypt-to or --passphrase-file")
+		cli.Notify("warning: the backup includes the key of its secrets; use --encrypt-to or --passphrase-file")
 	}
 	return m, size, err
 }

@@ -82,7 +82,9 @@ func removeCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return cli.PrintResult(s, func(w io.Writer) { _, _ = fmt.Fprintln(w, "the secret", s.Path(), "was removed") })
+			return cli.PrintResult(s, func(w io.Writer) {
+				_, _ = fmt.Fprintln(w, "the secret", s.Path(), "was removed")
+			})
 		},
 	}
 }

@@ -31,7 +31,7 @@ func secretSettings() []runtimeSetting {
 func parseNamedSecret(text string) (model.NamedSecret, error) {
 	name, rest, _ := strings.Cut(text, ":")
 	if model.CheckSecretName("", name) != nil {
-		return model.NamedSecret{}, errors.New("give a name from muster secret list; for a local file, use --secret-file")
+		return model.NamedSecret{}, errors.New("give a name from muster secret list; for a file, use --secret-file")
 	}
 	if !strings.HasPrefix(rest, "/") {
 		rest = strings.TrimSuffix(model.NamedSecret{Name: name}.Mount().Path+":"+rest, ":")
@@ -47,7 +47,7 @@ func parseSecretVariable(text string) (model.SecretVariable, error) {
 		name = variable
 	}
 	if variable == "" || model.CheckSecretName("", name) != nil {
-		return model.SecretVariable{}, errors.New("use VAR=NAME with a name from muster secret list, not with its value")
+		return model.SecretVariable{}, errors.New("use VAR=NAME with a name from muster secret list, not its value")
 	}
 	return model.SecretVariable{Variable: variable, Name: name}, nil
 }

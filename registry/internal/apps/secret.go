@@ -89,7 +89,7 @@ func (r *Area) restoreWithPresentSecrets(
 	a.Desired = model.WantRunning
 	r.addRelease(v, w, a, release, model.PrincipalOf(ctx).Actor().Name)
 	r.WriteChangedApp(w, a,
-		fmt.Sprintf("rolling back to release %d with the present secrets, as release %d", earlier.Number, release.Number))
+		fmt.Sprintf("rolling back to release %d with new secrets, as release %d", earlier.Number, release.Number))
 	return release, nil
 }
 

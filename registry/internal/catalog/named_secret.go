@@ -158,7 +158,7 @@ func ResolveSecrets(v View, project string, settings *model.Runtime, env model.M
 
 func missingSecret(v View, u secretUse) error {
 	if !v.Scope.All() {
-		return model.Errorf(model.Forbidden, "a key that is limited to some nodes cannot use the secrets of the cluster")
+		return model.Errorf(model.Forbidden, "a key that is limited to some nodes cannot use named secrets")
 	}
 	err := model.Errorf(model.NotFound, "the secret %[1]s is not set: run muster secret set %[1]s", shortName(u.key))
 	err.Field = u.field

@@ -14,11 +14,15 @@ type streamReceiver func(ctx context.Context, is identity) error
 // followStream keeps a subscription open until ctx ends. Each registration has to raise due. It leaves errors that
 // concern the whole agent to the heartbeats.
 func (a *Agent) followStream(ctx context.Context, name string, due signal, receive streamReceiver) {
+	var warned sync.Once
 	for more := due.wait(ctx); more; {
 		pause := directoryRetry
 		if a.isRegistered() {
 			err := a.receiveStream(ctx, due, receive)
 			a.o.Logger.Debug("the stream of the "+name+" has ended", "node", a.o.ID, "err", err)
+			if model.CodeOf(err) == model.Forbidden {
+				warned.Do(func() { a.o.Logger.Warn("the server refuses the stream of the "+name, "err", err) })
+			}
 			if model.CodeOf(err) != model.Unavailable { // such as from a server that lacks the subscription
 				pause = a.interval()
 			}

@@ -20,6 +20,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/node"
 	"github.com/muster-cloud/muster/cli/internal/project"
+	"github.com/muster-cloud/muster/cli/internal/secret"
 	"github.com/muster-cloud/muster/cli/internal/service"
 	"github.com/muster-cloud/muster/cli/internal/session"
 	"github.com/muster-cloud/muster/cli/internal/stack"
@@ -43,7 +44,8 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 	group("Commands to deploy apps",
 		stack.UpCommand(cli), stack.DownCommand(cli),
 		app.DeployCommand(cli), app.Command(cli), ps, cli.Shortcut("rm", app.Command(cli), "remove"),
-		project.Command(cli), host.Command(cli), host.CertCommand(cli), image.Command(cli), volume.Command(cli))
+		project.Command(cli), secret.Command(cli),
+		host.Command(cli), host.CertCommand(cli), image.Command(cli), volume.Command(cli))
 	group("Commands to work with running apps",
 		inspect.LogsCommand(cli, "INSTANCE|SERVICE|APP"), inspect.WhyCommand(cli),
 		session.ExecCommand(cli), session.RunCommand(cli), session.CopyCommand(cli), session.ForwardCommand(cli),
@@ -52,7 +54,8 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 		daemon.DevCommand(cli, stack.Deploy),
 		daemon.ServerCommand(cli), daemon.AgentCommand(cli), daemon.DoctorCommand(cli),
 		alert.Command(cli),
-		machine, node.Command(cli), cluster.Command(cli), cluster.BrakeCommand(cli), cluster.BackupCommand(cli))
+		machine, node.Command(cli), cluster.Command(cli), cluster.BrakeCommand(cli), cluster.BackupCommand(cli),
+		secret.EncryptionCommand(cli))
 	group("Commands for access",
 		access.LoginCommand(cli), access.LogoutCommand(cli), access.ContextCommand(cli), access.WhoamiCommand(cli),
 		access.KeyCommand(cli), access.TokenCommand(cli), access.CACommand(cli), access.AuditCommand(cli))

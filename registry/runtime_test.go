@@ -14,7 +14,9 @@ import (
 var runtimeExamples = model.Runtime{
 	MountFiles:  []model.FileMount{{Path: "/etc/app.conf", ID: fileID(1), Writable: true, UID: new(0), Mode: "0440"}},
 	Secrets:     []model.SecretMount{{Path: "/run/secrets/key", UID: new(70), Mode: "0400"}},
+	NamedSecrets: []model.NamedSecret{{Name: "example", Path: "/key", UID: new(70)}},
 	VolumeFills: []model.VolumeFill{{Volume: "data", IDs: []string{fileID(2)}}},
+	SecretEnv: []model.SecretVariable{{Variable: "KEY", Name: "example"}},
 	Init:        new(false),
 	Tmpfs:       []string{"/tmp:size=64m"},
 	Devices:     []string{"/dev/net/tun"},
@@ -34,6 +36,14 @@ func withoutSecretIDs(r model.Runtime) model.Runtime {
 	r.Secrets = slices.Clone(r.Secrets)
 	for i := range r.Secrets {
 		r.Secrets[i].ID = ""
+	}
+	r.NamedSecrets = slices.Clone(r.NamedSecrets)
+	for i := range r.NamedSecrets {
+		r.NamedSecrets[i].ID = ""
+	}
+	r.SecretEnv = slices.Clone(r.SecretEnv)
+	for i := range r.SecretEnv {
+		r.SecretEnv[i].ID = ""
 	}
 	return r
 }
@@ -83,6 +93,7 @@ func eachRuntimeField(t *testing.T, test func(t *testing.T, name string, runtime
 func TestRuntime_EachFieldRollsOut(t *testing.T) {
 	f := newFarm(t, 4096)
 	f.deployApp(webApp(0))
+	setSecret(t, f.Registry, "example", "swordfish")
 	eachRuntimeField(t, func(t *testing.T, name string, runtime model.Runtime) {
 		before := f.Seen(ctx).App("web").LatestRelease
 		in := model.DeployAppInput{AppSettings: model.AppSettings{Runtime: runtime}}
@@ -104,6 +115,7 @@ func TestRuntime_EachFieldReachesTheAgent(t *testing.T) {
 	eachRuntimeField(t, func(t *testing.T, _ string, runtime model.Runtime) {
 		dir := t.TempDir()
 		w := open(t, setup{dir: dir})
+		setSecret(t, w.Registry, "example", "swordfish")
 		a := &agentOf{}
 		register := func(features []string) {
 			in := nodeInput("a", 4, 4096)

@@ -28,6 +28,8 @@ type joinAnswer struct {
 	Authority string   // as PEM, with its key; empty for a member that only votes
 	AdminKey  string   // content of the leader's admin.key; may be empty
 	Replaced  []string // see groupRecord
+	// EncryptionKey is the content of encryption.key; nil for a member that only votes.
+	EncryptionKey []byte
 }
 
 // admitServer adds a server to the cluster.
@@ -71,6 +73,11 @@ func (t *term) admit(ctx context.Context, r joinRequest) (answer joinAnswer, err
 	}
 	if err := g.CheckNew(r.Peer); err != nil {
 		return answer, err
+	}
+	if !r.Peer.ID.VoteOnly() {
+		if answer.EncryptionKey, err = t.store.EnsureKey(ctx); err != nil {
+			return answer, err
+		}
 	}
 	if err := t.registry.UseServerToken(ctx, r.Peer.ID.Name(), string(r.Peer.ID)); err != nil {
 		return answer, err

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -23,6 +24,7 @@ type snapshot struct {
 	dir      string
 	manifest backup.Manifest
 	files    []*os.File // contents of the backup, by their name in the data directory
+	key      []byte     // content of encryption.key; nil: none
 }
 
 func (b *snapshot) close() error {
@@ -70,6 +72,9 @@ func (t *term) copyInto(ctx context.Context, b *snapshot, images bool) error {
 		return err
 	}
 	if err := b.add(AdminKeyFile(t.options.DataDir)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	if err := t.addKey(ctx, b); err != nil {
 		return err
 	}
 	if err := t.addUploads(ctx, b, state); err != nil {
@@ -164,6 +169,12 @@ func (b *snapshot) write(ctx context.Context, to io.Writer) error {
 			name = filepath.Base(dir) + "/" + name
 		}
 		if err := w.Add(name, info.Size(), &cancelable{ctx, f}); err != nil {
+			w.Abort()
+			return err
+		}
+	}
+	if b.key != nil {
+		if err := w.Add(store.KeyFileName, int64(len(b.key)), bytes.NewReader(b.key)); err != nil {
 			w.Abort()
 			return err
 		}

@@ -16,6 +16,16 @@ type BackupOptions struct {
 	Every  time.Duration // interval; default: 6 h
 	Keep   int           // number of retained backups; default: 28
 	Images bool          // include the archives of images; default: false
+	// EncryptTo has public keys of age, separated by commas; default: backups are not encrypted.
+	EncryptTo string
+}
+
+func (o BackupOptions) recipients() (backup.Recipients, error) {
+	all, err := backup.ParseRecipients(o.EncryptTo)
+	if err != nil {
+		return nil, model.InvalidField("backup-encrypt-to", "%v", err)
+	}
+	return all, nil
 }
 
 // The first and the longest pause before a failed backup is retried.
@@ -166,6 +176,10 @@ func (b *backups) prune(ctx context.Context, series backup.Series) {
 
 func (b *backups) make(ctx context.Context, series backup.Series) error {
 	began := time.Now()
+	recipients, err := b.s.options.Backup.recipients()
+	if err != nil {
+		return err
+	}
 	copied, err := b.s.snapshot(ctx, b.s.options.Backup.Images)
 	if err != nil {
 		return err
@@ -176,7 +190,7 @@ func (b *backups) make(ctx context.Context, series backup.Series) error {
 	err = b.target.Write(ctx, name, m.Size, func(w io.Writer) error {
 		out := &counted{to: w}
 		defer func() { size = out.n }()
-		return copied.write(ctx, out)
+		return recipients.Encrypt(out, func(w io.Writer) error { return copied.write(ctx, w) })
 	})
 	if err != nil {
 		return err

@@ -201,13 +201,16 @@ func readJoinAnswer(response *http.Response, to auth.Join) (*joinAnswer, error) 
 }
 
 // keepJoined stores what a new server needs before it has the database.
-func (s *Server) keepJoined(joined *joinAnswer) error {
+func (s *Server) keepJoined(ctx context.Context, joined *joinAnswer) error {
 	ca, err := auth.DecodeCA([]byte(joined.Authority))
 	if err == nil {
 		err = os.MkdirAll(s.authority.dir, 0o755)
 	}
 	if err == nil {
 		err = s.authority.writeFiles(ca, []byte(joined.Authority))
+	}
+	if err == nil && joined.EncryptionKey != nil {
+		err = s.store.AcceptKey(ctx, joined.EncryptionKey)
 	}
 	if err == nil && joined.AdminKey != "" {
 		err = keyfile.Write(AdminKeyFile(s.options.DataDir), []byte(joined.AdminKey))

@@ -34,6 +34,7 @@ type Options struct {
 	Keyless        bool     // require no access key, on loopback only; default: false
 	NewAdminKey    bool     // create another ADMIN key at the start, replacing that of the first start; default: false
 	NewAuthority   bool     // replace the certificate authority at the start, and distrust the old one; default: false
+	ForgetSecrets  bool     // delete the values of secrets at the start if their key is lost; default: false
 	TLS            bool     // use TLS on loopback too; default: only where other machines can connect
 	TLSNames       []string // additional names and IP addresses in the server's certificate; default: none
 	TLSCert        string   // certificate file for clients outside the cluster; default: one of the cluster's authority
@@ -206,6 +207,9 @@ func orNumber[N int | int64 | float64 | time.Duration](field *N, value N) {
 // Validate refuses settings that are not positive or contradict each other. The field of an error is the name of the
 // flag. Open sets defaults first, so a zero there means the default, and here it is an error.
 func (o Options) Validate() error {
+	if _, err := o.Backup.recipients(); err != nil {
+		return err
+	}
 	for _, n := range o.numbers() {
 		if n.value <= 0 {
 			return model.InvalidField(n.flag, "it must be positive; omit it for the default")

@@ -111,7 +111,7 @@ func clearRestore(dir string) error {
 		}
 	}
 	if slices.Contains(names, restoreDir) && !slices.Contains(names, store.FileName) {
-		for _, name := range []string{adminKeyFile, imagesDir, uploadsDir, restoreDir} {
+		for _, name := range []string{adminKeyFile, store.KeyFileName, imagesDir, uploadsDir, restoreDir} {
 			if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 				return model.Errorf(model.Invalid, "the files of an interrupted restore cannot be deleted: %w", err)
 			}
@@ -168,7 +168,7 @@ func publishRestored(staged, dir string) error {
 	if err := sameOwner(staged, dir); err != nil {
 		return err
 	}
-	for _, name := range []string{adminKeyFile, imagesDir, uploadsDir, store.FileName} {
+	for _, name := range []string{adminKeyFile, store.KeyFileName, imagesDir, uploadsDir, store.FileName} {
 		err := os.Rename(filepath.Join(staged, name), filepath.Join(dir, name))
 		if err != nil && (name == store.FileName || !errors.Is(err, os.ErrNotExist)) {
 			return err

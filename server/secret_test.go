@@ -19,7 +19,9 @@ func TestSecrets_GoOnlyToTheirNode(t *testing.T) {
 	for _, try := range []struct {
 		caller, node string
 		want         model.Code
-	}{{node, "a1", ""}, {"b1", "b1", model.NotFound}, {"b1", "a1", model.Forbidden}, {operator, "a1", model.Forbidden}} {
+	}{
+		{node, "a1", ""}, {admin, "a1", model.Forbidden}, {"b1", "b1", model.NotFound}, {"b1", "a1", model.Forbidden}, {operator, "a1", model.Forbidden},
+	} {
 		n, err := w.client(w.keys[admin]).Node(ctx, try.node)
 		check(t, err)
 		value, err := w.client(w.keys[try.caller]).AssignedSecret(ctx, n.UID, n.Incarnation, s.Runtime.Secrets[0].ID)
@@ -27,6 +29,12 @@ func TestSecrets_GoOnlyToTheirNode(t *testing.T) {
 			t.Errorf("%+v: %q, %v", try, value, err)
 		}
 	}
+	_, err = w.client(w.keys[operator]).SetSecret(ctx, model.SetSecretInput{Name: "named", Generate: true})
+	check(t, err)
+	named := in
+	named.Runtime.NamedSecrets = []model.NamedSecret{{Name: "named"}}
+	_, err = c.DeployService(ctx, named)
+	says(t, err, "limited to some nodes")
 	in.Runtime.Secrets = s.Runtime.Secrets
 	if _, err := c.DeployService(ctx, in); model.CodeOf(err) != model.Invalid {
 		t.Errorf("with the id of another service's secret: %v", err)

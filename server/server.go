@@ -165,6 +165,7 @@ func (s *Server) assemble(ctx context.Context) (err error) {
 func (s *Server) openData(ctx context.Context, replica bool) (err error) {
 	s.store, err = store.Open(ctx, store.Options{
 		Dir: s.options.DataDir, Logger: s.log, Remains: remains(), Replica: replica,
+		ShareKey: s.shareKey, ForgetSecrets: s.options.ForgetSecrets,
 	})
 	if err != nil {
 		return err

@@ -130,7 +130,7 @@ func (s *Server) openReplica(ctx context.Context, m *quorum.Member, joined *join
 		return err
 	}
 	if joined != nil {
-		if err := s.keepJoined(joined); err != nil {
+		if err := s.keepJoined(ctx, joined); err != nil {
 			return err
 		}
 	}
@@ -150,6 +150,7 @@ func (s *Server) become(g *quorum.Group) error {
 	calls.Handle("/", g.Handler())
 	calls.Handle("POST "+feedcluster.PlanPath, s.feedHost)
 	calls.HandleFunc("POST "+markerPath, s.serveMarker)
+	calls.HandleFunc("POST "+encryptionPath, s.serveEncryption)
 	s.peerCalls = calls
 	err := s.feedHost.Join(g)
 	s.group.Store(g)

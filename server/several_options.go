@@ -104,6 +104,6 @@ func (o Options) shared() map[string]string {
 		"volume-backup-to": hashed(o.VolumeBackupTo), "backup-to": set(o.Backup.To),
 		"registration-publish": o.Feed.Publish, "registration-stream": o.Feed.Stream,
 		"nats-url": set(o.Feed.URL + o.Feed.Context), "nats-listen": set(o.Feed.Listen),
-		"nats-token-file": hashed(token),
+		"nats-token-file": hashed(token), "backup-encrypt-to": hashed(o.Backup.EncryptTo),
 	}
 }

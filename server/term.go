@@ -63,6 +63,7 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 		ImageSource: imageSource{s.images, t}, Logins: s.store, Feed: t.discovery, Servers: &t.members,
 		Files: &t.lostFiles, MountedFiles: mountedFiles{s}, ACME: s.acme, Keyless: o.Keyless,
 	}
+	deps.Encryptor = encryptor{t}
 	if s.authority != nil {
 		deps.Certificates = s.authority
 	}
@@ -105,6 +106,7 @@ func (t *term) run(stop context.Context, begun func(), drain func(context.Contex
 	group.Go(func() error { return t.backups.run(background) })
 	group.Go(func() error { return t.members.watch(background) })
 	group.Go(func() error { return t.moveFeed(publishing) })
+	group.Go(func() error { return t.spreadKey(background) })
 	t.current.Store(t)
 	begun()
 	limit := drainTimeout

@@ -158,6 +158,7 @@ func (s *supervisor) startEntrypoint() (err error) {
 func (m machine) inMachine(r record, o order, treeOnly ...string) order {
 	o.Groups = r.Spec.Runtime.GroupAdd
 	o.Ulimits = r.Spec.Runtime.Ulimits
+	o.SecretEnv = r.secretVariables(o.Env)
 	if r.Init == nil {
 		return o
 	}

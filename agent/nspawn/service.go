@@ -22,6 +22,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/pid1"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/model"
 )
 
 // searchPath is the default PATH.
@@ -51,6 +52,8 @@ type order struct {
 	Busybox string            `json:"busybox,omitempty"` // path on the host of the tools to add; empty: none
 	Groups  []string          `json:"groups,omitempty"`  // in addition to those of the user
 	Ulimits []string          `json:"ulimits,omitempty"`
+	// SecretEnv has the variables whose values are read in the machine. They replace those of Env.
+	SecretEnv []model.SecretVariable `json:"secretEnv,omitempty"`
 
 	// Socket is the path of muster-init's socket. Without it, the supervisor forks the process itself.
 	Socket     string    `json:"socket,omitempty"`
@@ -173,6 +176,11 @@ func (o order) fill(cmd *exec.Cmd) error {
 	}
 	if maps.Copy(env, o.Env); o.Busybox != "" {
 		env["PATH"] += ":" + toolsDir
+	}
+	for _, v := range o.SecretEnv {
+		if env[v.Variable], err = readSecretVariable(v); err != nil {
+			return err
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		cmd.Env = append(cmd.Env, name+"="+env[name])

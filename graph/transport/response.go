@@ -39,8 +39,8 @@ func encodeJSON(v any) []byte {
 // mayBeLarge reports whether the operation carries the inventory of a node, a log, or the settings of a workload.
 func mayBeLarge(operation *graphql.OperationContext) bool {
 	large := []string{
-		"registerNode", "reportInstances", "answerAgentRequest", "reportIngress", "reportPaths",
-		"launchInstance", "deployService", "deployApp", "planApp",
+		"registerNode", "reportInstances", "answerAgentRequest", "reportIngress", "reportPaths", "setSecret",
+		"launchInstance", "deployService", "deployApp", "planApp", "applyProject", "planProject",
 	}
 	for _, selection := range operation.Operation.SelectionSet {
 		field, ok := selection.(*ast.Field)

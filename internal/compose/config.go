@@ -70,6 +70,10 @@ func (s *Service) translateConfigs() {
 	p := s.project
 	for _, ref := range s.spec.Secrets {
 		m := s.placeFile("secrets", "/run/secrets", types.FileReferenceConfig(ref))
+		if p.spec.Secrets[ref.Source].External {
+			s.addExternalSecret(m, ref.Source)
+			continue
+		}
 		s.addSecret(m, keyPath{"secrets", ref.Source}, types.FileObjectConfig(p.spec.Secrets[ref.Source]))
 	}
 	for _, ref := range s.spec.Configs {

@@ -20,10 +20,12 @@ import (
 func (s *Service) translateExtension() {
 	app := &s.App
 	var hosts []any
+	secretEnv := model.Map{}
 	s.decodeKeys(s.key("x-muster"), s.spec.Extensions["x-muster"], map[string]any{
 		"hosts":            &hosts,
 		"node":             &app.NodeID,
 		"selector":         app.NodeSelector,
+		"secret_env":       secretEnv,
 		"exclusive":        &app.Exclusive,
 		"before_deploy":    command{&app.BeforeDeploy},
 		"stable_for":       &app.StableFor,
@@ -39,6 +41,7 @@ func (s *Service) translateExtension() {
 		"after_backup":     command{&app.AfterBackup},
 		"verify_every":     &app.VerifyEvery,
 	})
+	s.translateSecretEnv(secretEnv)
 	for _, entry := range hosts {
 		s.translateHost(entry)
 	}
@@ -169,7 +172,7 @@ func decodeValue(value, target any) (expected string, ok bool) {
 			target[key] = fmt.Sprint(field)
 			ok = ok && !isNested(field)
 		}
-		return "a mapping of labels", ok
+		return "a mapping of texts", ok
 	}
 	return "a key of x-muster", false
 }

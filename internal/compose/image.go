@@ -155,6 +155,11 @@ func (s *Service) addBuildInputs(b *Build) {
 	p, c := s.project, s.spec.Build
 	for i, ref := range c.Secrets {
 		secret := p.spec.Secrets[ref.Source]
+		if secret.External {
+			s.refuse(s.key("build", "secrets", ref.Source),
+				"the value of an external secret never leaves the cluster; use file or environment for a build")
+			continue
+		}
 		value := p.readSecret(keyPath{"secrets", ref.Source}, types.FileObjectConfig(secret))
 		local, _ := p.Files.LocalPath(secret.File) // readSecret has reported the error
 		from := "src=" + local

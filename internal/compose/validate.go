@@ -88,6 +88,7 @@ func (s *Service) keysOf(setting string) (keys []keyPath) {
 		"memLimitMb":       "mem_limit deploy.resources.limits.memory",
 		"memReservationMb": "mem_reservation deploy.resources.reservations.memory",
 		"mountFiles":       "configs volumes",
+		"namedSecrets":     "secrets",
 		"nodeId":           "x-muster.node deploy.placement",
 		"nodeSelector":     "x-muster.selector deploy.placement",
 		"pidsLimit":        "deploy.resources.limits.pids",

@@ -121,7 +121,7 @@ func askForKey(ctx context.Context, cli *kit.CLI, server string) (string, error)
 	var text string
 	var err error
 	if file, ok := cli.Std.In.(*os.File); ok && output.IsTerminal(file) {
-		text, err = readHidden(ctx, file, cli.Std.Err, "Access key for "+server+": ")
+		text, err = ReadHidden(ctx, file, cli.Std.Err, "Access key for "+server+": ")
 	} else {
 		text, err = firstWord(cli.Std.In)
 	}

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readHidden prompts for a line on a terminal without echo.
-func readHidden(ctx context.Context, terminal *os.File, out io.Writer, question string) (string, error) {
+// ReadHidden prompts for a line on a terminal without echo.
+func ReadHidden(ctx context.Context, terminal *os.File, out io.Writer, question string) (string, error) {
 	fd := int(terminal.Fd())
 	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
 	if err != nil {

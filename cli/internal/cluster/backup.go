@@ -29,36 +29,39 @@ func BackupCommand(cli *kit.CLI) *cobra.Command {
 }
 
 const backupCreateLong = `Write a backup of the running server to a file, or to standard output (-): the database,
-the certificate authority and the server's ADMIN key; with --images, the archives of
-images too.
+the certificate authority, the server's ADMIN key and its encryption key; with --images,
+the archives of images too.
 
 The server stays available. An existing file is replaced once the new backup is complete
-and verified. Anyone who can read a backup can take over the cluster: protect it.`
+and verified. Anyone who can read a backup can take over the cluster and read its secrets:
+encrypt it with --encrypt-to or --passphrase-file.`
 
 const backupCreateExamples = `  muster backup create /srv/backup/muster.backup
   muster backup create - | ssh backup.example 'cat >muster.backup'`
 
 func backupCreateCommand(cli *kit.CLI) *cobra.Command {
 	var images bool
+	var keys backupKeys
 	c := &cobra.Command{
 		Use: "create FILE|-", Short: "Write a backup of the running server",
 		Long: backupCreateLong, Example: backupCreateExamples,
 		Args:        kit.ExactArgs(1, "a file, or - for standard output"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return createBackup(c.Context(), cli, args[0], images)
+			return createBackup(c.Context(), cli, args[0], images, &keys)
 		},
 	}
+	keys.declareForWriting(c.Flags())
 	c.Flags().BoolVar(&images, "images", false, "include the archives of the server's images")
 	return c
 }
 
-func createBackup(ctx context.Context, cli *kit.CLI, to string, images bool) error {
+func createBackup(ctx context.Context, cli *kit.CLI, to string, images bool, keys *backupKeys) error {
 	if to == "-" {
 		if output.IsTerminal(cli.Std.Out) {
 			return exit.UsageError("standard output is a terminal; give a file, or redirect the output")
 		}
-		m, _, err := receiveBackup(ctx, cli, cli.Std.Out, images)
+		m, _, err := keys.receive(ctx, cli, cli.Std.Out, images)
 		if err != nil {
 			return err
 		}
@@ -85,7 +88,7 @@ func createBackup(ctx context.Context, cli *kit.CLI, to string, images bool) err
 	var m *backup.Manifest
 	var bytes int64
 	err = backup.WriteFile(file, func(w io.Writer) (err error) {
-		m, bytes, err = receiveBackup(ctx, cli, w, images)
+		m, bytes, err = keys.receive(ctx, cli, w, images)
 		return err
 	})
 	if err != nil {
@@ -126,14 +129,15 @@ const backupShowLong = `Verify a backup and show its contents. A backup in an S3
 s3://BUCKET/PREFIX/NAME.`
 
 func backupShowCommand(cli *kit.CLI) *cobra.Command {
-	return &cobra.Command{
+	var keys backupKeys
+	c := &cobra.Command{
 		Use:         "show FILE|s3://…|-",
 		Short:       "Verify a backup and show its contents",
 		Long:        backupShowLong,
 		Args:        kit.ExactArgs(1, "a backup, or - for standard input"),
 		Annotations: kit.UsesOnly("output"),
 		RunE: func(c *cobra.Command, args []string) error {
-			from, err := openBackup(c.Context(), cli, args[0])
+			from, err := keys.open(c.Context(), cli, args[0])
 			if err != nil {
 				return err
 			}
@@ -146,6 +150,8 @@ func backupShowCommand(cli *kit.CLI) *cobra.Command {
 			return cli.PrintResult(m, func(w io.Writer) { printManifest(w, m) })
 		},
 	}
+	keys.declareForReading(c.Flags())
+	return c
 }
 
 const backupRestoreLong = `Create the data directory of a server from a backup. The directory must be empty or
@@ -159,23 +165,25 @@ const backupRestoreExamples = `  muster backup restore /srv/backup/muster.backup
 
 func backupRestoreCommand(cli *kit.CLI) *cobra.Command {
 	dir := server.DefaultDataDir
+	var keys backupKeys
 	c := &cobra.Command{
 		Use: "restore FILE|s3://…|-", Short: "Create a server's data directory from a backup",
 		Long: backupRestoreLong, Example: backupRestoreExamples,
 		Args:        kit.ExactArgs(1, "a backup, or - for standard input"),
 		Annotations: kit.UsesOnly("output"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return restoreBackup(c.Context(), cli, args[0], dir)
+			return restoreBackup(c.Context(), cli, args[0], dir, &keys)
 		},
 	}
+	keys.declareForReading(c.Flags())
 	kit.DeclareSettings(c.Flags(), func(f *pflag.FlagSet) {
 		f.StringVar(&dir, "data-dir", dir, "`DIRECTORY` to create for the server")
 	})
 	return c
 }
 
-func restoreBackup(ctx context.Context, cli *kit.CLI, path, dir string) error {
-	from, err := openBackup(ctx, cli, path)
+func restoreBackup(ctx context.Context, cli *kit.CLI, path, dir string, keys *backupKeys) error {
+	from, err := keys.open(ctx, cli, path)
 	if err != nil {
 		return err
 	}

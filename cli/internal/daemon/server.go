@@ -64,6 +64,8 @@ func ServerCommand(cli *kit.CLI) *cobra.Command {
 
 // recoveryFlags declares flags that apply to one start. They have no variables.
 func recoveryFlags(f *pflag.FlagSet, o *server.Options) {
+	f.BoolVar(&o.ForgetSecrets, "forget-secrets", false,
+		"if encryption.key is lost, delete the values of all secrets and start; set them again afterwards")
 	f.BoolVar(&o.NewAuthority, "new-ca", false,
 		"replace the certificate authority and stop trusting the old one; every node has to join again")
 	f.BoolVar(&o.NewAdminKey, "new-admin-key", false,
@@ -243,5 +245,7 @@ func backupFlags(f *pflag.FlagSet, o *server.BackupOptions) {
 		"`PLACE` for scheduled backups: a directory or s3://BUCKET/PREFIX; if unset, there are none")
 	f.DurationVar(&o.Every, "backup-every", o.Every, "interval between scheduled backups")
 	f.IntVar(&o.Keep, "backup-keep", o.Keep, "number of scheduled backups to keep; older ones are deleted")
+	f.StringVar(&o.EncryptTo, "backup-encrypt-to", "",
+		"encrypt scheduled backups for these `RECIPIENTS` of age (age1…), separated by commas")
 	f.BoolVar(&o.Images, "backup-images", false, "include image archives in scheduled backups")
 }

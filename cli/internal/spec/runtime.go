@@ -13,7 +13,7 @@ import (
 // runtimeSettings has a row for each field of model.Runtime. The row gives `deploy` and `service deploy` the flag, the
 // key of their files, the name in errors and in --reset, and the line of `show`.
 func runtimeSettings() []runtimeSetting {
-	return slices.Concat(lifeSettings(), fileSettings(), processSettings(), nameSettings())
+	return slices.Concat(lifeSettings(), secretSettings(), fileSettings(), processSettings(), nameSettings())
 }
 
 func lifeSettings() []runtimeSetting {

@@ -31,6 +31,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"registry/internal/state", []string{"model"}, "the state in memory knows no rules: package registry decides what is written"},
 	{"registry/internal/explain", []string{"model", "registry/internal/state", "internal/naming", "internal/phrase", "internal/imageref"}, "it reads a view and the facts that it is given, and changes nothing"},
 	{"registry/auth", []string{"model"}, "what both ends of a connection spell the same: the client and the agent use it too"},
+	{"registry/store", []string{"model", "keyfile"}, "a leaf like the others, with its key in a file"},
 	{"registry/...", []string{"model"}, "leaves never import each other: what two of them need is vocabulary, or the registry's to connect"},
 	{"registration", []string{"model", "internal/textfile", "internal/natsd"}, "a protocol, usable without the registry"},
 	{"registration/natstest", []string{"model"}, "it tests registration from outside"},

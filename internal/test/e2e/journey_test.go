@@ -38,6 +38,7 @@ func (j *journey) runSteps() {
 	j.outage("work on a stopped database", j.maintainDatabase)
 	j.outage("reboot", func() { j.reboot(j.first, true) })
 	j.outage("power failure", j.bootWithoutServer)
+	j.step("secrets and encryption", j.protectSecrets)
 	j.outage("move the projects", j.swapHosts)
 	j.step("drain", j.drainFirstHost)
 	j.step("spread again", j.spreadShop)
@@ -45,6 +46,7 @@ func (j *journey) runSteps() {
 	j.outage("a boot without the data disk", j.bootWithoutDisk)
 	j.outage("lose a host and recover", j.loseSecondHost)
 	j.checkHardening()
+	j.checkSecret()
 }
 
 func (j *journey) deployProjects() {

@@ -81,6 +81,7 @@ func releaseChanges(before, after *model.Release) []model.FieldChange {
 			changes[i].From, changes[i].To = cmp.Or(c.From, "(the limit)"), cmp.Or(c.To, "(the limit)")
 		}
 	}
+	changes = append(changes, secretChanges(before.Spec.Runtime, after.Spec.Runtime)...)
 	names := slices.Concat(before.EnvNames, after.EnvNames)
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
@@ -201,8 +202,8 @@ func valueText(v reflect.Value) string {
 		return value.String()
 	case model.PortMapping:
 		return value.String()
-	case model.FileMount:
-		return value.String()
+	case model.FileMount, model.NamedSecret, model.SecretVariable:
+		return fmt.Sprint(value)
 	case model.Map:
 		return mapText(value)
 	case []string:

@@ -247,6 +247,9 @@ func (r *Area) merge(
 	if err != nil {
 		return nil, err
 	}
+	if err := catalog.ResolveSecrets(v, a.Project, &release.Spec.Runtime, env); err != nil {
+		return nil, err
+	}
 	if in.DeployURL == nil && release.Spec.DeployURL != "" { // the download stays pinned too
 		release.Spec.SHA256 = cmp.Or(release.Spec.SHA256, base.Spec.SHA256)
 	}

@@ -148,5 +148,6 @@ func (r *Area) LastOutputOf(ctx context.Context, s *model.Service) string {
 	if log.Len() > 0 {
 		fmt.Fprintf(&checks, "last lines of %s:\n", s.Name)
 	}
-	return checks.String() + model.Storable(core.HideValues(log.String(), s.Env), model.MaxOutputBytes)
+	hidden := core.HideValues(log.String(), s.Env, core.SecretsToHide(r.View(), s))
+	return checks.String() + model.Storable(hidden, model.MaxOutputBytes)
 }

@@ -58,6 +58,9 @@ func (r *Area) RollbackApp(ctx context.Context, in model.RollbackAppInput) (*Dep
 		if err := cmp.Or(imageGone(v, release), projects.CheckNames(v, a, release)); err != nil {
 			return nil, err
 		}
+		if copied, err := r.restoreWithPresentSecrets(ctx, v, w, a, release); copied != nil || err != nil {
+			return copied, err
+		}
 		release = release.Clone()
 		r.setTargetRelease(v, w, a, release, fmt.Sprintf("a rollback to release %d was requested", number))
 		a.Desired = model.WantRunning

@@ -28,6 +28,7 @@ type Deps struct {
 	Servers      Servers      // nil: none are listed
 	Files        Files        // nil: lost files are not reported
 	Logins       Logins       // required with ImageSource
+	Encryptor    Encryptor    // nil: encryption at rest cannot be turned on
 	// ACME orders the certificates of hosts. If it is nil, none is ordered and no host name is resolved.
 	ACME hostcert.ACME
 	// Keyless reports that the server requires no access keys.

@@ -72,6 +72,9 @@ func (r *Area) deployWithInstance(v View, w *Writes, in *model.DeployServiceInpu
 	if err != nil {
 		return nil, err
 	}
+	if err := catalog.ResolveSecrets(v, model.DefaultProject, &complete.Runtime, in.Env); err != nil {
+		return nil, err
+	}
 	if complete.Runtime.Secrets, err = catalog.SealSecrets(v, w, nil, in.Runtime.Secrets); err != nil {
 		return nil, err
 	}

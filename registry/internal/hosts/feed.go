@@ -10,6 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
 const partBytes = 64 << 10
@@ -107,6 +108,8 @@ func (r *Area) ServeNode(
 		table := e.table
 		if len(table.Sites) == 0 || whyExcluded(v, n) != "" {
 			table = empty
+		} else if err := core.RequireNodeKey(ctx, "the private keys of hosts"); err != nil {
+			return err
 		}
 		if e.built && table != sent {
 			encode := e.complete

@@ -81,11 +81,12 @@ func (r *Area) observeService(w *Writes, i *model.Instance, s *model.Service, m 
 	if m.Generation != s.Generation || !observable(m.Status) {
 		return // the agent has not applied the desired state yet, or has not noticed that the instance runs
 	}
-	r.fleet.CheckOutputs.Store(s.ID, m.Checks, i.Env, s.Env)
+	secrets := core.SecretsToHide(r.View(), s)
+	r.fleet.CheckOutputs.Store(s.ID, m.Checks, i.Env, s.Env, secrets)
 	next := s.Clone()
 	now := state.Stamp(r.Opts.Now())
 	next.Status = m.Status
-	reason := core.HideValues(m.Reason, i.Env, s.Env) // it quotes the log
+	reason := core.HideValues(m.Reason, i.Env, s.Env, secrets) // it quotes the log
 	next.StatusReason = model.Printable(withMemoryAdvice(r.View(), i, reason), model.MaxReasonBytes)
 	if s.Desired == model.WantStopped && m.Status != model.ServiceStopped && m.Status != model.ServiceFailed {
 		next.Status = model.ServiceStopping

@@ -157,6 +157,7 @@ func TestServers_Resume(t *testing.T) {
 			}
 		}
 		third.compareApps(r, "apps-of-three")
+		third.encrypt("s1", "s2", "s3")
 	})
 }
 

@@ -11,6 +11,9 @@
 // operator changes apps. Its rule is in ledger_test.go: an app runs on the data that it last wrote, unless a person was
 // told otherwise. Backups are not simulated.
 //
+// TestJobs crosses both changes of daylight saving time. A lost leader is a killed server here, because its successor
+// opens the registry in the same way.
+//
 // Runs are NOT identical byte for byte: goroutines that are due at the same instant run in any order. HTTP, GraphQL,
 // suspended processes and disks that lose acknowledged writes are not simulated.
 //

@@ -36,39 +36,77 @@ func (r *Area) LaunchOneOff(ctx context.Context, id model.AppID) (s *model.Servi
 }
 
 func (r *Area) placeOneOff(v View, w *Writes, a *model.App) (*model.Service, error) {
-	release := v.Release(a.ID, cmp.Or(a.CurrentRelease, a.TargetRelease, a.LatestRelease))
-	if release == nil {
-		return nil, noRelease(a)
-	}
-	s, i, err := r.NewReplica(v, release, 0) // like beforeDeploy, it has no ports, checks or entries
+	release, err := CommandRelease(v, a)
 	if err != nil {
 		return nil, err
 	}
-	s.Name = a.Name + "-run"
-	i.Name = s.Name
-	s.Replica = nil // rollouts leave it alone
-	s.Announced = true
-	s.StopSignal = ""
-	s.Command = append([]string{}, release.Spec.Command...)
-	if reason := volumes.WhyAwaited(v, a, i); reason != "" {
-		return nil, model.Errorf(model.Conflict, "%s cannot run a command: %s", core.AppPath(a), reason)
-	}
-	need := fleet.NeedOf(v, i, s)
-	refuse := need.Refuse
-	need.Refuse = func(n *model.Node) string {
-		return cmp.Or(core.MissingFeature(n, []string{model.FeatureAppSessions}), refuse(n))
-	}
-	if verdict := r.fleet.ApplyVerdict(v, i, r.fleet.ChooseNode(v, need)); verdict.Node == nil {
-		return nil, model.Errorf(model.NoCapacity, "no node fits another instance of %s (%s): make room, or use "+
-			"muster exec", core.AppPath(a), RefusalText(verdict, v.NodeByUID(need.Pinned)))
-	}
-	if err := r.fleet.AttachService(v, s, i); err != nil {
+	s, i, err := r.PlaceCommand(v, a, release, a.Name+"-run", func(*model.Node) string { return "" })
+	if model.CodeOf(err) == model.NoCapacity {
+		return nil, model.Errorf(model.NoCapacity, "%w: make room, or use muster exec", err)
+	} else if err != nil {
 		return nil, err
 	}
+	s.Announced = true
+	s.StopSignal = ""
 	reason := fmt.Sprintf("launched for a command in release %d of %s", release.Number, core.AppPath(a))
 	w.Assign(i, reason)
 	w.AssignService(s, reason)
 	return s, nil
+}
+
+// CommandRelease returns the release in which the one-off commands and jobs of an app run.
+func CommandRelease(v View, a *model.App) (*model.Release, error) {
+	if release := v.Release(a.ID, cmp.Or(a.CurrentRelease, a.TargetRelease, a.LatestRelease)); release != nil {
+		return release, nil
+	}
+	return nil, noRelease(a)
+}
+
+// PlaceCommand returns a service that runs the command of a release once, and its instance on a node. The caller
+// writes them. unfit returns a further reason against a node, or "". CONFLICT: a volume is not available; NO_CAPACITY:
+// no node fits.
+func (r *Area) PlaceCommand(
+	v View, a *model.App, release *model.Release, name string, unfit func(*model.Node) string,
+) (*model.Service, *model.Instance, error) {
+	s, i, err := r.NewReplica(v, release, 0) // like beforeDeploy, it has no ports, checks or entries
+	if err != nil {
+		return nil, nil, err
+	}
+	i.Name = name
+	i.AppPath = core.AppPath(a)
+	s.Name = name
+	s.Replica = nil // rollouts leave it alone
+	s.Runtime.Aliases = nil
+	s.Command = append([]string{}, release.Spec.Command...)
+	if reason := volumes.WhyAwaited(v, a, i); reason != "" {
+		return nil, nil, model.Errorf(model.Conflict, "%s cannot run a command: %s", core.AppPath(a), reason)
+	}
+	need := fleet.NeedOf(v, i, s)
+	if len(need.Mounts.HostPaths) > 0 && len(need.Mounts.Volumes) == 0 { // another node has other files at these paths
+		need.Pinned = cmp.Or(need.Pinned, onlyNode(v, a))
+	}
+	refuse := need.Refuse
+	need.Refuse = func(n *model.Node) string {
+		return cmp.Or(core.MissingFeature(n, []string{model.FeatureAppSessions}), refuse(n), unfit(n))
+	}
+	if verdict := r.fleet.ApplyVerdict(v, i, r.fleet.ChooseNode(v, need)); verdict.Node == nil {
+		return nil, nil, model.Errorf(model.NoCapacity, "no node fits another instance of %s (%s)",
+			core.AppPath(a), RefusalText(verdict, v.NodeByUID(need.Pinned)))
+	}
+	return s, i, r.fleet.AttachService(v, s, i)
+}
+
+// onlyNode returns the node of an app with up to one replica, or "" if that is not known.
+func onlyNode(v View, a *model.App) model.NodeUID {
+	if a.ID == "" || a.Replicas > 1 {
+		return ""
+	}
+	for s := range v.ReplicasOf(a.ID) {
+		if i := v.AnyInstance(s.InstanceID); !core.IsEnding(s, i) {
+			return i.NodeUID
+		}
+	}
+	return cmp.Or(a.Member, &model.Member{}).Node
 }
 
 // oneOffUses knows which one-off services are in use. It stores nothing, because sessions end with the server.

@@ -1,0 +1,94 @@
+package graph
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+type (
+	jobResolver       struct{ *Resolver }
+	jobChangeResolver struct{ *Resolver }
+)
+
+// Job returns the resolver of a job's runs.
+func (r *Resolver) Job() generated.JobResolver { return &jobResolver{r} }
+
+// JobChange returns the resolvers of a change's job and run.
+func (r *Resolver) JobChange() generated.JobChangeResolver { return &jobChangeResolver{r} }
+
+func (r *jobResolver) Runs(ctx context.Context, j *model.Job) ([]*model.JobRun, error) {
+	return r.registry.Jobs().RunsOf(ctx, j), nil
+}
+
+func (r *jobChangeResolver) Job(_ context.Context, e *model.Event) (*model.Job, error) {
+	return r.registry.Jobs().ChangedJob(e.Change), nil
+}
+
+func (r *jobChangeResolver) Run(_ context.Context, e *model.Event) (*model.JobRun, error) {
+	return r.registry.Jobs().ChangedRun(e.Change), nil
+}
+
+func (r *queryResolver) Jobs(ctx context.Context, first *int, after *string) (*model.JobConnection, error) {
+	return r.registry.Jobs().List(ctx, model.PageInput{First: first, After: after})
+}
+
+func (r *queryResolver) Job(ctx context.Context, name string) (*model.Job, error) {
+	return r.registry.Jobs().Get(ctx, name)
+}
+
+func (r *mutationResolver) CreateJob(
+	ctx context.Context, input generated.CreateJobInput,
+) (*generated.CreateJobPayload, error) {
+	j, revision, err := r.registry.Jobs().Create(ctx, *input.Job, input.Replace)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.CreateJobPayload{Job: j, Revision: revision}, nil
+}
+
+func (r *mutationResolver) RunJob(
+	ctx context.Context, input generated.RunJobInput,
+) (*generated.RunJobPayload, error) {
+	run, revision, err := r.registry.Jobs().Start(ctx, input.Name, input.RequestID)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RunJobPayload{Run: run, Revision: revision}, nil
+}
+
+func (r *mutationResolver) CancelJob(
+	ctx context.Context, input generated.CancelJobInput,
+) (*generated.CancelJobPayload, error) {
+	runs, revision, err := r.registry.Jobs().Cancel(ctx, input.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.CancelJobPayload{Runs: runs, Revision: revision}, nil
+}
+
+func (r *mutationResolver) RemoveJob(
+	ctx context.Context, input generated.RemoveJobInput,
+) (*generated.RemoveJobPayload, error) {
+	j, revision, err := r.registry.Jobs().Remove(ctx, input.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RemoveJobPayload{Job: j, Revision: revision}, nil
+}
+
+func (r *subscriptionResolver) JobChanges(ctx context.Context, _ *model.Cursor, _ *bool) (<-chan *model.Event, error) {
+	return r.registry.Jobs().Watch(ctx, watch.Request{})
+}
+
+func (r *subscriptionResolver) JobLogs(
+	ctx context.Context, name string, run int, after *string, tail *int, follow *bool,
+) (<-chan *model.AppLogPiece, error) {
+	in := model.AppLogsInput{After: value(after), Tail: tail, Follow: value(follow)}
+	return transport.Produce(ctx, func(ctx context.Context, yield func(*model.AppLogPiece) error) error {
+		return r.registry.Jobs().Logs(ctx, name, run, in, yield)
+	}), nil
+}

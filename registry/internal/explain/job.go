@@ -1,0 +1,91 @@
+package explain
+
+import (
+	"fmt"
+
+	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/internal/schedule"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Job explains the state of a job.
+func (e Explainer) Job(j *state.Job) *model.Why {
+	w := e.begin(model.KindJob, state.Jobs.ID(j.Key()), j.Path(), e.jobVerdict(j))
+	runs := e.View.RunsOf(j)
+	problem := state.ProblemRun(runs, e.Now)
+	switch {
+	case j.IsAhead(e.Now):
+		w.Summary = fmt.Sprintf("the job %s pauses, because the server's clock was set back", j.Path())
+		w.because("the clock had reached %s, and no time runs twice", schedule.Format(j.ScheduledAt, j.TimeZone))
+		w.adviseRun(j, "if the clock is right now, run the job to resume its schedule: %s")
+	case problem != nil:
+		w.explainRun(j, problem)
+	default:
+		w.Well = true
+		w.Summary = "nothing is wrong with the job " + j.Path()
+	}
+	if last := len(runs) - 1; last >= 0 && runs[last] != problem {
+		w.because("its newest run, %d, is %s: %s", runs[last].Number, runs[last].Status, runs[last].StatusReason)
+	}
+	if j.NextAt != nil {
+		w.because("its next run is due on %s", schedule.Format(*j.NextAt, j.TimeZone))
+	}
+	return w.Why
+}
+
+func (e Explainer) jobVerdict(j *state.Job) model.Verdict {
+	if j.IsAhead(e.Now) {
+		return is("PAUSED", model.SeverityWarning)
+	}
+	if run := state.ProblemRun(e.View.RunsOf(j), e.Now); run != nil {
+		return is(run.Status, model.SeverityWarning)
+	}
+	return is("OK", model.SeverityOK)
+}
+
+func (w answer) explainRun(j *state.Job, run *state.Run) {
+	w.Summary = fmt.Sprintf("the job %s has missed %s", j.Path(), phrase.Counted(run.Times, "run"))
+	w.because("run %d, due on %s: %s", run.Number, schedule.Format(run.DueAt, j.TimeZone), run.StatusReason)
+	if run.Status == model.RunFailed {
+		w.Summary = fmt.Sprintf("the job %s has failed after %s", j.Path(), phrase.Counted(run.Attempts, "attempt"))
+		w.advise(model.Remedy{
+			Title:   "Read its log",
+			Text:    "read its log: %s",
+			Command: fmt.Sprintf("muster job logs %s --run %d", j.Path(), run.Number),
+		})
+	}
+	w.adviseRun(j, "remove the cause, and run it again: %s")
+}
+
+func (w answer) adviseRun(j *state.Job, text string) {
+	w.advise(model.Remedy{
+		Title:    "Run the job",
+		Text:     text,
+		Command:  "muster job run " + j.Path(),
+		Mutation: mutation("runJob", "name", j.Key()),
+	})
+}
+
+func (s *surveyor) jobs() {
+	for _, j := range state.Jobs.From(s.View, "") {
+		s.note("job/"+j.Path(), s.jobVerdict(j).Severity, func() *model.Why { return s.Job(j) })
+	}
+}
+
+// traceJob blames a dead node that had the run or has its volumes, unless the command has failed by itself.
+func (t tracer) traceJob(f *Finding, path string) {
+	j := state.Jobs.Get(t.View, state.JobKey(path))
+	run := state.ProblemRun(t.View.RunsOf(j), t.Now)
+	if run == nil || run.ExitCode != nil {
+		return
+	}
+	for n := range t.View.NodesNamed(run.NodeID) {
+		t.setCause(f, t.deadNode(n.UID))
+	}
+	if a := t.View.App(j.AppID); a != nil {
+		for _, o := range t.Facts.VolumeRecordsOf(a) {
+			t.setCause(f, t.deadNode(o.Home))
+		}
+	}
+}

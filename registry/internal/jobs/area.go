@@ -1,0 +1,84 @@
+package jobs
+
+import (
+	"context"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/agentcalls"
+	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/controller"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Short names for the parameters of mutations.
+type (
+	View   = state.View
+	Writes = state.Writes
+)
+
+// Area is this part of the registry. Its methods are safe for concurrent use.
+type Area struct {
+	core *core.Core
+	uses Areas
+	ages ages
+	// idle has the jobs that had no open run in the last pass. A new run replaces its job. Only Run uses it.
+	idle map[*state.Job]bool
+}
+
+// Areas are the other areas that this one calls.
+type Areas struct {
+	Heartbeats *heartbeats.Area
+	Catalog    *catalog.Area
+	AgentCalls *agentcalls.Area
+	Fleet      *fleet.Area
+	Apps       *apps.Area
+}
+
+// New returns the area. It starts nothing.
+func New(c *core.Core, uses Areas) *Area { return &Area{core: c, uses: uses} }
+
+func (r *Area) now() time.Time { return state.Stamp(r.core.Opts.Now()) }
+
+// Run creates the runs that are due and follows them to their end, until ctx ends.
+func (r *Area) Run(ctx context.Context) error {
+	return controller.Loop{Hub: r.core.Hub, Pass: r.advanceJobs, LongestRest: controller.RetryAfter / 4}.Run(ctx)
+}
+
+func (r *Area) advanceJobs(ctx context.Context) time.Duration {
+	v, next, idle := r.core.View(), controller.FullPassEvery, map[*state.Job]bool{}
+	for key, j := range state.Jobs.From(v, "") {
+		next = controller.RetryAfter // a longer timer would miss a step of the clock
+		if isDue(j, r.now()) || hasLostApp(v, j) {
+			r.core.CommitIfChanged(ctx, func(v View, w *Writes) error {
+				return r.advanceSchedule(v, w, state.Jobs.Get(v, key))
+			})
+		}
+		idle[j] = r.idle[j] || r.advanceRuns(ctx, j) == 0
+	}
+	r.idle = idle
+	r.ages.forgetUnused()
+	return next
+}
+
+// advanceRuns takes one step for each open run of a job, and returns their number.
+func (r *Area) advanceRuns(ctx context.Context, j *state.Job) int {
+	open := openRuns(r.core.View(), j)
+	for _, seen := range open {
+		r.core.CommitIfChanged(ctx, func(v View, w *Writes) error {
+			switch j, run := state.Jobs.Get(v, j.Key()), state.Runs.Get(v, seen.Key()); {
+			case run == nil || run.EndedAt != nil || hasLostApp(v, j):
+				return nil
+			case run.Status == model.RunRunning:
+				return r.observeAttempt(v, w, j, *run)
+			default:
+				return r.startAttempt(v, w, j, *run)
+			}
+		})
+	}
+	return len(open)
+}

@@ -1,0 +1,95 @@
+package jobs
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
+)
+
+// releaseOf returns what a job runs now, as an app and a release that the caller may change.
+func (r *Area) releaseOf(v View, in model.JobInput) (a *model.App, release *model.Release, err error) {
+	if in.App == "" {
+		a = standInApp(in)
+		release, err = r.imageRelease(v, a, in)
+	} else {
+		a = v.AppAt(model.AppPath(in.Project, in.App))
+		release, err = appRelease(v, a, in)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(in.Command) > 0 {
+		release.Spec.Command = in.Command
+		release.Spec.StopSignal = "SIGTERM" // that of the app or the image is for another program
+	}
+	env := model.Map{}
+	maps.Copy(env, release.Env)
+	maps.Copy(env, in.Env)
+	release.Env = env
+	return a, release, catalog.CheckEnvNames(model.EnvNamesOf(env), release.Image())
+}
+
+func appRelease(v View, a *model.App, in model.JobInput) (*model.Release, error) {
+	current, err := apps.CommandRelease(v, a)
+	if err != nil {
+		return nil, err
+	}
+	release := current.Clone()
+	spec := &release.Spec
+	spec.User = cmp.Or(in.User, spec.User)
+	spec.Runtime.SecretEnv = slices.DeleteFunc(slices.Clone(spec.Runtime.SecretEnv), func(s model.SecretVariable) bool {
+		_, replaced := in.Env[s.Variable]
+		return replaced
+	})
+	if in.CPULimit > 0 {
+		spec.CPULimit = in.CPULimit
+		release.CPUReservation = 0 // as the limit
+	}
+	if in.MemLimitMB > 0 {
+		spec.MemLimitMB = in.MemLimitMB
+		release.MemReservationMB = 0
+	}
+	return release, nil
+}
+
+func (r *Area) imageRelease(v View, a *model.App, in model.JobInput) (*model.Release, error) {
+	image := r.uses.Catalog.FindImage(v, in.Image)
+	if image == nil {
+		if err := catalog.CheckImage(v, &model.LaunchInstanceInput{Image: in.Image}); err != nil {
+			return nil, err
+		}
+	}
+	settings := appSettings(in)
+	if err := catalog.ResolveSecrets(v, in.Project, &settings.Runtime, in.Env); err != nil {
+		return nil, err
+	}
+	return model.NewRelease(a, settings, in.Env, image)
+}
+
+// standInApp gives a job without an app its project and the defaults of a new app. It is not stored.
+func standInApp(in model.JobInput) *model.App {
+	return &model.App{Name: in.Name + "-job", Project: in.Project, DefaultsVersion: model.CurrentDefaults}
+}
+
+func appSettings(in model.JobInput) model.AppSettings {
+	return model.AppSettings{
+		Image:      unlessZero(in.Image),
+		Command:    in.Command,
+		User:       unlessZero(in.User),
+		CPULimit:   unlessZero(in.CPULimit),
+		MemLimitMB: unlessZero(in.MemLimitMB),
+		Volumes:    in.Volumes,
+		Runtime:    catalog.JobSecrets(in.JobSettings),
+	}
+}
+
+func unlessZero[T comparable](value T) *T {
+	if value == *new(T) {
+		return nil
+	}
+	return &value
+}

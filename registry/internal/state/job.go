@@ -1,0 +1,118 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// Jobs has the jobs by JobKey, with their variables as the sealed part. Runs has their runs by RunKey.
+const (
+	Jobs = Kind[Job](model.KindJob)
+	Runs = Kind[Run](model.KindJobRun)
+)
+
+// Job is a stored job.
+type Job struct {
+	model.Job
+	AppID  model.AppID `json:"appId,omitempty"`
+	LogKey string      `json:"logKey"` // the name of its log on nodes
+	// ScheduledAt is the time up to which the schedule has its runs.
+	ScheduledAt time.Time `json:"scheduledAt"`
+}
+
+// Run is a stored run.
+type Run struct {
+	model.JobRun
+	BootID string `json:"bootId,omitempty"` // of its node, at the launch of the last attempt
+}
+
+// JobKey returns the key of the job [PROJECT/]NAME.
+func JobKey(path string) string {
+	if !strings.Contains(path, "/") {
+		path = model.DefaultProject + "/" + path
+	}
+	return strings.ToLower(path)
+}
+
+// RunKey returns the key of a run of the job [PROJECT/]NAME.
+func RunKey(path string, number int) string { return fmt.Sprintf("%s/%010d", JobKey(path), number) }
+
+// Key returns the job's key in Jobs.
+func (j *Job) Key() string { return JobKey(j.Path()) }
+
+// Key returns the run's key in Runs.
+func (r *Run) Key() string { return RunKey(r.Job, r.Number) }
+
+// IsAhead reports whether the clock was set back so far that the schedule pauses for over an hour.
+func (j *Job) IsAhead(now time.Time) bool {
+	return j.NextAt != nil && j.ScheduledAt.Sub(now) > time.Hour
+}
+
+// RunsOf returns the retained runs of a job, oldest first.
+func (v View) RunsOf(j *Job) (runs []*Run) {
+	prefix := j.Key() + "/"
+	for key, run := range Runs.From(v, prefix) {
+		if !strings.HasPrefix(key, prefix) {
+			break
+		}
+		runs = append(runs, run)
+	}
+	return runs
+}
+
+const runInfix = "-job-"
+
+// RunName returns the name of the services and instances of a run.
+func (j *Job) RunName(number int) string { return j.Name + runInfix + strconv.Itoa(number) }
+
+// RunIn returns the run whose last attempt an instance has, or nil. It ignores the scope.
+func (v View) RunIn(i *model.Instance) *Run {
+	at := strings.LastIndex(i.Name, runInfix)
+	if at < 0 {
+		return nil
+	}
+	v.Scope = Scope{}
+	number, _ := strconv.Atoi(i.Name[at+len(runInfix):])
+	project := i.AppPath[:strings.Index(i.AppPath, "/")+1]
+	run := Runs.Get(v, RunKey(project+i.Name[:at], number))
+	if run == nil || cmp.Or(v.Service(run.ServiceID), &model.Service{}).InstanceID != i.ID {
+		return nil
+	}
+	return run
+}
+
+// WasRebooted reports whether the node of a run's instance has booted since the launch.
+func (v View) WasRebooted(run *Run, i *model.Instance) bool {
+	n := v.NodeByUID(i.NodeUID)
+	return n != nil && n.BootID != run.BootID
+}
+
+// problemLasts is the time for which a run stays a problem although a scheduled one has succeeded since. Otherwise
+// the run that catches up after an outage would hide the missed ones from alerts.
+const problemLasts = 10 * time.Minute
+
+// ProblemRun returns the newest of a job's runs that has failed or was missed, or nil if that is resolved.
+func ProblemRun(runs []*Run, now time.Time) *Run {
+	var successes []*Run
+	for _, run := range slices.Backward(runs) {
+		switch run.Status {
+		case model.RunSucceeded:
+			successes = append(successes, run)
+		case model.RunFailed, model.RunMissed:
+			resolves := func(later *Run) bool {
+				requested := later.Actor != "" && !later.EndedAt.Before(*run.EndedAt)
+				return requested || now.Sub(*run.EndedAt).Abs() >= problemLasts
+			}
+			if !slices.ContainsFunc(successes, resolves) {
+				return run
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,107 @@
+package versions
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/jobs"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+const maxProjectJobs = 256
+
+func (t *target) jobIndex(name string) int {
+	return slices.IndexFunc(t.Jobs, func(in model.JobInput) bool { return strings.EqualFold(in.Name, name) })
+}
+
+// applyJobs writes the jobs of the target, and deletes the other applied jobs of its members and all of pruned apps.
+func (c *change) applyJobs(v View, w *Writes) error {
+	if err := checkCount("jobs", len(c.Jobs), maxProjectJobs); err != nil {
+		return err
+	}
+	c.plan.Jobs = c.uses.Jobs.Prune(v, w, c.Name, func(j *state.Job) bool {
+		return c.jobIndex(j.Name) < 0 && (j.Applied && c.member(j.App) != nil || isJobOf(j, c.removed))
+	})
+	for k := range c.Jobs {
+		w.Require(func(v View, w *Writes) error { return c.qualifyJob(k, c.applyJob(v, w, k)) })
+	}
+	return nil
+}
+
+func isJobOf(j *state.Job, apps []*model.App) bool {
+	return slices.ContainsFunc(apps, func(a *model.App) bool { return a.ID == j.AppID })
+}
+
+func (c *change) applyJob(v View, w *Writes, k int) error {
+	in := c.Jobs[k]
+	switch {
+	case c.jobIndex(in.Name) != k:
+		return model.InvalidField("name", "two jobs of the project have this name; rename one")
+	case c.member(in.App) == nil || cmp.Or(in.Project, c.Name) != c.Name:
+		return model.InvalidField("app", "it is none of the apps that are applied; name one of these")
+	}
+	in.Project = c.Name
+	planned, err := c.uses.Jobs.Apply(v, w, in)
+	c.plan.Jobs = append(c.plan.Jobs, planned)
+	slices.SortFunc(c.plan.Jobs, func(a, b model.PlannedJob) int { return strings.Compare(a.Name, b.Name) })
+	return err
+}
+
+// qualifyJob adds the job to an error about its settings.
+func (t *target) qualifyJob(k int, err error) error {
+	known, ok := errors.AsType[*model.Error](err)
+	if !ok {
+		return err
+	}
+	out := *known
+	out.Message = "job " + model.Printable(model.Redacted(t.Jobs[k].Name), model.MaxNameBytes) + ": " + known.Message
+	out.Field = strings.TrimSuffix(fmt.Sprintf("jobs[%d].%s", k, known.Field), ".")
+	return &out
+}
+
+// removeJobs deletes the jobs of a project's apps.
+func (r *Area) removeJobs(v View, w *Writes, project string, apps []*model.App) []model.PlannedJob {
+	return r.uses.Jobs.Prune(v, w, project, func(j *state.Job) bool { return isJobOf(j, apps) })
+}
+
+// encodeSealed returns the sealed part of a version: a line with its hosts, and one with its jobs if it has some.
+func encodeSealed(v View, version *model.ProjectVersion) ([]byte, error) {
+	sealed := encodeHosts(v, version)
+	inputs, err := jobs.AppliedInputs(v, version.Project)
+	inputs = slices.DeleteFunc(inputs, func(in model.JobInput) bool {
+		return !slices.ContainsFunc(version.Apps, func(a model.VersionApp) bool { return a.Name == in.App })
+	})
+	if len(inputs) > 0 {
+		text, _ := json.Marshal(inputs) // cannot fail for inputs
+		sealed = slices.Concat(sealed, []byte("\n"), text)
+	}
+	return sealed, err
+}
+
+// restoreSealed gives the target of a rollback the hosts and the jobs of its version.
+func (t *target) restoreSealed(v View, version *model.ProjectVersion) error {
+	hostLine, jobLine, hasJobs := bytes.Cut(sealedOf(v, version), []byte("\n"))
+	if hasJobs {
+		if err := json.Unmarshal(jobLine, &t.Jobs); err != nil {
+			return fmt.Errorf("read the jobs of version %d: %w", version.Number, err)
+		}
+	}
+	return t.restoreHosts(v, version, hostLine)
+}
+
+// jobWithVolume names a job without an app that mounts a volume, or returns "".
+func jobWithVolume(v View, name string) string {
+	for _, j := range state.Jobs.From(v, "") {
+		if slices.Contains(volumes.NamesOf(j.Volumes), name) {
+			return "the job " + j.Path()
+		}
+	}
+	return ""
+}

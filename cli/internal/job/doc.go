@@ -1,0 +1,2 @@
+// Package job has the commands for scheduled jobs.
+package job

@@ -69,6 +69,21 @@ func TestJobs_ABootRepeatsNoCommand(t *testing.T) {
 	})
 }
 
+func TestJobs_ARunFollowsAMove(t *testing.T) {
+	inMovingDepot(t, func(d *depot) {
+		jobs, to := d.server().Jobs(), d.hosts[1]
+		settings := model.JobSettings{Name: "tidy", App: "files", Command: []string{"exit", "0", ""}}
+		must(errorOf(jobs.Create(d.ctx, model.JobInput{JobSettings: settings}, false)))
+		d.moveTo(to)
+		must(errorOf(jobs.Start(d.ctx, "tidy", "")))
+		d.awaitMove(model.MoveSucceeded)
+		pass(20 * time.Second)
+		if j, _ := jobs.Get(d.ctx, "tidy"); j.LastRun.Status != model.RunSucceeded || string(j.LastRun.NodeID) != to.name {
+			d.fault("the run is %+v", j.LastRun)
+		}
+	})
+}
+
 // jobPlay is a cluster whose hosts count the processes of jobs.
 type jobPlay struct {
 	*cluster

@@ -72,7 +72,7 @@ func (c *Client) RunJob(ctx context.Context, name string) (*model.JobRun, error)
 func (c *Client) CancelJob(ctx context.Context, name string) ([]model.JobRun, error) {
 	pick := func(r *operations.CancelJobResponse) *[]model.JobRun { return new(orZero(r.CancelJob).Runs) }
 	runs, err := repeat(ctx, c, newCall(operations.CancelJob, name, pick))
-	return orZero(runs), err
+	return *orZero(runs), err
 }
 
 // RemoveJob deletes a job with its history, and stops its runs.

@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/image"
 	"github.com/muster-cloud/muster/cli/internal/inspect"
 	"github.com/muster-cloud/muster/cli/internal/instance"
+	"github.com/muster-cloud/muster/cli/internal/job"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/node"
 	"github.com/muster-cloud/muster/cli/internal/project"
@@ -49,7 +50,7 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 	group("Commands to work with running apps",
 		inspect.LogsCommand(cli, "INSTANCE|SERVICE|APP"), inspect.WhyCommand(cli),
 		session.ExecCommand(cli), session.RunCommand(cli), session.CopyCommand(cli), session.ForwardCommand(cli),
-		access.ConsoleCommand(cli))
+		job.Command(cli), access.ConsoleCommand(cli))
 	group("Commands to run a cluster",
 		daemon.DevCommand(cli, stack.Deploy),
 		daemon.ServerCommand(cli), daemon.AgentCommand(cli), daemon.DoctorCommand(cli),

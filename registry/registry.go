@@ -20,6 +20,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/insight"
+	"github.com/muster-cloud/muster/registry/internal/jobs"
 	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/nodesync"
 	"github.com/muster-cloud/muster/registry/internal/projects"
@@ -48,6 +49,7 @@ type Registry struct {
 	projects   *projects.Area
 	traffic    *traffic.Area
 	hosts      *hosts.Area
+	jobs       *jobs.Area
 	versions   *versions.Area
 }
 
@@ -78,7 +80,15 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Fleet:      r.fleet,
 	})
 	r.backups = backups.New(c, r.heartbeats, r.fleet, r.apps, r.volumes)
+	r.jobs = jobs.New(c, jobs.Areas{
+		Heartbeats: r.heartbeats,
+		Catalog:    r.catalog,
+		AgentCalls: r.agentcalls,
+		Fleet:      r.fleet,
+		Apps:       r.apps,
+	})
 	r.versions = versions.New(c, versions.Areas{
+		Jobs:    r.jobs,
 		Volumes: r.volumes,
 		Catalog: r.catalog,
 		Fleet:   r.fleet,
@@ -109,6 +119,9 @@ func (r *Registry) Projects() *projects.Area { return r.projects }
 
 // Backups returns the area that backs up, recovers and moves projects.
 func (r *Registry) Backups() *backups.Area { return r.backups }
+
+// Jobs returns the area with the scheduled jobs.
+func (r *Registry) Jobs() *jobs.Area { return r.jobs }
 
 // Versions returns the area that applies, rolls back and removes whole projects.
 func (r *Registry) Versions() *versions.Area { return r.versions }
@@ -180,7 +193,7 @@ func (r *Registry) newestAt(ctx context.Context, s *model.State) (time.Time, err
 // stores when nodes and keys were last seen.
 func (r *Registry) Run(ctx context.Context) error {
 	err := core.RunAll(ctx, r.core.Commits.Run, r.core.WriteRefusals, r.collectGarbage, r.heartbeats.Run, r.catalog.Run,
-		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.versions.Run,
+		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.jobs.Run, r.versions.Run,
 		r.backups.Run, r.insight.Run, r.traffic.Run, r.hosts.Run)
 	flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()

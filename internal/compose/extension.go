@@ -20,9 +20,11 @@ import (
 func (s *Service) translateExtension() {
 	app := &s.App
 	var hosts []any
+	var jobs map[string]any
 	secretEnv := model.Map{}
 	s.decodeKeys(s.key("x-muster"), s.spec.Extensions["x-muster"], map[string]any{
 		"hosts":            &hosts,
+		"jobs":             &jobs,
 		"node":             &app.NodeID,
 		"selector":         app.NodeSelector,
 		"secret_env":       secretEnv,
@@ -42,6 +44,7 @@ func (s *Service) translateExtension() {
 		"verify_every":     &app.VerifyEvery,
 	})
 	s.translateSecretEnv(secretEnv)
+	s.translateJobs(jobs)
 	for _, entry := range hosts {
 		s.translateHost(entry)
 	}
@@ -152,6 +155,9 @@ func decodeValue(value, target any) (expected string, ok bool) {
 	case **time.Duration:
 		d, err := units.Duration(text)
 		return "a duration, such as 30s or 1h", store(target, d, err)
+	case *map[string]any:
+		*target, ok = value.(map[string]any)
+		return "a mapping", ok
 	case *[]any:
 		*target = list
 		return "", true

@@ -32,6 +32,7 @@ type Project struct {
 	options  Options
 	spec     *types.Project
 	external []string // volumes
+	jobs     []model.JobInput
 }
 
 // Service is a service with the app that it becomes.
@@ -91,6 +92,7 @@ func (p *Project) Input() model.ApplyProjectInput {
 	in := model.ApplyProjectInput{
 		Name:            p.spec.Name,
 		Source:          p.Files.Dir(),
+		Jobs:            p.jobs,
 		ExternalVolumes: slices.Compact(slices.Sorted(slices.Values(p.external))),
 	}
 	for _, s := range p.Services {

@@ -35,7 +35,7 @@ func (p *Project) ExplainError(err error) error {
 	if known, ok := errors.AsType[*model.Error](err); ok && p.ServiceOf(err) != nil {
 		return p.ServiceOf(err).ExplainError(appField.FindStringSubmatch(known.Field)[2], err)
 	}
-	return err
+	return p.explainJobError(err)
 }
 
 // ExplainError gives an error about a field of the app the file and the line of its key. It keeps code and details.

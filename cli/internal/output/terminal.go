@@ -16,13 +16,13 @@ func PaintStatus(cell string) string {
 		word, more = cell[:at], cell[at:]
 	}
 	switch word {
-	case "HEALTHY", "RUNNING", "CLEAR", "OK", "ACTIVE", "DONE", "CURRENT":
+	case "HEALTHY", "RUNNING", "CLEAR", "OK", "ACTIVE", "DONE", "CURRENT", "SUCCEEDED":
 		return green + word + plain + more
 	case "PENDING", "PROVISIONING", "STOPPING", "TERMINATING", "DEGRADED",
 		"HOLDS", "WARN", "WARNING", "DEPLOYING", "RESTARTING", "REMOVING", "PAUSED", "ROLLING_OUT",
 		"ROLLED_BACK", "WAITING":
 		return yellow + word + plain + more
-	case "UNHEALTHY", "CRITICAL", "FAILED", "LOST", "UNKNOWN", "PRUNED", "DOWN",
+	case "UNHEALTHY", "CRITICAL", "FAILED", "LOST", "UNKNOWN", "PRUNED", "DOWN", "MISSED",
 		"REMOVED", "FAIL", "EXPIRED", "REVOKED", "UNAUTHENTICATED", "FORBIDDEN":
 		return red + word + plain + more
 	}

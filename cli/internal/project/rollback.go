@@ -109,6 +109,9 @@ func (r *rollback) printPlan(w io.Writer, plan *model.ProjectPlan) {
 		text := strings.Join(slices.Compact(fields), ", ") + "; " + a.Reason
 		t.AddRow(a.Name, strings.ToLower(string(a.Action)), strings.Trim(text, "; "))
 	}
+	for _, j := range plan.Jobs {
+		t.AddRow("job "+j.Name, strings.ToLower(string(j.Action)), "")
+	}
 	t.Print(w)
 	for _, left := range plan.Volumes {
 		_, _ = fmt.Fprintf(w, "The volume %s is kept.\n", left.Name)

@@ -115,5 +115,6 @@ func printRemoval(w io.Writer, r *Result) {
 	}
 	printLine(w, "%s: %s to remove", r.Project, output.FormatCount(len(rows), "service"))
 	printSection(w, "services", rows)
+	printSection(w, "jobs", jobRows(r.Plan))
 	printSection(w, "volumes", leftVolumeRows(r.Plan))
 }

@@ -34,6 +34,7 @@ func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
 		}
 	}
 	printSection(w, "services", rows)
+	printSection(w, "jobs", jobRows(plan))
 	if plan.Changed {
 		printSection(w, "volumes", append(u.volumeRows(plan), leftVolumeRows(plan)...))
 	}

@@ -29,7 +29,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"local", []string{"model"}, "how programs find the server of their machine: the commands write it and read it, and neither needs the other's code"},
 	{"registry/images", []string{"model", "archive", "internal/replace", "internal/oci", "internal/scrub"}, "a leaf like the others, on the format that it keeps"},
 	{"registry/internal/state", []string{"model"}, "the state in memory knows no rules: package registry decides what is written"},
-	{"registry/internal/explain", []string{"model", "registry/internal/state", "internal/naming", "internal/phrase", "internal/imageref"}, "it reads a view and the facts that it is given, and changes nothing"},
+	{"registry/internal/explain", []string{"internal/schedule", "model", "registry/internal/state", "internal/naming", "internal/phrase", "internal/imageref"}, "it reads a view and the facts that it is given, and changes nothing"},
 	{"registry/auth", []string{"model"}, "what both ends of a connection spell the same: the client and the agent use it too"},
 	{"registry/store", []string{"model", "keyfile"}, "a leaf like the others, with its key in a file"},
 	{"registry/...", []string{"model"}, "leaves never import each other: what two of them need is vocabulary, or the registry's to connect"},
@@ -105,10 +105,11 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/applog", []string{"model", "internal/replace"}, "supervisors write it, agents read it and the server parses its records"},
 	{"internal/volumedir", []string{"model", "internal/replace"}, "it stores ids with directories, and knows neither the server nor instances"},
 	{"internal/test/runner", []string{"internal/test/load", "internal/test/program"}, "it sets the variables that tests read"},
-	{"internal/compose", []string{"model", "internal/compose/composefile", "internal/routing", "internal/units", "internal/upload"}, "it translates a project, and calls no server"},
+	{"internal/compose", []string{"internal/schedule", "model", "internal/compose/composefile", "internal/routing", "internal/units", "internal/upload"}, "it translates a project, and calls no server"},
 	{"internal/compose/composefile", []string{"model", "internal/textfile"}, "a file format knows no command"},
 	{"internal/notify", []string{"model"}, "the registry and the sender share it"},
 	{"internal/notify/sender", []string{"internal/notify"}, "it delivers one message, and stores nothing"},
+	{"internal/schedule", []string{"model", "internal/units"}, "it computes times, and runs nothing"},
 	{"internal/mailbox", []string{"model"}, "server and agents share it"},
 	{"internal/volumefill", []string{"model", "internal/upload"}, "commands and agents share it"},
 	{"server/internal/acmeclient", []string{"internal/hostcert", "internal/routing"}, "it orders certificates, and stores nothing"},
@@ -121,11 +122,11 @@ func areaLayers() (rows []layer) {
 		"internal/mesh",
 		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
 		"internal/notify", "internal/hostcert", "internal/mailbox", "internal/routing",
-		"registry/watch", "registry/scheduler", "registry/liveness", "registry/auth",
+		"registry/watch", "registry/scheduler", "registry/liveness", "internal/schedule", "internal/phrase", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 	}
 	for area := range strings.FieldsSeq(`controller core hosts network volumes heartbeats access catalog agentcalls fleet
-		discovery projects traffic apps backups versions nodesync alerts insight`) {
+		discovery projects traffic apps backups jobs versions nodesync alerts insight`) {
 		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})
 		below = append(below, "registry/internal/"+area)
 	}
@@ -140,10 +141,10 @@ func commandLayers() (rows []layer) {
 		"cli/internal/buildversion", "cli/internal/envfile", "cli/internal/filecopy", "cli/internal/yamlfile",
 		"internal/backup", "internal/naming", "internal/phrase", "internal/textfile", "internal/units", "internal/upload",
 		"internal/imageref", "internal/distro", "internal/mesh", "internal/agentport", "internal/applog",
-		"internal/compose", "internal/compose/composefile", "internal/routing", "internal/volumefill",
+		"internal/schedule", "internal/compose", "internal/compose/composefile", "internal/routing", "internal/volumefill",
 	}
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help projectdir spec access image discovery volume host inspect
-		session instance service app project stack alert node cluster daemon`) {
+		session instance service app job project stack alert node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
 			below = append(below, "server", "agent")
 		}

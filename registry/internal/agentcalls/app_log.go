@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
@@ -27,12 +28,9 @@ const (
 // AppLogs passes the lines of an app's present and former replicas to yield, merged by time. A node that does not
 // answer causes a note. With Follow, it ends when the app is removed or the filter's Until has passed.
 func (r *Area) AppLogs(ctx context.Context, in model.AppLogsInput, yield func(*model.AppLogPiece) error) error {
-	places, err := parsePlaces(in.After)
-	if err = cmp.Or(err, in.Filter.Validate()); err != nil {
+	places, err := checkLogInput(in)
+	if err != nil {
 		return err
-	}
-	if in.Tail != nil && *in.Tail < 0 {
-		return model.InvalidField("tail", "%d is negative; give a number of lines, or omit it for all", *in.Tail)
 	}
 	app := core.FindApp(r.ViewOf(state.ScopeOf(ctx)), in.ID)
 	if app == nil {
@@ -42,12 +40,45 @@ func (r *Area) AppLogs(ctx context.Context, in model.AppLogsInput, yield func(*m
 		return model.Errorf(model.NotFound, "%s has no release %d: its latest is %d",
 			core.AppPath(app), in.Filter.Release, app.LatestRelease)
 	}
-	// The stream asks every node, so the app takes the place of the node in the limits.
-	if err := r.readers.enter(&r.Opts, model.NodeUID(app.ID)); err != nil {
+	source := logSource{
+		owner:   string(app.ID),
+		key:     app.LogKey(),
+		writers: func(v View) iter.Seq[*model.Service] { return v.ReplicasOf(app.ID) },
+		isOpen:  func(v View) bool { return v.App(app.ID) != nil },
+	}
+	if in.Filter.Access {
+		source.key = app.AccessLogKey()
+	}
+	return r.streamLog(ctx, source, in, places, yield)
+}
+
+// logSource is an app, or the run of a job.
+type logSource struct {
+	owner   string
+	key     string // the name of the log on nodes
+	writers func(View) iter.Seq[*model.Service]
+	isOpen  func(View) bool // whether more lines may come
+}
+
+// checkLogInput returns the positions of a valid input.
+func checkLogInput(in model.AppLogsInput) (logPlaces, error) {
+	if in.Tail != nil && *in.Tail < 0 {
+		return nil, model.InvalidField("tail", "%d is negative; give a number of lines, or omit it for all", *in.Tail)
+	}
+	places, err := parsePlaces(in.After)
+	return places, cmp.Or(err, in.Filter.Validate())
+}
+
+func (r *Area) streamLog(
+	ctx context.Context, source logSource, in model.AppLogsInput, places logPlaces,
+	yield func(*model.AppLogPiece) error,
+) error {
+	// The stream asks every node, so its owner takes the place of the node in the limits.
+	if err := r.readers.enter(&r.Opts, model.NodeUID(source.owner)); err != nil {
 		return err
 	}
-	defer r.readers.leave(model.NodeUID(app.ID))
-	l := &appLog{r: r, app: app, in: in, yield: yield, places: places, nodes: map[model.NodeUID]*nodeLog{}}
+	defer r.readers.leave(model.NodeUID(source.owner))
+	l := &appLog{r: r, source: source, in: in, yield: yield, places: places, nodes: map[model.NodeUID]*nodeLog{}}
 	if err := l.sendStored(ctx); err != nil || !in.Follow {
 		return err
 	}
@@ -90,7 +121,7 @@ func parsePlaces(text string) (logPlaces, error) {
 // appLog is the state of one stream of an app's log.
 type appLog struct {
 	r      *Area
-	app    *model.App
+	source logSource
 	in     model.AppLogsInput
 	yield  func(*model.AppLogPiece) error
 	places logPlaces
@@ -111,7 +142,7 @@ func (l *appLog) hosts(v View) map[model.NodeUID]*model.Node {
 		}
 		return hosts
 	}
-	for s := range v.ReplicasOf(l.app.ID) {
+	for s := range l.source.writers(v) {
 		if n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID))); n != nil {
 			hosts[n.UID] = n
 		}

@@ -39,7 +39,7 @@ func (l *appLog) sendNew(ctx context.Context) error {
 			return ctx.Err()
 		}
 		until := l.in.Filter.Until
-		expectsMore := len(parts) > 0 || v.App(l.app.ID) != nil && (until == nil || l.r.Opts.Now().Before(*until))
+		expectsMore := len(parts) > 0 || l.source.isOpen(v) && (until == nil || l.r.Opts.Now().Before(*until))
 		if err := l.sendMerged(parts); err != nil {
 			return err
 		}

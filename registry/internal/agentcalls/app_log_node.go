@@ -125,9 +125,8 @@ func (n *nodeLog) askAgent(
 		return nil, errors.New("it is UNHEALTHY")
 	}
 	replicas := n.replicas(v)
-	request.Key = n.stream.app.LogKey()
+	request.Key = n.stream.source.key
 	if n.stream.in.Filter.Access {
-		request.Key = n.stream.app.AccessLogKey()
 		replicas = nil
 	}
 	request.Filter = n.stream.in.Filter
@@ -164,8 +163,9 @@ func (n *nodeLog) askAgent(
 // replicas returns the selected replicas on the node that have not been reported as unrecorded, by MACHINE/SERVICE.
 func (n *nodeLog) replicas(v View) map[string]model.ServiceID {
 	found, f := map[string]model.ServiceID{}, n.stream.in.Filter
-	for s := range v.ReplicasOf(n.stream.app.ID) {
-		selected := (f.Release == 0 || f.Release == s.Replica.Release) && (f.Service == "" || f.Service == s.ID)
+	for s := range n.stream.source.writers(v) {
+		selected := s.Replica != nil &&
+			(f.Release == 0 || f.Release == s.Replica.Release) && (f.Service == "" || f.Service == s.ID)
 		if !selected || s.Gone() || n.reported[s.ID] {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 const (
@@ -119,6 +120,8 @@ func (r *Area) findSubject(v View, kind, name string) string {
 	case name == "":
 	case kind == "app" && core.FindApp(v, model.AppID(name)) != nil:
 		return explain.AppSubject(core.FindApp(v, model.AppID(name)))
+	case kind == "job" && state.Jobs.Get(v, state.JobKey(name)) != nil:
+		return "job/" + state.Jobs.Get(v, state.JobKey(name)).Path()
 	case kind == "project" && len(projects.AppsOf(v, name)) > 0:
 		return strings.ToLower(subject)
 	case kind == "node" && v.LiveNode(name) != nil:

@@ -33,6 +33,9 @@ func (r *Area) PlanDrain(ctx context.Context, id string) ([]*model.Move, error) 
 				continue
 			}
 			m := &model.Move{Instance: i.ID, Name: i.Name, Action: model.MoveStay, Reason: "it belongs to no app"}
+			if run := v.RunIn(i); run != nil {
+				m.Reason = "it ends with this run of the job " + run.Job
+			}
 			if moves = append(moves, m); s == nil {
 				continue
 			}
@@ -94,10 +97,12 @@ func (r *Area) RetireNode(ctx context.Context, id string) (*model.Node, int64, e
 				stuck = append(stuck, strings.TrimSuffix(m.Name+": "+m.Reason, ": "))
 			}
 		}
-		replicas := func(i *model.Instance) bool { return i.Reserved && core.ReplicaIn(v, i) != nil }
+		awaited := func(i *model.Instance) bool {
+			return i.Reserved && (core.ReplicaIn(v, i) != nil || v.RunIn(i) != nil)
+		}
 		name := model.PrincipalOf(ctx).Name
 		switch {
-		case n.Status != model.Healthy || core.Count(state.Where(v.InstancesOn(n.UID), replicas)) == 0:
+		case n.Status != model.Healthy || core.Count(state.Where(v.InstancesOn(n.UID), awaited)) == 0:
 			return r.heartbeats.TakeNodeOut(v, w, n, model.Removed, "removed by "+name), nil
 		case len(stuck) > 0:
 			return nil, model.Errorf(model.Conflict, "not all replicas of %s can move (%s): see muster node drain "+

@@ -284,7 +284,7 @@ func (r *Area) NewReplica(
 		return s, i, nil
 	}
 	i.ImageArchitectures, i.Labels = release.OCI.Architectures, release.OCI.Config.WithLabels(i.Labels)
-	if a := v.App(release.AppID); number > 0 || volumes.MigratesOwnVolumes(a) {
+	if a := v.App(release.AppID); number > 0 || a != nil && volumes.MigratesOwnVolumes(a) {
 		i.Volumes = append(i.Volumes, volumes.OwnMounts(a, release, max(number, 1))...)
 	}
 	return s, i, model.CheckVolumeMounts("volumes", i.Volumes)

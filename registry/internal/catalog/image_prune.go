@@ -6,12 +6,13 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // expiryInterval is the time between two searches for images whose retention has ended.
 const expiryInterval = time.Minute
 
-// PruneImages removes the selected images that no instance and no retained release uses, and returns them.
+// PruneImages removes the selected images that no instance, job or retained release uses, and returns them.
 func (r *Area) PruneImages(
 	ctx context.Context, in model.PruneImagesInput,
 ) (removed []*model.Image, revision int64, err error) {
@@ -64,6 +65,11 @@ func (r *Area) unusedImages(v View, in model.PruneImagesInput) []*model.Image {
 		if i.Status != model.Terminated {
 			names[i.BaseImage] = true
 			digests[i.ImageDigest] = true
+		}
+	}
+	for _, j := range state.Jobs.From(v, "") {
+		if j.Image != "" {
+			names[j.Image] = true
 		}
 	}
 	for name := range names {

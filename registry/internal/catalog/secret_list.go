@@ -20,6 +20,7 @@ func visitActiveSettings(v View, visit func(user string, settings *model.Runtime
 			}
 		}
 	}
+	visitJobSecrets(v, visit)
 	for s := range v.Services() {
 		if s.Gone() || len(s.Runtime.SecretMounts()) == 0 {
 			continue

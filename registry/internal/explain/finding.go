@@ -11,7 +11,7 @@ import (
 // Findings are the problems of a survey with their causes. Their keys are subjects, such as node/a and app/shop/web.
 type Findings struct {
 	Problems map[string]*Finding
-	Verdicts map[string]model.Verdict // of all nodes, apps, instances and services
+	Verdicts map[string]model.Verdict // of all nodes, apps, instances, services and jobs
 }
 
 // Finding is one problem.
@@ -52,6 +52,9 @@ func (e Explainer) Findings() Findings {
 		}
 		t.Verdicts[strings.ToLower(string(o.Kind))+"/"+name] = o.Verdict
 	}
+	for _, j := range state.Jobs.From(e.View, "") {
+		t.Verdicts["job/"+j.Path()] = e.jobVerdict(j)
+	}
 	for _, p := range s.problems {
 		t.Problems[p.subject] = &Finding{Severity: p.severity, Explain: p.explain}
 	}
@@ -63,6 +66,8 @@ func (e Explainer) Findings() Findings {
 			t.traceNode(f, name)
 		case "app":
 			t.traceApp(f, e.View.AppAt(name))
+		case "job":
+			t.traceJob(f, name)
 		case "instance":
 			t.traceInstance(f, model.InstanceID(name))
 		case "service":

@@ -57,6 +57,7 @@ func (e Explainer) judgeAll(capacity func(*model.Node) model.Capacity) *surveyor
 			s.instance(i)
 		}
 	}
+	s.jobs()
 	for _, p := range e.Facts.FailedPulls() {
 		s.note("image/"+p.Name, model.SeverityWarning, func() *model.Why { return e.failedPull(p) })
 	}

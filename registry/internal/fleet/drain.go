@@ -58,7 +58,8 @@ func drainSteps(v View, now time.Time) (due []drainStep) {
 		}
 		d := drainStep{node: n}
 		for i := range v.InstancesOn(n.UID) {
-			awaited := !n.Drain.Removes || n.Status == model.Healthy && core.ReplicaIn(v, i) != nil
+			awaited := !n.Drain.Removes || n.Status == model.Healthy &&
+				(core.ReplicaIn(v, i) != nil || v.RunIn(i) != nil)
 			if i.Reserved && i.Status != model.Unknown && awaited {
 				d.busy = append(d.busy, i)
 			}

@@ -2,6 +2,7 @@ package insight
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/naming"
@@ -9,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/jobs"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -120,7 +122,7 @@ func (r *Area) WhyApp(ctx context.Context, a *model.App) *model.Why {
 // WhyCluster lists the problems of the cluster.
 func (r *Area) WhyCluster(ctx context.Context) *model.Why { return r.recentSurvey(ctx, false).Why }
 
-// Why explains the node, instance, service, app or project with an id or name, or returns nil for none. With
+// Why explains the node, instance, service, app, project or job with an id or name, or returns nil for none. With
 // lookUpTag, it asks the registry of the object's image whether its tag has moved. CONFLICT: the name is ambiguous.
 func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Why, error) {
 	if err := model.CheckID("id", given); err != nil {
@@ -152,6 +154,9 @@ func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Wh
 	p, apps := projects.SettingsOf(e.View, given), projects.AppsOf(e.View, given)
 	if p.Applied != nil || len(apps) > 0 {
 		return e.Project(p, core.Projects.ID(p.Name), projects.InOrder(apps)), nil
+	}
+	if j, _ := jobs.Find(e.View, strings.TrimPrefix(given, state.Jobs.ID(""))); j != nil {
+		return e.Job(j), nil
 	}
 	return nil, nil
 }

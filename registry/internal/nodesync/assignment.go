@@ -39,7 +39,7 @@ func (r *Area) Assignments(ctx context.Context, uid model.NodeUID, incarnation i
 	for i := range v.InstancesOn(uid) {
 		// The services of an UNKNOWN instance continue until an operator adopts or terminates the instance.
 		if i.Status != model.Terminated && (i.Status != model.Unknown || len(v.ServicesOf(i.ID)) > 0) {
-			a.Instances = append(a.Instances, assignment(v, i, now))
+			a.Instances = append(a.Instances, withJobRun(v, i, assignment(v, i, now)))
 		}
 	}
 	for _, p := range r.participants {

@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/jobs"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -33,6 +34,7 @@ type Areas struct {
 	Catalog *catalog.Area
 	Fleet   *fleet.Area
 	Apps    *apps.Area
+	Jobs    *jobs.Area
 }
 
 // New returns the area. It starts nothing.

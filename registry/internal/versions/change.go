@@ -56,6 +56,7 @@ func (c *change) write(v View, w *Writes) error {
 	c.require(w, slices.All(c.members), c.linkMember)
 	w.Require(c.checkPorts)
 	w.Require(c.chooseNodes)
+	w.Require(c.applyJobs)
 	w.Require(c.recordVersion)
 	return nil
 }

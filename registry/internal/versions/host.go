@@ -39,9 +39,9 @@ func encodeHosts(v View, version *model.ProjectVersion) []byte {
 
 // restoreHosts gives the members of a rollback the hosts of its version. Pinned hosts of existing apps stay as they
 // are, and no host loses its present logins or allowed networks.
-func (t *target) restoreHosts(v View, version *model.ProjectVersion) error {
+func (t *target) restoreHosts(v View, version *model.ProjectVersion, encoded []byte) error {
 	var former map[string][]model.HostInput
-	if err := json.Unmarshal(sealedOf(v, version), &former); err != nil {
+	if err := json.Unmarshal(encoded, &former); err != nil {
 		return fmt.Errorf("read the hosts of version %d: %w", version.Number, err)
 	}
 	present, stays := map[string]model.HostInput{}, map[string]bool{}

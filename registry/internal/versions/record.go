@@ -79,7 +79,10 @@ func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) er
 		Actor:      c.actor,
 		CreatedAt:  state.Stamp(c.core.Opts.Now()),
 	}
-	sealed := encodeHosts(v, version)
+	sealed, err := encodeSealed(v, version)
+	if err != nil {
+		return err
+	}
 	earlier := core.VersionsOf(v, c.Name)
 	if len(earlier) > 0 && slices.EqualFunc(earlier[0].Apps, version.Apps, isSameApp) &&
 		bytes.Equal(sealedOf(v, earlier[0]), sealed) {
@@ -98,7 +101,7 @@ func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) er
 		})
 	}
 	applied.Version = version.Number
-	err := core.ProjectVersions.Put(w, core.VersionKey(c.Name, version.Number), version, sealed, "applied")
+	err = core.ProjectVersions.Put(w, core.VersionKey(c.Name, version.Number), version, sealed, "applied")
 	for _, old := range earlier {
 		if old.Number <= version.Number-model.KeptVersions && old.Number != applied.FormerVersion {
 			forgetVersion(v, w, old, "newer versions are retained instead")

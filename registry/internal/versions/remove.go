@@ -65,6 +65,7 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 	for _, version := range core.VersionsOf(v, in.Name) {
 		forgetVersion(v, w, version, reason)
 	}
+	plan.Jobs = r.removeJobs(v, w, in.Name, members)
 	rememberNodes(applied, members)
 	applied.FormerVersion = 0
 	applied.DeletesVolumes = in.Volumes

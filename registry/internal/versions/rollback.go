@@ -72,7 +72,7 @@ func (r *Area) formerTarget(ctx context.Context, in model.RollbackProjectInput) 
 		t.members = append(t.members, m)
 	}
 	t.sortMembers()
-	return t, t.restoreHosts(v, version)
+	return t, t.restoreSealed(v, version)
 }
 
 func formerMember(v View, project string, a model.VersionApp) *member {

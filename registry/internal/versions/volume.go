@@ -81,7 +81,7 @@ func whyKept(v View, p *model.Project, name string) string {
 	if !slices.Contains(p.Applied.Volumes, name) {
 		return "it is external, or the project has not created it"
 	}
-	if user := cmp.Or(otherUser(v, p.Name, name), otherOwner(v, p.Name, name)); user != "" {
+	if user := cmp.Or(otherUser(v, p.Name, name), otherOwner(v, p.Name, name), jobWithVolume(v, name)); user != "" {
 		return "it is shared with " + user
 	}
 	return ""

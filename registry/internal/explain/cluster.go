@@ -78,9 +78,13 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 		w.advise(model.Remedy{Title: "List the servers", Text: "see their state: %s", Command: "muster server list"})
 	case model.CertificateFailing:
 		name, _, _ := strings.Cut(c.Reason, ":")
-		w.advise(model.Remedy{Title: "Examine " + name, Text: "find the cause: %s", Command: "muster why https://" + name})
+		w.advise(model.Remedy{
+			Title: "Examine " + name, Text: "find the cause: %s", Command: "muster why https://" + name,
+		})
 	case model.NoIngress:
-		w.advise(model.Remedy{Title: "List the nodes", Text: "see the reason of each: %s", Command: "muster host nodes"})
+		w.advise(model.Remedy{
+			Title: "List the nodes", Text: "see the reason of each: %s", Command: "muster host nodes",
+		})
 	case model.DiskLow, model.DiskFailed:
 		w.advise(model.Remedy{
 			Title: "Check the disk", Text: "free space on the disk of the server's data directory, or repair it: %s",

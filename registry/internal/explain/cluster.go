@@ -79,9 +79,13 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 		w.advise(model.Remedy{Title: "List the servers", Text: "see their state: %s", Command: "muster server list"})
 	case model.CertificateFailing:
 		name, _, _ := strings.Cut(c.Reason, ":")
-		w.advise(model.Remedy{Title: "Examine " + name, Text: "find the cause: %s", Command: "muster why https://" + name})
+		w.advise(model.Remedy{
+			Title: "Examine " + name, Text: "find the cause: %s", Command: "muster why https://" + name,
+		})
 	case model.NoIngress:
-		w.advise(model.Remedy{Title: "List the nodes", Text: "see the reason of each: %s", Command: "muster host nodes"})
+		w.advise(model.Remedy{
+			Title: "List the nodes", Text: "see the reason of each: %s", Command: "muster host nodes",
+		})
 	case model.AuthorityExpiring:
 		w.advise(model.Remedy{
 			Title: "Replace the authority", Text: "replace it; nothing stops: %s", Command: "muster ca rotate",

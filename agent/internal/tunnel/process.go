@@ -50,7 +50,7 @@ func Run(dir string) error {
 	}
 	defer listener.Close()
 	serving.Go(func() {
-		defer wg.Close() // without its socket, nobody could remove a peer
+		defer wg.Close() // without its socket, the agent cannot remove a peer
 		for {
 			client, err := listener.Accept()
 			if err != nil {

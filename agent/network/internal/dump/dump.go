@@ -1,4 +1,4 @@
-// Package dump lists objects of the kernel over netlink, and repeats a listing that a concurrent change has interrupted.
+// Package dump lists objects of the kernel over netlink, and repeats a listing that a change has interrupted.
 package dump
 
 import (

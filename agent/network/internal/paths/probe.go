@@ -10,6 +10,9 @@ import (
 	"github.com/muster-cloud/muster/internal/mesh"
 )
 
+// manyPeers is the number of peers above which tunnels and relays are probed less often, to limit the cost.
+const manyPeers = 100
+
 // openSocket returns a new socket when the first peer appears, else nil.
 func (n *Node) openSocket() *probe.Socket {
 	n.mu.Lock()
@@ -63,6 +66,7 @@ func (n *Node) sendRound(p *peer, kind mesh.Kind, now time.Time) {
 	if kind == mesh.Direct {
 		s.SetLimit(p.MTU)
 	}
+	s.Slow = kind != mesh.Direct && len(n.peers) > manyPeers
 	for _, size := range s.StartRound(now) {
 		err := n.sendPacket(p, probe.Packet{
 			From:  probeAddress(n.subnet, kind),

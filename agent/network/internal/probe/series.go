@@ -35,6 +35,7 @@ type Series struct {
 	Token uint64
 	Due   time.Time // of the next round
 	UDP   bool      // alternates until a probe is answered
+	Slow  bool      // the pause after an answer is half an Interval longer
 
 	sent    time.Time
 	waiting bool // for an answer to the last round
@@ -147,5 +148,8 @@ func (s *Series) RecordAnswer(size int) {
 	case s.Limit == 0, s.largest >= s.MTU, s.narrow >= narrowRounds:
 		// Rounds at the same moments share the cost of waking up.
 		s.Due = s.sent.Add(Interval - s.sent.Sub(s.sent.Truncate(Interval/2)))
+		if s.Slow {
+			s.Due = s.Due.Add(Interval / 2)
+		}
 	}
 }

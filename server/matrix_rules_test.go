@@ -296,7 +296,7 @@ func subscriptions() map[string]rule {
 		"projectChanges":      reading(plain(`projectChanges { type }`), nil, ""),
 		"hostChanges":         reading(plain(`hostChanges { type }`), nil, ""),
 		"routes":              ofAgents(`routes(uid: %q, incarnation: 1) { more }`),
-		"pathPlans":           ofAgents(`pathPlans(uid: %q, incarnation: 1) { more }`),
+		"pathPlans":           pathPlansRule(),
 		"directory":           ofAgents(`directory(uid: %q, incarnation: 1) { more }`),
 		"agentRequests":       ofAgents(`agentRequests(uid: %q, incarnation: 1) { id }`),
 	}

@@ -33,6 +33,7 @@ func TestServer_AsksItsOwnPort(t *testing.T) {
 	} {
 		t.Run(listen, func(t *testing.T) {
 			o := quick(listen)
+			o.MaxConnections = 0 // a closed connection counts until the server has noticed its end
 			o.DataDir = t.TempDir()
 			s := open(t, o)
 			defer run(t, s)()

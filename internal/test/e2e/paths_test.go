@@ -194,6 +194,7 @@ func TestPaths_Journey(t *testing.T) {
 	third := &machine{node: newNode(t), name: "third", number: 3}
 	third.router = cloudGateway
 	third.join = token.Text + "@" + addressOf(j.first.number)
+	third.beforeStart = "echo MUSTER_INGRESS=false >>/etc/default/muster-agent" // the steps count on two ingresses
 	j.startUnits(third)
 	j.awaitAgent(third)
 	j.muster("node", "cordon", third.name)

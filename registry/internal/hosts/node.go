@@ -54,8 +54,8 @@ func awaitsReplacement(v View, n *model.Node, s *model.Service) bool {
 	if a == nil || a.Desired != model.WantRunning {
 		return false
 	}
-	for other := range v.ReplicasOf(a.ID) {
-		if other.Replica.Number == s.Replica.Number && (!other.Gone() || other.CreatedAt.After(s.CreatedAt)) {
+	for other := range v.ReplicasOf(a.ID) { // only the last one to end counts: a newer one may have failed before
+		if other.Replica.Number == s.Replica.Number && (!other.Gone() || other.Revision > s.Revision) {
 			return false
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // maxObserved limits the endpoints of a node that are taken from other nodes. Some NATs use another port for each.
 const maxObserved = 2
 
-// Node is what the server knows about a node.
+// Node is a registered node with its last report.
 type Node struct {
 	Report // zero: none has arrived since the server started
 

@@ -51,7 +51,7 @@ type Path struct {
 	Key  string        `json:"key,omitzero"` // the peer's public key, if a tunnel is used or tried
 }
 
-// Report is what a node knows about its paths.
+// Report has the paths of a node and the results of its probes.
 type Report struct {
 	Sequence int64  `json:"sequence"` // grows within an incarnation
 	Key      string `json:"key"`
@@ -86,7 +86,7 @@ type Plan struct {
 type Order struct {
 	Path
 
-	// Endpoints are where the peer may listen, the most likely first. There are none until the peer knows this node,
+	// Endpoints has the addresses of the peer, the most likely first. There are none until the peer knows this node,
 	// because WireGuard repeats a refused handshake only after 5 s.
 	Endpoints []netip.AddrPort `json:"endpoints,omitempty"`
 	MTU       int              `json:"mtu,omitzero"`     // of a relayed path

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// recheckTime is how long a direct route that has worked is probed again before a tunnel is tried. After a node
+	// A direct route that has worked is probed again for recheckTime before a tunnel is tried. After a node
 	// was cut off, both ends report a failure that is already over.
 	recheckTime = 1500 * time.Millisecond
 	// endpointWait is the longest time for which probes of a tunnel wait for an endpoint.

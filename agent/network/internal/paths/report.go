@@ -14,7 +14,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// missingAfter is how long a path is missing until that is a condition. Further endpoints are tried meanwhile.
+// missingAfter is the time until a missing path becomes a condition. Further endpoints are tried meanwhile.
 const missingAfter = 8 * time.Second
 
 // Report returns the report of the node with a uid. A machine that has become another node gets a new key.

@@ -13,7 +13,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// state is what the next agent needs to restore the paths without a server.
+// state lets the next agent restore the paths without a server.
 type state struct {
 	Node    model.NodeUID               `json:"node"`
 	Key     string                      `json:"key"` // private

@@ -46,6 +46,7 @@ func (a *Agent) keepOfflinePlan(ctx context.Context) error {
 		a.deleteOfflinePlan(path)
 		return nil
 	}
+	a.restoreRoutes(path)
 	late := time.After(a.o.StartOfflineAfter)
 	for ctx.Err() == nil {
 		select {
@@ -128,19 +129,40 @@ func isSettledVolume(desired *model.Assignments, name string) bool {
 	return slices.ContainsFunc(desired.Volumes, confirmed) && !slices.Contains(desired.RemoveVolumes, name)
 }
 
-// startOffline makes the stored plan the desired state, unless a server has sent assignments in this boot. It starts
-// only machines that the boot has ended, and adopts machines that an earlier agent has started in the same way.
-func (a *Agent) startOffline(ctx context.Context, path string) error {
+// readOfflinePlan returns the plan that this node has stored in an earlier boot, or nil.
+func (a *Agent) readOfflinePlan(path string) (*offlinePlan, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var plan offlinePlan
 	if err := json.Unmarshal(text, &plan); err != nil {
-		return err
+		return nil, err
 	}
 	if is, _ := a.identity(); plan.Node != is.UID || plan.BootID == a.o.BootID {
-		return nil
+		return nil, nil
+	}
+	return &plan, nil
+}
+
+// restoreRoutes has the stored routes to other nodes set at once, because the ingress already accepts requests.
+func (a *Agent) restoreRoutes(path string) {
+	plan, _ := a.readOfflinePlan(path) // startOffline reports the error
+	if plan == nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.state.offline = plan
+	a.routeDue.raise()
+}
+
+// startOffline makes the stored plan the desired state, unless a server has sent assignments in this boot. It starts
+// only machines that the boot has ended, and adopts machines that an earlier agent has started in the same way.
+func (a *Agent) startOffline(ctx context.Context, path string) error {
+	plan, err := a.readOfflinePlan(path)
+	if plan == nil {
+		return err
 	}
 	machines, err := a.o.Driver.List(ctx)
 	if err != nil {
@@ -157,7 +179,7 @@ func (a *Agent) startOffline(ctx context.Context, path string) error {
 	}
 	desired := &plan.Assignments
 	desired.Instances = slices.DeleteFunc(desired.Instances, func(w *model.Assignment) bool { return !ran[w.Machine] })
-	a.state.offline = &plan
+	a.state.offline = plan
 	a.state.desired, a.state.fetched = desired, time.Now()
 	a.o.Logger.Warn("no server has answered since the boot; starting what the node ran",
 		"node", a.o.ID, "instances", len(desired.Instances))

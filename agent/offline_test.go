@@ -57,9 +57,13 @@ func TestOffline_StartsWhatRan(t *testing.T) {
 		w.cloud.stop(stopped)
 		pass(15 * time.Second)
 		for range 2 {
-			a = w.bootAlone(a)
 			routed := len(routes.since(0))
-			pass(29 * time.Second)
+			a = w.bootAlone(a)
+			pass(time.Second)
+			if len(routes.since(routed)) == 0 {
+				t.Error("the routes to other nodes wait for the server")
+			}
+			pass(28 * time.Second)
 			w.wantRunning()
 			pass(5 * time.Second)
 			w.wantRunning(web, replaced)

@@ -36,3 +36,14 @@ func (c *directoryCopy) isHosted(machine string) bool {
 	app := c.records.App(c.records.Machine(machine).App)
 	return app != nil && app.Hosted
 }
+
+// isLastReplica reports whether the ingress has no other replica for the app of a machine, and so holds its requests.
+func (a *Agent) isLastReplica(machine string) bool {
+	c := a.directory
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.records == nil || c.records.Machine(machine) == nil {
+		return false
+	}
+	return len(c.records.Backends(c.records.Machine(machine).App)) == 0
+}

@@ -8,13 +8,19 @@ import (
 const (
 	// requestsWait limits how long a drained replica continues for the requests of an ingress.
 	requestsWait = 10 * time.Second
-	requestsPoll = 200 * time.Millisecond
+	// lastReplicaWait replaces it while new requests are held. It includes the drain.
+	lastReplicaWait = 5 * time.Second
+	requestsPoll    = 200 * time.Millisecond
 )
 
 // awaitRequests returns how much longer the process has to continue. The drain is a fixed time, and the ingress of
 // another node may learn of the withdrawal later.
 func (u *unit) awaitRequests(ctx context.Context, w wanted) time.Duration {
 	if u.m.o.HasRequests == nil || u.down || u.dropped || !w.running {
+		return 0
+	}
+	isLast := u.m.o.IsLastReplica
+	if isLast != nil && time.Since(u.removalBegan) >= lastReplicaWait && isLast(w.machine) {
 		return 0
 	}
 	if u.requestsUntil.IsZero() {

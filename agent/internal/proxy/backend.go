@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -143,6 +144,12 @@ func (b *backend) openConn(ctx context.Context, _, _ string) (net.Conn, error) {
 	defer b.mu.Unlock()
 	b.conns[tracked] = struct{}{}
 	return tracked, nil
+}
+
+func (b *backend) listConns() []*upstreamConn {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Collect(maps.Keys(b.conns))
 }
 
 type upstreamConn struct {

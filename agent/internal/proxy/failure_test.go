@@ -140,3 +140,30 @@ func TestWebSocket_EndsAfterTheLastReplicaIsWithdrawn(t *testing.T) {
 	s.ApplyDirectory(&directory.Update{GoneMembers: []string{"i-1"}})
 	expect(t, "the end", summarize(socket), "101")
 }
+
+func TestLongRequest_EndsIfItKeepsTheLastReplicaFromStopping(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	arrived := make(chan struct{})
+	old := startReplica(t, func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		close(arrived)
+		select {
+		case <-r.Context().Done():
+		case <-time.After(50 * time.Second):
+		}
+	})
+	next := startReplica(t, echo)
+	s.setReplica(1, old.Listener.Addr(), directory.Published)
+	long, held := make(chan string, 1), make(chan string, 1)
+	go func() { long <- s.post(home) }()
+	<-arrived
+	s.ApplyDirectory(&directory.Update{GoneMembers: []string{"i-1"}})
+	go func() { held <- s.post(home) }()
+	time.Sleep(5500 * time.Millisecond)
+	expect(t, "answers while the replica drains", len(long), 0)
+	expect(t, "its graceful stop", old.Config.Shutdown(t.Context()), nil)
+	s.setReplica(2, next.Listener.Addr(), directory.Published)
+	expect(t, "the long request", <-long, "502")
+	expect(t, "the held request", <-held, "/+body")
+}

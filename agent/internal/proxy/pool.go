@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -69,6 +70,7 @@ func (p *pool) setBackends(names map[string]string) {
 		b.closeIdleConns()
 		if len(names) == 0 {
 			time.AfterFunc(streamGrace, b.endStreams)
+			time.AfterFunc(streamGrace, func() { p.endBlockingRequests(b) })
 		}
 	}
 	for address, name := range added {
@@ -76,6 +78,25 @@ func (p *pool) setBackends(names map[string]string) {
 		p.outage.Store(nil)
 	}
 	p.backends.Store(&next)
+}
+
+// endBlockingRequests closes the connections to the withdrawn last backend once it has stopped listening and requests
+// are held. Its program would otherwise wait for a long upload until it is killed, and so delay its replacement.
+func (p *pool) endBlockingRequests(b *backend) {
+	conns := b.listConns()
+	if len(conns) == 0 || len(*p.backends.Load()) > 0 || p.stopped.Load() {
+		return
+	}
+	if p.held.Load() > 0 {
+		if probe, err := b.dial(context.Background()); err == nil {
+			_ = probe.Close()
+		} else if errors.Is(err, syscall.ECONNREFUSED) {
+			for _, conn := range conns {
+				_ = conn.Close()
+			}
+		}
+	}
+	time.AfterFunc(probePause, func() { p.endBlockingRequests(b) })
 }
 
 // pickBackend returns the backend with the fewest unanswered requests, or nil. Those in tried are the last choice.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -31,7 +32,7 @@ func CertCommand(cli *kit.CLI) *cobra.Command {
 			Use:   "list",
 			Short: "List the certificates of hosts",
 			Args:  kit.ExactArgs(0, "no arguments"),
-			RunE:  printQuery(cli, (*client.Client).HostCertificates, printCertificates),
+			RunE:  printQuery(cli, listCertificates, printCertificates),
 		},
 		addCommand(cli),
 		verbCommand(cli, "renew", "Order a certificate now, with a new key", "is being ordered; see muster cert list",
@@ -62,12 +63,43 @@ func readRoot(api *client.Client, ctx context.Context) (string, error) {
 
 func printRoot(_ *kit.CLI, w io.Writer, root string) { _, _ = fmt.Fprint(w, root) }
 
-func printCertificates(cli *kit.CLI, w io.Writer, all []*model.HostCertificate) {
-	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 3, 4}}
-	t.AddRow("NAMES", "SOURCE", "ISSUER", "EXPIRES", "RENEWAL", "PROBLEM")
+// certificateUse is a certificate with the names of the hosts that use it.
+type certificateUse struct {
+	*model.HostCertificate
+	UsedBy []string `json:"usedBy"`
+}
+
+func listCertificates(api *client.Client, ctx context.Context) ([]certificateUse, error) {
+	all, err := api.HostCertificates(ctx)
+	if err != nil {
+		return nil, err
+	}
+	hosts, err := api.Hosts(ctx)
+	return findUses(hosts, all...), err
+}
+
+func findUses(hosts []model.Host, certificates ...*model.HostCertificate) []certificateUse {
+	uses := []certificateUse{}
+	for _, c := range certificates {
+		names := []string{}
+		for _, h := range hosts {
+			if used := h.Certificate; used != nil && used.Name == c.Name && used.Source == c.Source {
+				names = append(names, h.Name)
+			}
+		}
+		slices.Sort(names)
+		uses = append(uses, certificateUse{c, slices.Compact(names)})
+	}
+	return uses
+}
+
+func printCertificates(cli *kit.CLI, w io.Writer, all []certificateUse) {
+	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 3, 4, 5}}
+	t.AddRow("NAMES", "SOURCE", "ISSUER", "EXPIRES", "RENEWAL", "USED BY", "PROBLEM")
 	for _, c := range all {
 		t.AddRow(strings.Join(c.Names, ","), string(c.Source), c.Issuer, output.FormatOptionalTime(c.NotAfter),
-			output.FormatOptionalTime(cmp.Or(c.RetryAt, c.RenewAt)), c.Problem)
+			output.FormatOptionalTime(cmp.Or(c.RetryAt, c.RenewAt)), cmp.Or(strings.Join(c.UsedBy, ","), "no host"),
+			c.Problem)
 	}
 	t.Print(w)
 }
@@ -85,9 +117,16 @@ func addCommand(cli *kit.CLI) *cobra.Command {
 			if err := cmp.Or(noChain, noKey); err != nil {
 				return exit.UsageError("%w", err)
 			}
-			add := func(api *client.Client, ctx context.Context) ([]*model.HostCertificate, error) {
+			add := func(api *client.Client, ctx context.Context) ([]certificateUse, error) {
 				added, err := api.AddHostCertificate(ctx, string(chain), string(key))
-				return []*model.HostCertificate{added}, err
+				if err != nil {
+					return nil, err
+				}
+				hosts, err := api.Hosts(ctx)
+				if err != nil {
+					return nil, fmt.Errorf("the certificate was added, but its hosts cannot be listed: %w", err)
+				}
+				return findUses(hosts, added), nil
 			}
 			return printQuery(cli, add, printCertificates)(c, args)
 		},

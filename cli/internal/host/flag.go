@@ -67,7 +67,7 @@ func parseSettings(h *model.HostInput, text string) error {
 		return true
 	}
 	err := flagvalue.ParseKeyValues("--host "+h.Host, text, []flagvalue.Key{
-		{Name: "port", Set: optional(&h.Port, flagvalue.NumberKey)},
+		{Name: "port", Set: optional(&h.Port, portKey)},
 		{Name: "protocol", Set: optional(&h.Protocol, protocol)},
 		{Name: "strip-path", Set: optional(&h.StripPath, flagvalue.SwitchKey)},
 		{Name: "redirect-to", Set: optional(&h.RedirectTo, flagvalue.TextKey)},
@@ -85,6 +85,17 @@ func optional[T any](field **T, parser func(*T) func(string) error) func(string)
 	return func(value string) error {
 		*field = new(T)
 		return parser(*field)(value)
+	}
+}
+
+// portKey accepts a number, or none for the port of the app.
+func portKey(to *int) func(string) error {
+	return func(value string) error {
+		if strings.EqualFold(value, "none") {
+			*to = 0
+			return nil
+		}
+		return flagvalue.NumberKey(to)(value)
 	}
 }
 

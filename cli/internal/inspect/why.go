@@ -91,6 +91,9 @@ func WhyCommand(cli *kit.CLI) *cobra.Command {
 				return printReach(c, cli, api, id, to)
 			}
 			w, err := why(c.Context(), api, id)
+			if reach := reachOfHost(c.Context(), api, id, w, err); reach != nil {
+				return printLinks(cli, reach, len(model.LinkCertificate))
+			}
 			if err != nil {
 				return err
 			}

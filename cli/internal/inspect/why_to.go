@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -33,6 +34,20 @@ func printReachOfURL(c *cobra.Command, cli *kit.CLI, url string) error {
 		return err
 	}
 	return printLinks(cli, reach, len(model.LinkCertificate))
+}
+
+// reachOfHost examines a name as a URL if why has found no other object with it. It returns nil if it is no host.
+func reachOfHost(ctx context.Context, api *client.Client, name string, found *answer, failure error) *model.Reach {
+	isKind := func(kind model.ChangeKind) bool { return found != nil && strings.EqualFold(found.Kind, string(kind)) }
+	noObject := model.CodeOf(failure) == model.NotFound || isKind(model.KindHost) || isKind(model.KindCertificate)
+	if !noObject || !strings.Contains(name, ".") {
+		return nil
+	}
+	reach, err := api.ReachURL(ctx, "https://"+name)
+	if err != nil || len(reach.Links) == 1 && reach.Links[0].Kind == model.LinkRoute {
+		return nil
+	}
+	return reach
 }
 
 func printLinks(cli *kit.CLI, reach *model.Reach, width int) error {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/agentcalls"
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -31,13 +32,14 @@ const longestRest = 100 * time.Millisecond
 // Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
 type Area struct {
 	core     *core.Core
+	agents   *agentcalls.Area
 	feed     feed
 	requests requestCounts
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core) *Area {
-	r := &Area{core: c}
+func New(c *core.Core, agents *agentcalls.Area) *Area {
+	r := &Area{core: c, agents: agents}
 	r.feed.changed = make(chan struct{})
 	r.feed.reports = map[model.NodeUID]*model.ReportIngressInput{}
 	r.feed.challenges = map[string]string{}

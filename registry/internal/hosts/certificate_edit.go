@@ -110,7 +110,7 @@ func (r *Area) RenewCertificate(ctx context.Context, name string) (*model.HostCe
 	})
 }
 
-// changeCertificate passes a copy of a certificate to change.
+// changeCertificate passes a copy of a certificate to change. CONFLICT: a certificate with another name serves it.
 func (r *Area) changeCertificate(
 	ctx context.Context, name string, change func(View, *Writes, *certificate) error,
 ) (*model.HostCertificate, int64, error) {
@@ -123,6 +123,13 @@ func (r *Area) changeCertificate(
 	var c certificate
 	revision, err := r.core.Mutate(ctx, func(v View, w *Writes) error {
 		stored := cmp.Or(certificates.Get(v, name+ownSuffix), certificates.Get(v, name))
+		used := newStock(v, r.now()).best(name)
+		meansHost := stored == nil || stored.Source != model.CertificateOwn && hostsNamed(v, name) != nil
+		if meansHost && used != nil && used.Name != name && used.validAt(r.now()) {
+			return model.Errorf(model.Conflict, "%s is covered by your own certificate for %s: replace that with "+
+				"muster cert add, or delete it with muster cert remove %s",
+				name, joinSome(used.Names, ", "), quoteHost(used.Name))
+		}
 		if stored == nil {
 			return model.Errorf(model.NotFound, "there is no certificate %q: see muster cert list", name)
 		}

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"net/url"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/muster-cloud/muster/internal/routing"
@@ -24,7 +22,7 @@ type trace struct {
 	links      []*model.Link
 }
 
-// Reach follows a URL to the first broken link. It contacts only the name of a host.
+// Reach follows a URL to the first broken link. It contacts only the name of a host, and its replicas.
 func (r *Area) Reach(ctx context.Context, address string) (*model.Reach, error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
 		return nil, err
@@ -47,6 +45,8 @@ func (r *Area) Reach(ctx context.Context, address string) (*model.Reach, error) 
 		out.Summary = u.Redacted() + " is not served"
 	} else if t.links[0].Status == model.LinkUnknown {
 		out.Summary += ", if its name leads to this cluster"
+	} else if slices.ContainsFunc(t.links, func(l *model.Link) bool { return l.Status == model.LinkUnknown }) {
+		out.Summary += ", if a replica accepts connections"
 	}
 	return out, nil
 }
@@ -59,7 +59,7 @@ func (t *trace) examineAll(ctx context.Context) bool {
 	case len(t.serving) == 0: // neither a probe nor an order can succeed
 		return t.examineIngress()
 	}
-	return t.examineDNS(ctx) && t.examineCertificate() && t.examineIngress() && t.examineRoute()
+	return t.examineDNS(ctx) && t.examineCertificate() && t.examineIngress() && t.examineRoute(ctx)
 }
 
 // addLink returns whether the examination continues.
@@ -132,7 +132,7 @@ func (t *trace) examineIngress() bool {
 	return t.addOK(model.LinkIngress, text)
 }
 
-func (t *trace) examineRoute() bool {
+func (t *trace) examineRoute(ctx context.Context) bool {
 	var h *model.Host
 	var paths []string
 	for _, candidate := range t.hosts { // a path sorts after its prefixes
@@ -152,44 +152,7 @@ func (t *trace) examineRoute() bool {
 	case h.RedirectTo != "":
 		return t.addOK(model.LinkRoute, describeSettings(h))
 	}
-	return t.addOK(model.LinkRoute, describeSettings(h)+" leads to the app "+h.AppName) && t.examineReplicas(h)
-}
-
-func (t *trace) examineReplicas(h *model.Host) bool {
-	v := t.stock.view
-	a := v.App(h.AppID)
-	var reachable []*model.Service
-	var unreachable []string
-	for s := range v.ReplicasOf(a.ID) {
-		i := v.AnyInstance(s.InstanceID)
-		if s.Replica.Number == 0 || s.Status != model.ServiceRunning || s.Desired != model.WantRunning {
-			continue
-		}
-		target := net.JoinHostPort(i.Addr, strconv.Itoa(cmp.Or(h.Port, s.Port)))
-		fails := func(n *model.Node) bool { return slices.Contains(t.feed.reportOf(n.UID).Unreachable, target) }
-		if n := v.NodeByUID(i.NodeUID); n == nil || n.Status == model.Unhealthy {
-			unreachable = append(unreachable, "the node of "+s.Name+" is UNHEALTHY")
-		} else if k := slices.IndexFunc(t.serving, fails); k >= 0 {
-			unreachable = append(unreachable,
-				fmt.Sprintf("%s cannot connect to %s at %s", t.serving[k].ID, s.Name, target))
-		} else {
-			reachable = append(reachable, s)
-		}
-	}
-	switch {
-	case a.Desired != model.WantRunning:
-		return t.addBroken(model.LinkReplica, h.AppName+" is stopped", "muster app start "+h.AppName)
-	case a.Replicas == 0:
-		return t.addBroken(model.LinkReplica, h.AppName+" has 0 replicas", "muster deploy "+h.AppName+" --replicas 1")
-	case reachable == nil && unreachable != nil:
-		return t.addBroken(model.LinkReplica, joinSome(unreachable, "; "),
-			"let the program listen on that port at 0.0.0.0, or correct the port; see muster why "+h.AppName)
-	case reachable == nil:
-		return t.addBroken(model.LinkReplica, strings.TrimSuffix("no replica runs: "+a.StatusReason, ": "),
-			"muster why "+h.AppName)
-	}
-	text := fmt.Sprintf("%d of %d running; %s", len(reachable), a.Replicas, joinSome(unreachable, "; "))
-	return t.addOK(model.LinkReplica, strings.TrimSuffix(text, "; ")) && t.examineChecks(h, reachable)
+	return t.addOK(model.LinkRoute, describeSettings(h)+" leads to the app "+h.AppName) && t.examineReplicas(ctx, h)
 }
 
 func (t *trace) examineChecks(h *model.Host, replicas []*model.Service) bool {

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/miekg/dns"
+
 	"github.com/muster-cloud/muster/internal/hostcert"
 	"github.com/muster-cloud/muster/server/internal/acmeclient"
 )
@@ -57,5 +59,20 @@ func TestOrder_ReportsRetryAfter(t *testing.T) {
 	hold, ok := errors.AsType[*hostcert.HoldError](err)
 	if !ok || requests != 1 || hold.Error() != "too many" || time.Until(hold.Until).Round(time.Hour) != 10*time.Hour {
 		t.Errorf("%d requests give %#v", requests, err)
+	}
+}
+
+func TestProbe_NamesAMissingRecord(t *testing.T) {
+	resolver, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resolver.Close()
+	go dns.ActivateAndServe(nil, resolver, dns.HandlerFunc(func(w dns.ResponseWriter, question *dns.Msg) {
+		_ = w.WriteMsg(new(dns.Msg).SetReply(question))
+	}))
+	c := acmeclient.New(acmeclient.Options{Resolver: resolver.LocalAddr().String()})
+	if got := c.Probe(t.Context(), "shop.example", "", "").Problem; !strings.Contains(got, "needs an A or AAAA record") {
+		t.Errorf("the problem is %q", got)
 	}
 }

@@ -80,6 +80,9 @@ func (r reply) isOpen() bool {
 	return r.err == nil || ok && failure.Op == "remote error"
 }
 
+// emptyAnswer is the error of package net for an answer without records from a server that does not recurse.
+const emptyAnswer = "lame referral"
+
 // lookUp returns at least one address, those of IPv4 first.
 func (c *Client) lookUp(ctx context.Context, name string) ([]netip.Addr, error) {
 	if c.resolver == nil {
@@ -88,7 +91,7 @@ func (c *Client) lookUp(ctx context.Context, name string) ([]netip.Addr, error) 
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
 	addresses, err := c.resolver.LookupNetIP(ctx, "ip", name+".")
-	if failure, ok := errors.AsType[*net.DNSError](err); ok && !failure.IsNotFound {
+	if failure, ok := errors.AsType[*net.DNSError](err); ok && !failure.IsNotFound && failure.Err != emptyAnswer {
 		return nil, fmt.Errorf("%s cannot be resolved: %s", name, failure.Err)
 	}
 	for k := range addresses {
@@ -96,7 +99,7 @@ func (c *Client) lookUp(ctx context.Context, name string) ([]netip.Addr, error) 
 	}
 	addresses = slices.DeleteFunc(addresses, func(a netip.Addr) bool { return !a.IsGlobalUnicast() && !a.IsLoopback() })
 	if len(addresses) == 0 {
-		return nil, fmt.Errorf("%s has no address in DNS", name)
+		return nil, fmt.Errorf("%s has no address in DNS: it needs an A or AAAA record", name)
 	}
 	slices.SortFunc(addresses, netip.Addr.Compare)
 	return addresses[:min(len(addresses), maxAddresses)], nil

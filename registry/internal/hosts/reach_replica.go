@@ -1,0 +1,129 @@
+package hosts
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+const (
+	// replicaProbeTime limits the probes of all replicas together.
+	replicaProbeTime = 7 * time.Second
+	parallelProbes   = 8
+)
+
+// replicaProbe says whether a running replica accepts connections at the port of a host.
+type replicaProbe struct {
+	service         *model.Service
+	status          model.LinkStatus
+	problem, advice string
+}
+
+func (t *trace) examineReplicas(ctx context.Context, h *model.Host) bool {
+	a := t.stock.view.App(h.AppID)
+	switch {
+	case a.Desired != model.WantRunning:
+		return t.addBroken(model.LinkReplica, h.AppName+" is stopped", "muster app start "+h.AppName)
+	case a.Replicas == 0:
+		return t.addBroken(model.LinkReplica, h.AppName+" has 0 replicas", "muster deploy "+h.AppName+" --replicas 1")
+	}
+	var usable []*model.Service
+	var problems []string
+	var advice string
+	accepting := 0
+	for _, p := range t.probeReplicas(ctx, h) {
+		if p.status != model.LinkBroken {
+			usable = append(usable, p.service)
+		}
+		if p.status == model.LinkOK {
+			accepting++
+			continue
+		}
+		problems = append(problems, p.problem)
+		advice = cmp.Or(advice, p.advice)
+	}
+	status, text := model.LinkBroken, joinSome(problems, "; ")
+	switch {
+	case accepting > 0:
+		status = model.LinkOK
+		text = strings.TrimSuffix(fmt.Sprintf("%d of %d accept connections; %s", accepting, a.Replicas, text), "; ")
+	case usable != nil:
+		status = model.LinkUnknown
+	case problems == nil:
+		text = strings.TrimSuffix("no replica runs: "+a.StatusReason, ": ")
+		advice = "muster why " + h.AppName
+	}
+	return t.addLink(model.LinkReplica, status, text, advice) && t.examineChecks(h, usable)
+}
+
+func (t *trace) probeReplicas(ctx context.Context, h *model.Host) (probes []*replicaProbe) {
+	ctx, cancel := context.WithTimeout(ctx, replicaProbeTime)
+	defer cancel()
+	var group errgroup.Group
+	group.SetLimit(parallelProbes)
+	for s := range t.stock.view.ReplicasOf(h.AppID) {
+		if s.Replica.Number == 0 || s.Status != model.ServiceRunning || s.Desired != model.WantRunning {
+			continue
+		}
+		p := &replicaProbe{service: s}
+		probes = append(probes, p)
+		group.Go(func() error {
+			p.status, p.problem, p.advice = t.probeReplica(ctx, h, s)
+			return nil
+		})
+	}
+	_ = group.Wait() // no probe returns an error
+	return probes
+}
+
+// probeReplica connects from inside the instance, because an ingress notices a closed port only with a request.
+func (t *trace) probeReplica(
+	ctx context.Context, h *model.Host, s *model.Service,
+) (status model.LinkStatus, problem, advice string) {
+	i := t.stock.view.AnyInstance(s.InstanceID)
+	n := t.stock.view.NodeByUID(i.NodeUID)
+	if n == nil || n.Status == model.Unhealthy {
+		return model.LinkBroken, "the node of " + s.Name + " is UNHEALTHY", "muster why " + h.AppName
+	}
+	port := strconv.Itoa(cmp.Or(h.Port, s.Port))
+	target := net.JoinHostPort(i.Addr, port)
+	result, answered := t.askAgent(ctx, i, model.LinkRoute, target)
+	if answered && result != model.ProbeConnected {
+		problem = s.Name + " accepts no connection on port " + port
+		if listeners, known := t.askAgent(ctx, i, model.LinkListener, target); known {
+			problem += ", and listens on " + cmp.Or(strings.ReplaceAll(listeners, " ", ", "), "no TCP port")
+		}
+		return model.LinkBroken, problem, fmt.Sprintf("make the program listen on 0.0.0.0:%s, or name its port: "+
+			"muster deploy %s --host %s,port=PORT", port, h.AppName, quoteHost(keyOf(h)))
+	}
+	for _, from := range t.serving {
+		if slices.Contains(t.feed.reportOf(from.UID).Unreachable, target) {
+			return model.LinkBroken, fmt.Sprintf("%s cannot connect to %s at %s", from.ID, s.Name, target),
+				fmt.Sprintf("see muster why %s, and run muster doctor on %s", n.ID, from.ID)
+		}
+	}
+	if !answered {
+		return model.LinkUnknown, fmt.Sprintf("%s runs, but its agent has not examined port %s", s.Name, port),
+			"see muster why " + string(n.ID)
+	}
+	return model.LinkOK, "", ""
+}
+
+// askAgent returns the result of a probe in an instance, and whether there is one.
+func (t *trace) askAgent(ctx context.Context, i *model.Instance, kind model.LinkKind, target string) (string, bool) {
+	probe := &model.ProbeRequest{Kind: kind, Machine: i.Machine, Target: target}
+	answer, err := t.agents.Requests.Ask(ctx, i.NodeUID, model.AgentRequest{Probe: probe})
+	if err != nil || answer == nil || answer.Code != nil {
+		return "", false
+	}
+	return answer.Message, true
+}

@@ -127,7 +127,7 @@ type state struct {
 	conditions map[string][]model.NodeConditionInput
 	results    map[taskID]model.VolumeTaskResult // of the assigned tasks that have ended
 	records    serviceRecords                    // from the last assignments, or from an earlier agent
-	offline    *offlinePlan                      // what the agent has started without a server; nil: nothing
+	offline    *offlinePlan                      // stored in an earlier boot; nil: none
 }
 
 // New returns an agent. Run starts its work. INVALID: a required option is missing.

@@ -16,6 +16,7 @@ func (a *Agent) deployment() deploy.Options {
 	o.Driver, o.Logger, o.Changed = a.o.Driver, a.o.Logger, a.reportDue.raise
 	o.StopGrace = cmp.Or(o.StopGrace, a.o.Grace)
 	o.HasRequests = a.hasIngressConnections
+	o.IsLastReplica = a.isLastReplica
 	if o.Uploads == nil {
 		o.Uploads, _ = a.o.Registry.(artifact.Uploads)
 	}

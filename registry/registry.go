@@ -53,12 +53,12 @@ type Registry struct {
 func (r *Registry) connectAreas(c *core.Core) {
 	r.core = c
 	r.network = network.New(c)
-	r.hosts = hosts.New(c)
 	r.volumes = volumes.New(c)
 	r.heartbeats = heartbeats.New(c, r.network)
 	r.access = access.New(c, r.heartbeats)
 	r.catalog = catalog.New(c)
 	r.agentcalls = agentcalls.New(c)
+	r.hosts = hosts.New(c, r.agentcalls)
 	r.fleet = fleet.New(c, fleet.Areas{
 		Network:    r.network,
 		Heartbeats: r.heartbeats,

@@ -72,6 +72,8 @@ type Options struct {
 	StopGrace time.Duration
 	// HasRequests reports whether an ingress still uses a machine, which delays a removal. Default: never.
 	HasRequests func(ctx context.Context, machine string) bool
+	// IsLastReplica reports whether no other machine can take the requests, which shortens that delay. Default: never.
+	IsLastReplica func(machine string) bool
 }
 
 // Manager runs the services of a node. Its methods are safe for concurrent use.

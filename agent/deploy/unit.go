@@ -84,6 +84,7 @@ type unit struct {
 	leaving  leaving
 	attended driver.ProcessRef // the process that the supervisor manages; zero: none
 
+	removalBegan  time.Time
 	requestsUntil time.Time // the end of awaitRequests; zero: it has not begun
 }
 
@@ -203,6 +204,7 @@ func (u *unit) remove(ctx context.Context, w wanted) time.Duration {
 	if gone {
 		return 0
 	}
+	u.removalBegan = cmp.Or(u.removalBegan, time.Now())
 	if wait := u.drain(w); wait > 0 {
 		return wait
 	}

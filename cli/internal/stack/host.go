@@ -49,9 +49,11 @@ func (u *up) cutService(flag, given string) (*compose.Service, string, error) {
 		flag, names[0], output.JoinWords(names, "and"))
 }
 
-// awaitHosts returns the URLs of an app, each with its problem if it has one.
+// awaitHosts returns the URLs of an app, each with its problem if it has one. It adds to u.bypasses.
 func (u *up) awaitHosts(ctx context.Context, o *client.App) (urls []string) {
-	for _, h := range host.Await(ctx, u.api, o.ID) {
+	hosts := host.Await(ctx, u.api, o.ID)
+	u.bypasses = append(u.bypasses, host.ReadBypasses(ctx, u.api, o, hosts)...)
+	for _, h := range hosts {
 		urls = append(urls, host.Describe(h))
 	}
 	return urls

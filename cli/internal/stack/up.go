@@ -32,6 +32,8 @@ type up struct {
 	asked   []string
 	fills   map[*compose.Bind]*volumefill.Plan
 	result  Result
+
+	bypasses []string // of the restrictions of hosts
 }
 
 // Result is the output of up and down.

@@ -99,6 +99,9 @@ func (u *up) finish(ctx context.Context) error {
 				printLine(u.Std.Err, "address of %s: %s", o.Name, strings.Join(addresses, ", "))
 			}
 		}
+		for _, text := range u.bypasses {
+			printLine(u.Std.Err, "warning: %s", text)
+		}
 	}))
 }
 

@@ -121,7 +121,7 @@ func areaLayers() (rows []layer) {
 		"registry/watch", "registry/scheduler", "registry/liveness", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 	}
-	for area := range strings.FieldsSeq(`controller core hosts network volumes heartbeats access catalog agentcalls fleet
+	for area := range strings.FieldsSeq(`controller core network volumes heartbeats access catalog agentcalls hosts fleet
 		discovery projects traffic apps backups versions nodesync insight`) {
 		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})
 		below = append(below, "registry/internal/"+area)

@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -140,6 +141,9 @@ func (o *observedApp) awaited(v View) string {
 	}
 	ending := slices.IndexFunc(o.state.Have, func(r rollout.Replica) bool { return r.Ending && !r.Unreachable })
 	switch {
+	case ending >= 0 && hosts.MayHaveRequests(v, o.services[o.state.Have[ending].ID]):
+		return describe(o.services[o.state.Have[ending].ID],
+			"it is being removed, which waits for its open requests and then for its program to stop")
 	case ending >= 0:
 		return describe(o.services[o.state.Have[ending].ID], "it is being removed")
 	case len(o.refusals) > 0:

@@ -23,7 +23,7 @@ var conditionTitles = map[model.ConditionName]string{
 	model.VolumeBackupSlow:       "a volume is outgrowing the pause of its backups",
 	model.FilesDamaged:           "images or uploads are missing or damaged",
 	model.ServersAtRisk:          "the servers need attention",
-	model.CertificateFailing:     "a host lacks a certificate, or is about to",
+	model.CertificateFailing:     "a host lacks a certificate, or its certificate is not being renewed",
 	model.NoIngress:              "no node answers for hosts",
 	model.AuthorityExpiring:      "the certificate authority expires within a year",
 	model.DiskLow:                "the disk of the server is almost full",

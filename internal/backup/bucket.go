@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -26,6 +25,9 @@ const (
 	maxPuts  = 8 // at a time; restic's files have about 16 MiB
 )
 
+// ErrRefused is wrapped by the errors for wrong credentials and missing permissions, which a retry does not change.
+var ErrRefused = errors.New("refuses the credentials")
+
 // bucket is a Target in a bucket of S3 or of an S3-compatible server.
 type bucket struct {
 	client *minio.Client
@@ -36,7 +38,8 @@ type bucket struct {
 }
 
 // openBucket opens s3://BUCKET/PREFIX?endpoint=URL&region=NAME. The endpoint defaults to AWS_ENDPOINT_URL_S3,
-// AWS_ENDPOINT_URL or Amazon's server, and the region to AWS_REGION or AWS_DEFAULT_REGION.
+// AWS_ENDPOINT_URL or Amazon's server, and the region to AWS_REGION or AWS_DEFAULT_REGION. With
+// credentials=instance-role, the keys come from the metadata service.
 func openBucket(place string) (Target, error) {
 	at, err := url.Parse(place)
 	if err != nil || at.Host == "" {
@@ -47,9 +50,9 @@ func openBucket(place string) (Target, error) {
 	}
 	settings := at.Query()
 	for name := range settings {
-		if name != "endpoint" && name != "region" {
+		if name != "endpoint" && name != "region" && name != "credentials" {
 			return nil, model.Errorf(model.Invalid,
-				"%s has the setting %q: there are endpoint and region", withoutSecrets(place), name)
+				"%s has the setting %q: there are endpoint, region and credentials", withoutSecrets(place), name)
 		}
 	}
 	endpoint := cmp.Or(settings.Get("endpoint"), os.Getenv("AWS_ENDPOINT_URL_S3"),
@@ -63,7 +66,10 @@ func openBucket(place string) (Target, error) {
 	if region == "" && !strings.HasSuffix(server.Hostname(), ".amazonaws.com") {
 		region = "us-east-1" // the default region of S3-compatible servers
 	}
-	keys := credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}})
+	keys, err := chooseCredentials(settings.Get("credentials"))
+	if err != nil {
+		return nil, err
+	}
 	client, err := minio.New(server.Host,
 		&minio.Options{Creds: keys, Secure: server.Scheme == "https", Region: region, MaxRetries: 3})
 	if err != nil {
@@ -113,7 +119,7 @@ func (b *bucket) Names(ctx context.Context, prefix string) ([]Stored, error) {
 	var found []Stored
 	for o := range b.client.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix}) {
 		if o.Err != nil {
-			return nil, b.failed(o.Err)
+			return nil, b.failed(o.Err, "s3:ListBucket")
 		}
 		found = append(found, Stored{Name: strings.TrimPrefix(o.Key, b.prefix), Size: o.Size})
 	}
@@ -128,7 +134,8 @@ func (b *bucket) signs() error {
 	}
 	if keys.AccessKeyID == "" || keys.SecretAccessKey == "" {
 		return model.Errorf(model.Unavailable,
-			"there are no credentials for %s: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_SHARED_CREDENTIALS_FILE and AWS_PROFILE", b.place)
+			"there are no credentials for %s: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "+
+				"AWS_SHARED_CREDENTIALS_FILE and AWS_PROFILE, or add credentials=instance-role to the URL", b.place)
 	}
 	return nil
 }
@@ -146,14 +153,16 @@ func (b *bucket) Write(ctx context.Context, name string, size int64, write func(
 		_ = to.CloseWithError(err) // nil means the end of the data
 	}()
 	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, from, -1, minio.PutObjectOptions{
-		ContentType: "application/zstd", PartSize: uint64(max(partSize, size/maxParts)),
+		ContentType:    "application/zstd",
+		PartSize:       uint64(max(partSize, size/maxParts)),
+		SendContentMd5: true, // buckets with Object Lock require a checksum
 	})
 	_ = from.CloseWithError(errors.Join(err, io.ErrClosedPipe)) // so that write returns
 	if cause := <-written; cause != nil && (err == nil || !errors.Is(cause, io.ErrClosedPipe)) {
 		return cause
 	}
 	if err != nil {
-		return b.failed(err)
+		return b.failed(err, "s3:PutObject")
 	}
 	return nil
 }
@@ -164,17 +173,17 @@ func (b *bucket) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	}
 	object, err := b.client.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
 	if err != nil {
-		return nil, b.failed(err)
+		return nil, b.failed(err, "s3:GetObject")
 	}
 	if _, err := object.Stat(); err != nil {
-		return nil, errors.Join(b.failed(err), object.Close())
+		return nil, errors.Join(b.failed(err, "s3:GetObject"), object.Close())
 	}
 	return object, nil
 }
 
 func (b *bucket) Remove(ctx context.Context, name string) error {
 	if err := b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}); err != nil {
-		return b.failed(err)
+		return b.failed(err, "s3:DeleteObject")
 	}
 	return nil
 }
@@ -188,20 +197,21 @@ func (b *bucket) CleanUp(ctx context.Context, prefix string) error {
 	defer cancel()
 	for u := range b.client.ListIncompleteUploads(ctx, b.name, b.prefix+prefix, true) {
 		if u.Err != nil {
-			return b.failed(u.Err)
+			return b.failed(u.Err, "s3:ListBucketMultipartUploads")
 		}
 		if time.Since(u.Initiated) < abandoned {
 			continue
 		}
 		if err := b.client.RemoveIncompleteUpload(ctx, b.name, u.Key); err != nil {
-			return b.failed(err)
+			return b.failed(err, "s3:AbortMultipartUpload")
 		}
 	}
 	return nil
 }
 
-// failed converts an error of the S3 client to a *model.Error that states the next step.
-func (b *bucket) failed(err error) error {
+// failed converts an error of the S3 client to a *model.Error that states the next step. permission is the one that
+// the request needs.
+func (b *bucket) failed(err error, permission string) error {
 	answer := minio.ToErrorResponse(err)
 	switch answer.Code {
 	case minio.NoSuchBucket:
@@ -210,8 +220,13 @@ func (b *bucket) failed(err error) error {
 			b.name, b.client.EndpointURL().Host)
 	case minio.NoSuchKey:
 		return model.Errorf(model.NotFound, "%s has no backup of that name: see muster backup list", b.place)
-	case "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch":
-		return model.Errorf(model.Unavailable, "%s refuses the credentials (%s): correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or what the key may do", b.place, answer.Code)
+	case "AccessDenied":
+		return model.Errorf(model.Unavailable, "%s %w (AccessDenied): grant the key or role the permission %s",
+			b.place, ErrRefused, permission)
+	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken":
+		return model.Errorf(model.Unavailable,
+			"%s %w (%s): correct AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN",
+			b.place, ErrRefused, answer.Code)
 	}
 	return model.Errorf(model.Unavailable, "%s cannot be used: %w", b.place, err)
 }

@@ -119,7 +119,7 @@ func (b *bucket) Walk(ctx context.Context, dir string) (found []Stored, err erro
 	below := minio.ListObjectsOptions{Prefix: b.prefix + dir + "/", Recursive: true}
 	for o := range b.client.ListObjects(ctx, b.name, below) {
 		if o.Err != nil {
-			return nil, b.failed(o.Err)
+			return nil, b.failed(o.Err, "s3:ListBucket")
 		}
 		if !strings.HasSuffix(o.Key, "/") {
 			found = append(found, Stored{Name: path.Base(o.Key), Size: o.Size})
@@ -150,7 +150,7 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, content io.Re
 	}
 	options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true}
 	if _, err := b.client.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(whole), size, options); err != nil {
-		return b.failed(err)
+		return b.failed(err, "s3:PutObject")
 	}
 	return nil
 }

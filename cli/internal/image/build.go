@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -106,11 +107,13 @@ func (b *imageBuild) chooseBuilder() error {
 }
 
 // commands returns the arguments for building the image, and for saving it to a file.
-func (b *imageBuild) commands(archive string) (build, save []string) {
+func (b *imageBuild) commands(ctx context.Context, archive string) (build, save []string) {
 	tag := fmt.Sprintf("localhost/muster-build:%.8x", sha256.Sum256([]byte(b.name)))
 	build, save = []string{"build", "--tag", tag}, []string{"save", "--output", archive, tag}
 	if b.builder != "docker" {
 		build = append(build, "--layers", "--format", "docker") // the format of OCI has no HEALTHCHECK
+	} else if b.needsLoad(ctx) {
+		build = append(build, "--load")
 	}
 	if b.builder == "buildah" {
 		save = []string{"push", "--quiet", tag, "docker-archive:" + archive}
@@ -119,6 +122,25 @@ func (b *imageBuild) commands(archive string) (build, save []string) {
 		build = append(build, "--file", b.file)
 	}
 	return slices.Concat(build, b.extra, []string{b.dir}), save
+}
+
+// needsLoad reports whether docker build needs --load, without which a builder in a container keeps the image in its
+// cache. The legacy builder refuses that flag.
+func (b *imageBuild) needsLoad(ctx context.Context) bool {
+	if slices.ContainsFunc(b.extra, func(arg string) bool { return strings.Contains(arg, "type=docker") }) {
+		return false // the long form of --load
+	}
+	help, _ := b.command(ctx, "build", "--help").Output() // the build reports a docker that does not work
+	return slices.Contains(strings.Fields(string(help)), "--load")
+}
+
+// command returns a call of the builder.
+func (b *imageBuild) command(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, b.builder, args...)
+	cmd.Dir = b.workDir
+	// A program named docker may be Podman, whose default format has no HEALTHCHECK.
+	cmd.Env = slices.Concat(cmd.Environ(), b.env, []string{"BUILDAH_FORMAT=docker"})
+	return cmd
 }
 
 func buildImage(ctx context.Context, cli *kit.CLI, b imageBuild) error {
@@ -135,11 +157,9 @@ func buildImage(ctx context.Context, cli *kit.CLI, b imageBuild) error {
 	}
 	defer os.RemoveAll(dir)
 	archive := filepath.Join(dir, "image.tar")
-	build, save := b.commands(archive)
+	build, save := b.commands(ctx, archive)
 	for _, args := range [][]string{build, save} {
-		cmd := exec.CommandContext(ctx, b.builder, args...)
-		cmd.Dir = b.workDir
-		cmd.Env = append(cmd.Environ(), b.env...)
+		cmd := b.command(ctx, args...)
 		cmd.Stdout, cmd.Stderr = cli.Std.Err, cli.Std.Err
 		cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, 10*time.Second
 		if err := cmd.Run(); ctx.Err() != nil {

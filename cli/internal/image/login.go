@@ -1,6 +1,7 @@
 package image
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -22,8 +23,9 @@ import (
 const imageLoginLong = `Store the login for a registry on the server, which checks it first and never shows the
 password again. With --username, the password is read from standard input. Without it,
 the server pulls anonymously, with --registry-ca or --plain-http if they are given.
+For a password of several lines, add --password-stdin; a JSON key needs no flag.
 
---from-docker copies the logins of docker login or podman login instead, also from their
+--from-docker copies the logins of docker, podman and buildah instead, also from their
 credential helpers: that of HOST, or all of them.`
 
 const imageLoginExamples = `  muster image login registry.example --username deploy
@@ -37,6 +39,7 @@ type imageLoginFlags struct {
 	login            model.RegistryLogin
 	ca, dockerConfig string
 	fromDocker       bool
+	wholeInput       bool
 }
 
 func imageLoginCommand(cli *kit.CLI) *cobra.Command {
@@ -57,8 +60,8 @@ func imageLoginCommand(cli *kit.CLI) *cobra.Command {
 	}
 	f := c.Flags()
 	f.StringVarP(&l.login.Username, "username", "u", "", "`USER` at the registry")
-	f.Bool("password-stdin", false, "read the password from standard input, as is the default")
-	_ = f.MarkHidden("password-stdin") // accepted, as by docker login
+	f.BoolVar(&l.wholeInput, "password-stdin", false, "take all lines of standard input as the password")
+	_ = f.MarkHidden("password-stdin") // the description names it
 	f.StringVar(&l.ca, "registry-ca", "", "`FILE` with the certificate of the registry's own authority, as PEM")
 	f.BoolVar(&l.login.PlainHTTP, "plain-http", false, "allow plain HTTP: the network can read the password and images")
 	f.BoolVar(&l.fromDocker, "from-docker", false, "copy the logins of this user's Docker or Podman")
@@ -107,6 +110,8 @@ func (l *imageLoginFlags) ask(ctx context.Context, cli *kit.CLI) (err error) {
 		l.login.Username, anonymous = strings.TrimSpace(l.login.Username), true
 	}
 	switch {
+	case l.login.Username != "" && !output.IsTerminal(cli.Std.In):
+		l.login.Password, err = readPassword(cli.Std.In, l.wholeInput)
 	case l.login.Username != "":
 		l.login.Password, err = prompt(ctx, cli, "password: ", false)
 	case !anonymous:
@@ -114,6 +119,22 @@ func (l *imageLoginFlags) ask(ctx context.Context, cli *kit.CLI) (err error) {
 			"--username is missing; give it with the password on standard input, or use --from-docker")
 	}
 	return err
+}
+
+// readPassword returns all of the input if whole is set or it is a key in JSON or PEM. Otherwise it returns the first
+// line, because password managers print notes below it.
+func readPassword(in io.Reader, whole bool) (string, error) {
+	var seen bytes.Buffer
+	password, err := textfile.FirstLine(io.TeeReader(in, &seen), maxLoginFile)
+	if whole || strings.TrimSpace(password) == "{" || strings.HasPrefix(password, "-----BEGIN ") {
+		var text []byte
+		text, err = textfile.ReadFrom(io.MultiReader(&seen, in), "the password", maxLoginFile)
+		password = string(text)
+	}
+	if err != nil {
+		return "", exit.UsageError("standard input: %w", err)
+	}
+	return strings.TrimRight(password, "\r\n"), nil
 }
 
 // prompt reads a line of standard input. On a terminal it asks for it, and shows what is typed only with echo.

@@ -67,6 +67,9 @@ func (l Layout) indexed(ctx context.Context, r *resolver) (*Image, error) {
 	if err := json.Unmarshal(root, &index); err != nil {
 		return nil, r.invalid("has an index.json that is not valid JSON: %v", err)
 	}
+	if len(index.Manifests) == 0 && l.size("manifest.json") > 0 { // Docker 25 lists only images with a tag
+		return nil, model.Errorf(model.NotFound, "the archive's index.json lists no image: save the image again")
+	}
 	var names []string
 	digests, platforms := map[string]bool{}, map[platform]bool{}
 	for _, m := range index.Manifests {

@@ -35,12 +35,17 @@ type Repository struct {
 	base   string // URL of the registry
 	client *http.Client
 	conns  *http.Transport
+	limit  *rateLimit
 }
 
 // Open authenticates at the registry of a reference, which has to name one. The zero login is anonymous. Plain HTTP is
 // used only for loopback addresses and with login.PlainHTTP.
 func Open(ctx context.Context, ref imageref.Ref, login model.RegistryLogin) (*Repository, error) {
-	r := &Repository{ref: ref, login: login}
+	return Options{}.connect(ctx, ref, login)
+}
+
+func (o Options) connect(ctx context.Context, ref imageref.Ref, login model.RegistryLogin) (*Repository, error) {
+	r := &Repository{ref: ref, login: login, limit: &rateLimit{host: ref.Registry, waiting: o.Waiting}}
 	roots, err := x509.SystemCertPool()
 	if err != nil {
 		roots = x509.NewCertPool()
@@ -57,7 +62,7 @@ func Open(ctx context.Context, ref imageref.Ref, login model.RegistryLogin) (*Re
 		DisableCompression:    true,
 		MaxIdleConnsPerHost:   8,
 	}
-	if err := retry(ctx, func() error { return r.explain(ctx, r.authenticate(ctx)) }); err != nil {
+	if err := r.retry(ctx, func() error { return r.explain(ctx, r.authenticate(ctx)) }); err != nil {
 		r.Close()
 		return nil, err
 	}
@@ -66,9 +71,9 @@ func Open(ctx context.Context, ref imageref.Ref, login model.RegistryLogin) (*Re
 
 // retry makes up to three attempts while a registry fails in a way that usually passes. A registry that is down or
 // silent is reported at once.
-func retry(ctx context.Context, attempt func() error) error {
+func (r *Repository) retry(ctx context.Context, attempt func() error) error {
 	for pause := 300 * time.Millisecond; ; pause *= 4 {
-		err := attempt()
+		err := r.limit.runAttempt(ctx, attempt)
 		if model.CodeOf(err) != model.Unavailable || !passing.MatchString(err.Error()) || pause > 2*time.Second {
 			return err
 		}
@@ -100,7 +105,13 @@ func (r *Repository) authenticate(ctx context.Context) error {
 	if r.ref.Repository != "" {
 		scopes = []string{"repository:" + r.ref.Path() + ":pull"}
 	}
-	authenticated, err := transport.NewWithContext(ctx, registry, who, &guard{r.conns, r.login.PlainHTTP}, scopes)
+	guarded := &guard{
+		next:      r.conns,
+		registry:  r.ref.Registry,
+		plainHTTP: r.login.PlainHTTP,
+		limit:     r.limit,
+	}
+	authenticated, err := transport.NewWithContext(ctx, registry, who, guarded, scopes)
 	if err == nil {
 		r.client, r.base = &http.Client{Transport: authenticated}, "https://"+registry.RegistryStr()+"/v2/"
 	}
@@ -109,22 +120,6 @@ func (r *Repository) authenticate(ctx context.Context) error {
 
 // Close closes the idle connections.
 func (r *Repository) Close() { r.conns.CloseIdleConnections() }
-
-// guard refuses plain HTTP, which go-containerregistry would also try for private addresses, and which a redirect or
-// the address of a token server could lead to.
-type guard struct {
-	next      http.RoundTripper
-	plainHTTP bool
-}
-
-func (g *guard) RoundTrip(request *http.Request) (*http.Response, error) {
-	if request.URL.Scheme != "https" && !g.plainHTTP && !isLoopback(request.URL.Host) {
-		return nil, errPlainHTTP
-	}
-	request = request.Clone(request.Context())
-	request.Header.Set("User-Agent", "muster")
-	return g.next.RoundTrip(request)
-}
 
 func isLoopback(host string) bool {
 	if bare, _, err := net.SplitHostPort(host); err == nil {
@@ -174,7 +169,7 @@ func (r *Repository) request(ctx context.Context, method, path string, offset in
 }
 
 func (r *Repository) document(ctx context.Context, kind, id string) (data []byte, err error) {
-	err = retry(ctx, func() error {
+	err = r.retry(ctx, func() error {
 		data, err = r.documentOnce(ctx, kind, id)
 		return err
 	})
@@ -193,15 +188,36 @@ func (r *Repository) documentOnce(ctx context.Context, kind, id string) ([]byte,
 	return data, r.explain(ctx, err)
 }
 
-// Digest returns the digest that the tag has now. Docker Hub does not count that as a pull.
-func (r *Repository) Digest(ctx context.Context) (string, error) {
-	response, err := r.request(ctx, http.MethodHead, r.ref.Path()+"/manifests/"+r.ref.Tag, 0)
-	if err != nil {
+// headManifest returns the digest that the registry announces for the reference, or "" if it announces none.
+func (r *Repository) headManifest(ctx context.Context) (digest string, err error) {
+	err = r.limit.runAttempt(ctx, func() error {
+		response, err := r.request(ctx, http.MethodHead, r.ref.Path()+"/manifests/"+cmp.Or(r.ref.Digest, r.ref.Tag), 0)
+		if err != nil {
+			return err
+		}
+		digest = cmp.Or(r.ref.Digest, response.Header.Get("Docker-Content-Digest"))
+		return response.Body.Close()
+	})
+	if err != nil || model.CheckDigest("digest", digest) != nil {
 		return "", err
 	}
-	_ = response.Body.Close()
-	if digest := response.Header.Get("Docker-Content-Digest"); model.CheckDigest("digest", digest) == nil {
-		return digest, nil
+	return digest, nil
+}
+
+// PeekDigest returns the digest of the reference without a request that counts as a pull. It returns "" if only Image
+// can tell the digest or explain a refusal, and an error if Image would fail in the same way.
+func (r *Repository) PeekDigest(ctx context.Context) (string, error) {
+	digest, err := r.headManifest(ctx)
+	if model.CodeOf(err) == model.Unavailable && !passing.MatchString(err.Error()) {
+		return "", err
+	}
+	return digest, nil
+}
+
+// Digest returns the digest that the tag has now. Docker Hub does not count that as a pull.
+func (r *Repository) Digest(ctx context.Context) (string, error) {
+	if digest, err := r.headManifest(ctx); digest != "" || err != nil {
+		return digest, err
 	}
 	data, err := r.document(ctx, "manifests", r.ref.Tag)
 	return digestOf(data), err
@@ -229,7 +245,11 @@ func (r *Repository) Image(ctx context.Context, architectures []string) (*Image,
 }
 
 func (r *Repository) openBlob(ctx context.Context, b Blob, offset int64) (io.ReadCloser, int64, error) {
-	response, err := r.request(ctx, http.MethodGet, r.ref.Path()+"/blobs/"+b.Digest, offset)
+	var response *http.Response
+	err := r.limit.runAttempt(ctx, func() (err error) {
+		response, err = r.request(ctx, http.MethodGet, r.ref.Path()+"/blobs/"+b.Digest, offset)
+		return err
+	})
 	if err != nil {
 		return nil, 0, err
 	}

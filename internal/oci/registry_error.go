@@ -39,6 +39,9 @@ func (r *Repository) explain(ctx context.Context, err error) error {
 	}
 	first = model.Printable(first, 300)
 	switch {
+	case strings.Contains(text, "invalid realm"):
+		return model.Errorf(model.Invalid, "the token server of the registry %s is not allowed (%s): "+
+			"give it HTTPS, and a host name or the registry's own address", host, first)
 	case strings.Contains(text, "unknown authority"):
 		return model.Errorf(model.Invalid, "the certificate of the registry %s is signed by an unknown authority: "+
 			"add it with muster image login %s --registry-ca FILE", host, host)

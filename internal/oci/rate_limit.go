@@ -1,0 +1,84 @@
+package oci
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// maxWait is the longest time that one request waits for the end of rate limits.
+const maxWait = 10 * time.Minute
+
+// rateLimit holds the time before which a registry wants no request.
+type rateLimit struct {
+	host    string
+	waiting func(reason error) // may be nil
+
+	mu    sync.Mutex
+	until time.Time
+}
+
+// recordResponse reads the header Retry-After, which has seconds or a date.
+func (l *rateLimit) recordResponse(response *http.Response) {
+	if response.StatusCode != http.StatusTooManyRequests && response.StatusCode != http.StatusServiceUnavailable {
+		return
+	}
+	var wait time.Duration
+	value := response.Header.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(value, 10, 32); err == nil {
+		wait = time.Duration(seconds) * time.Second
+	} else if date, err := http.ParseTime(value); err == nil {
+		wait = time.Until(date)
+		if now, err := http.ParseTime(response.Header.Get("Date")); err == nil { // the clocks may differ
+			wait = date.Sub(now)
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if until := time.Now().Add(wait); wait > 0 && until.After(l.until) {
+		l.until = until
+	}
+}
+
+func (l *rateLimit) end() time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.until
+}
+
+// runAttempt calls attempt when the registry allows it, and again whenever it fails with a new limit. It fails at once
+// if a limit outlasts maxWait or the deadline of ctx.
+func (l *rateLimit) runAttempt(ctx context.Context, attempt func() error) error {
+	latest := time.Now().Add(maxWait)
+	if deadline, ok := ctx.Deadline(); ok && deadline.Before(latest) {
+		latest = deadline
+	}
+	for {
+		end := l.end()
+		wait := time.Until(end)
+		if wait <= 0 {
+			if err := attempt(); err == nil || l.end().Equal(end) {
+				return err
+			}
+			continue
+		}
+		reason := model.Errorf(model.Unavailable, "the registry %s asks for a pause of %s before the next request",
+			l.host, max(wait.Round(time.Second), time.Second))
+		if end.After(latest) {
+			return model.Errorf(model.Unavailable, "%v: try again then, or raise its rate limit with "+
+				"muster image login %s --username USER", reason, l.host)
+		}
+		if l.waiting != nil {
+			l.waiting(reason)
+		}
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return reason
+		}
+	}
+}

@@ -209,8 +209,8 @@ func (b *bucket) CleanUp(ctx context.Context, prefix string) error {
 	return nil
 }
 
-// failed converts an error of the S3 client to a *model.Error that states the next step. permission is the one that
-// the request needs.
+// failed converts an error of the S3 client to a *model.Error that states the next step. The request needed
+// the given permission.
 func (b *bucket) failed(err error, permission string) error {
 	answer := minio.ToErrorResponse(err)
 	switch answer.Code {

@@ -18,8 +18,8 @@ type Options struct {
 	Waiting func(reason error)
 }
 
-// Open is like the function Open. If the default registry lacks the repository, it opens the one that a mirror of
-// Docker Hub has for that name, if that exists.
+// Open is like the function Open. If the default registry lacks the repository, it tries the layout of a mirror of
+// Docker Hub.
 func (o Options) Open(ctx context.Context, ref imageref.Ref, login model.RegistryLogin) (*Repository, error) {
 	first, err := o.connect(ctx, ref, login)
 	mirrored := o.mirrored(ref)

@@ -17,26 +17,30 @@ type imageSource struct {
 	t *term
 }
 
-func openRepository(ctx context.Context, reference string, login model.RegistryLogin) (*oci.Repository, error) {
+func (s imageSource) openRepository(
+	ctx context.Context, reference string, login model.RegistryLogin, waiting func(error),
+) (*oci.Repository, error) {
 	ref, err := imageref.Parse(reference)
 	if err != nil {
 		return nil, model.InvalidField("reference", "%v", err)
 	}
-	return oci.Open(ctx, ref, login)
+	return oci.Options{DefaultRegistry: s.t.options.defaultRegistry(), Waiting: waiting}.Open(ctx, ref, login)
 }
 
 func (s imageSource) Pull(ctx context.Context, order registry.PullOrder) error {
 	began := time.Now()
-	repository, err := openRepository(ctx, order.Reference, order.Login)
+	progress := &pullProgress{to: order.Progress}
+	repository, err := s.openRepository(ctx, order.Reference, order.Login, progress.reportPause)
 	if err != nil {
 		return err
 	}
 	defer repository.Close()
-	img, err := repository.Image(ctx, order.Architectures)
+	img, release, err := s.Resolve(ctx, repository, order.Architectures)
 	if err != nil {
 		return err
 	}
-	kept, err := s.Add(ctx, img, order.Progress)
+	defer release()
+	kept, err := s.Add(ctx, img, progress.reportBytes)
 	if err != nil {
 		return err
 	}
@@ -51,18 +55,19 @@ func (s imageSource) Pull(ctx context.Context, order registry.PullOrder) error {
 	return nil
 }
 
-func (imageSource) Inspect(
+func (s imageSource) Inspect(
 	ctx context.Context, reference string, login model.RegistryLogin, architectures []string,
 ) (model.Image, error) {
-	repository, err := openRepository(ctx, reference, login)
+	repository, err := s.openRepository(ctx, reference, login, nil)
 	if err != nil {
 		return model.Image{}, err
 	}
 	defer repository.Close()
-	img, err := repository.Image(ctx, architectures)
+	img, release, err := s.Resolve(ctx, repository, architectures)
 	if err != nil {
 		return model.Image{}, err
 	}
+	defer release()
 	manifest := model.ImageManifest{Digest: img.Digest}
 	for _, p := range img.Platforms {
 		p.Boot = model.IsSystemd(p.Config.Run(nil, nil)) // without the layers, only the command can tell
@@ -71,8 +76,8 @@ func (imageSource) Inspect(
 	return manifest.Image(), nil
 }
 
-func (imageSource) Digest(ctx context.Context, reference string, login model.RegistryLogin) (string, error) {
-	repository, err := openRepository(ctx, reference, login)
+func (s imageSource) Digest(ctx context.Context, reference string, login model.RegistryLogin) (string, error) {
+	repository, err := s.openRepository(ctx, reference, login, nil)
 	if err != nil {
 		return "", err
 	}

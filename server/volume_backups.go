@@ -45,6 +45,8 @@ func (t *term) volumeBackups() http.Handler {
 		case ok && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)):
 			_, _ = io.Copy(io.Discard, r.Body) // otherwise the node may see only that the connection broke
 			writeErrorStatus(w, http.StatusInsufficientStorage, known)
+		case ok && errors.Is(err, backup.ErrRefused):
+			writeErrorStatus(w, http.StatusFailedDependency, known) // nodes do not retry a status below 500
 		case err != nil:
 			t.refuseTransfer(w, err)
 		}

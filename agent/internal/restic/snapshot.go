@@ -122,6 +122,9 @@ func (s *Session) Backup(ctx context.Context, from Source) (b model.VolumeBackup
 	if err != nil {
 		s.littered[from.Volume] = true
 	}
+	if refused, ok := errors.AsType[refusal](err); ok && from.Draft && refused.status == http.StatusFailedDependency {
+		return b, err // the bucket would refuse the next snapshot too, for which the app is paused
+	}
 	if from.Draft && b.ID != "" {
 		return b, nil // the next snapshot reads what it lacks
 	} else if err != nil && b.ID != "" { // it lacks files

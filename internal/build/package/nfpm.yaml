@@ -57,10 +57,11 @@ rpm:
 
 overrides:
   deb:
-    # Apart from the C library, what an agent needs for its instances.
+    # Apart from the C library and the authorities of registries and S3, what an agent needs for its instances.
     depends:
       - libc6 (>= ${GLIBC})
       - busybox-static
+      - ca-certificates
       - dbus
       - e2fsprogs
       - iproute2
@@ -71,6 +72,7 @@ overrides:
   rpm:
     depends:
       - libc.so.6(GLIBC_${GLIBC})(64bit)
+      - ca-certificates
       - dbus
       - e2fsprogs
       - iproute

@@ -43,7 +43,7 @@ func bootPackaged(t *testing.T, release, packages string, programs ...string) pa
 	h := testhost.Boot(t, testhost.Options{
 		Release:  release,
 		Binds:    map[string]string{"/opt/built": packages},
-		Packages: append(programs, "apt", "dpkg", "diffutils", "tar", "e2fsprogs", "curl"),
+		Packages: append(programs, "apt", "dpkg", "diffutils", "tar", "e2fsprogs", "curl", "ca-certificates"),
 	})
 	// Roots of instances are overlays, which cannot be on the host's own root: that is one too.
 	h.Run(t, "sh", "-ec", `mkdir -p /var/lib/muster /var/tmp/muster /opt/packages /etc/apt/apt.conf.d

@@ -124,10 +124,12 @@ func TestCluster_TooSmallForItsReplicas(t *testing.T) {
 	f, r, _ := inCluster(t, c)
 	a := entry("a", "10.0.0.1", 80, time.Hour)
 	f.Replace(wanted(a))
+	began := time.Now()
 	patiently(t, "the feed says that there are too few servers", func() bool {
 		return !f.State().Up && strings.Contains(f.State().Reason, "too few servers with JetStream that are up for 3 replicas")
 	})
-	if c := f.Counts(); c.Publishes != 0 || c.Failures > 30 {
+	// The stream is checked five times a second while the servers elect a leader.
+	if c := f.Counts(); c.Publishes != 0 || float64(c.Failures) > 30+5*time.Since(began).Seconds() {
 		t.Errorf("without a stream: %+v", c)
 	}
 	c.start(t, 2)

@@ -48,6 +48,8 @@ func TestFindings(t *testing.T) {
 		{web("extends: web"), "Circular"},
 		{web("image: again"), `:4: refused: the key "image" is in line 3`},
 		{"services:\n\tweb: {}", ":2: refused: this line is indented with a tab"},
+		{"services:\n  web:\n    image: a\n   user: b\n  db: {}\n", ":4: refused: this is not valid YAML"},
+		{web("ports:\n  - 80\n  - 81\n  user: a\ntty: true"), ":7: refused: this is not valid YAML"},
 		{"```yaml\n" + web(""), ":1: refused: this line is Markdown"},
 		{web("user:\u00a0a\ntty: true"), ":4: refused: this line has a no-break space"},
 		{"", "compose.yaml: refused", "empty"},

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -104,8 +105,23 @@ func explainSyntax(text []byte, err error) (line int, message string) {
 		return space, "this line has a no-break space (U+00A0), as text from web pages does; replace it by a space"
 	case tab > 0 && (tab == line || strings.Contains(message, "tab character")):
 		return tab, "this line is indented with a tab; use spaces"
+	case strings.Contains(message, "expected key"), strings.Contains(message, "expected '-'"):
+		return firstFailingLine(lines, err), "this is not valid YAML: " + message +
+			"; check the indentation and the quotes of this line and the one before"
 	}
 	return line, "this is not valid YAML: " + message + "; check indentation and quotes from here on"
+}
+
+// firstFailingLine returns the line that causes an error, for which the parser names the start of the enclosing block.
+func firstFailingLine(lines []string, failure error) int {
+	return sort.Search(len(lines), func(n int) bool {
+		decoder := yaml.NewDecoder(strings.NewReader(strings.Join(lines[:n], "\n")))
+		for {
+			if err := decoder.Decode(new(yaml.Node)); err != nil {
+				return err.Error() == failure.Error()
+			}
+		}
+	})
 }
 
 func tooDeep() string { return fmt.Sprintf("the file is nested more than %d levels deep", maxDepth) }

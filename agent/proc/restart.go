@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -181,10 +182,12 @@ const maxLines = 3
 func withOutput(p driver.ProcessStatus) string {
 	lines := strings.Split(strings.TrimSpace(p.Output), "\n")
 	lines = lines[max(0, len(lines)-maxLines):]
-	for i, line := range lines {
-		lines[i] = strings.TrimSpace(line)
+	var distinct []string // the output also has the lines of earlier starts
+	for _, line := range lines {
+		line = strings.TrimSpace(line)
+		distinct = append(slices.DeleteFunc(distinct, func(earlier string) bool { return earlier == line }), line)
 	}
-	text := strings.Join(lines, " | ")
+	text := strings.Join(distinct, " | ")
 	if text == "" {
 		return p.Reason
 	}

@@ -53,6 +53,7 @@ func TestDecide(t *testing.T) {
 		"before the clock was set back": {model.RestartPolicy{Attempts: 2}, ended(&one, proc.Memory{Recent: []int64{ago(-time.Hour), ago(-59 * time.Minute)}}), true, time.Second, false, last},
 		"without end":                   {model.RestartPolicy{Attempts: -1}, ended(&one, proc.Memory{Restarts: 99, Pause: time.Minute}), true, time.Minute, false, last},
 		"a memory that is damaged":      {model.RestartPolicy{}, driver.ProcessStatus{Spec: driver.ProcessSpec{Note: "{"}, Reason: "r", Ended: at}, true, time.Second, false, "r"},
+		"the same line at each start":   {model.RestartPolicy{}, driver.ProcessStatus{Reason: "r", Output: "no\nno\nno\n", Ended: at}, true, time.Second, false, "r: no"},
 		"with its machine":              {model.RestartPolicy{When: model.RestartNever}, driver.ProcessStatus{Cause: driver.Machine, Reason: "ended with its instance", Ended: at}, true, time.Second, false, "ended with its instance"},
 		"stopped, and now wanted again": {model.RestartPolicy{When: model.RestartNever}, driver.ProcessStatus{Cause: driver.Stopped, Reason: "stopped", Ended: at}, true, 0, false, "stopped"},
 	} {

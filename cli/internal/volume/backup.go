@@ -207,7 +207,7 @@ func PrintRecords(w io.Writer, records []*model.VolumeRecord) {
 			_, _ = fmt.Fprintf(w, "%s: %s\n", o.Name, output.OneLine(verificationText(o.Verification)))
 		}
 		if len(o.Kept) > 0 {
-			_, _ = fmt.Fprintf(w, "%s: a restore has kept the former data as %s\n", o.Name, keptText(o))
+			_, _ = fmt.Fprintf(w, "%s: a restore or a move has kept the former data as %s\n", o.Name, keptText(o))
 		}
 	}
 }

@@ -74,16 +74,17 @@ func volumeCreateCommand(cli *kit.CLI) *cobra.Command {
 
 const volumeRemoveLong = `Remove a volume and delete its files. This is refused while an instance or an app uses
 the volume, even a stopped one. The node deletes the files as soon as it gets the request;
-until then, the volume is listed as removing.`
+until then, the volume is listed as removing. If one of several volumes is refused, the
+others are still removed. Backups stay.`
 
 func volumeRemoveCommand(cli *kit.CLI) *cobra.Command {
 	var node string
 	var force bool
 	c := &cobra.Command{
-		Use:   "remove VOLUME",
+		Use:   "remove VOLUME [VOLUME...]",
 		Short: "Remove a volume and delete its files",
 		Long:  volumeRemoveLong,
-		Args:  kit.ExactArgs(1, "the name of a volume"),
+		Args:  kit.MinimumArgs(1, "the name of a volume"),
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := cli.Connect()
 			if err != nil {
@@ -93,8 +94,22 @@ func volumeRemoveCommand(cli *kit.CLI) *cobra.Command {
 			if force {
 				remove = api.ForceRemoveVolume
 			}
-			v, err := remove(c.Context(), args[0], flagvalue.NilIfEmpty(node))
-			return finishVolume(cli, v, err)
+			var removed []*client.Volume
+			var failure error
+			for _, name := range args {
+				switch v, err := remove(c.Context(), name, flagvalue.NilIfEmpty(node)); {
+				case len(args) == 1:
+					return finishVolume(cli, v, err)
+				case err != nil:
+					failure = errors.Join(failure, finishVolume(cli, nil, err))
+				default:
+					removed = append(removed, v)
+				}
+			}
+			if len(removed) == 0 {
+				return failure
+			}
+			return errors.Join(failure, cli.PrintResult(removed, func(w io.Writer) { printVolumes(cli, w, removed) }))
 		},
 	}
 	c.Flags().StringVar(&node, "node", "",

@@ -164,7 +164,14 @@ func TestRecoverApp_IncludesItsGroup(t *testing.T) {
 		wantCode(t, err, "")
 		f.pass(10 * time.Second)
 		same(t, "the places", "n1 db, n2 media: saved, n2 queue: saved, n2 web, n2 worker", f.shopPlaces())
-		f.recoverShop(t, model.RecoverProjectInput{AllowEmpty: true}, "")
+		for _, name := range []string{"shop", "shop/db"} {
+			why, _ := f.Why(ctx, name, false)
+			same(t, "the remedy", "muster project recover shop", why.Remedies[len(why.Remedies)-1].Command)
+		}
+		done, err := f.Backups().RecoverProject(ctx, model.RecoverProjectInput{Name: "shop", AllowEmpty: true})
+		wantCode(t, err, "")
+		same(t, "the warning", "the volume rows has no backup, and starts empty", done.Warnings[len(done.Warnings)-1].Message)
+		f.pass(10 * time.Second)
 		same(t, "the places", "n2 db, n2 media: saved, n2 queue: saved, n2 rows: empty, n2 web, n2 worker", f.shopPlaces())
 	})
 }

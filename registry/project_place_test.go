@@ -13,7 +13,9 @@ func TestApplyProject_PlacesGroupsAsAWhole(t *testing.T) {
 		s.up(shopFile("alone 600M", "a @x 300M", "b @y 300M", "c @x @y a:HEALTHY b:HEALTHY 300M"))
 		s.running("a n1, alone n2, b n1, c n1")
 		s.up(shopFile("alone @z 600M"))
-		s.refuses(shopFile("d @x @z 10M"), model.Conflict, "x is on n1, and z on n2")
+		both := shopFile("d @x @z 10M")
+		both.Prune = true
+		s.refuses(both, model.Conflict, "x is on n1, and z on n2")
 	})
 }
 
@@ -84,12 +86,9 @@ func TestApplyProject_ARenamedAppWaitsForItsVolume(t *testing.T) {
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		s.up(shopFile("db @data"))
 		renamed := shopFile("postgres @data")
-		same(t, "the warning without pruning", model.WarnVolumeShared, func() string {
-			plan, _ := s.Versions().Plan(ctx, renamed, model.InspectMissing)
-			return plan.Apps[0].Plan.Warnings[0].Code
-		}())
+		s.refuses(renamed, model.Conflict, "--prune, which removes db first")
 		renamed.Prune = true
-		s.apply(renamed)
+		same(t, "the warnings", "", warningsOfProject(s.apply(renamed)))
 		time.Sleep(3 * time.Second) // the node has not confirmed the end of db
 		s.running("")
 		s.reach(model.ProjectRunning, "")

@@ -56,7 +56,7 @@ func UpCommand(cli *kit.CLI) *cobra.Command {
 	f.BoolVar(&flags.plan, "plan", false, "only show what would change; nothing is built, pulled or copied")
 	f.BoolVar(&flags.prune, "prune", false, "remove the services that are no longer in the file; volumes stay")
 	f.BoolVarP(&flags.yes, "yes", "y", false,
-		"take over or close a project, and copy large directories, without asking")
+		"do not ask before taking over or closing a project, a large copy, or a risk to data")
 	f.BoolVar(&flags.open, "open", false, "at the first deployment, let other projects connect to this one")
 	f.BoolVar(&flags.pull, "pull", false, "pull the images again, as with pull_policy: always")
 	f.BoolVar(&flags.noBuild, "no-build", false, "use the images that were built before")

@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/projectdir"
+	"github.com/muster-cloud/muster/cli/internal/volume"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
@@ -20,7 +21,7 @@ const downLong = `Remove the apps that muster up has deployed for a project. Oth
 
 Volumes stay too, so the next muster up has the same data. --volumes deletes those that
 the project has created, but never one that is external, is shared with others, or has
-the live copy of a local path.`
+the live copy of a local path. It also forgets the hosts of muster up --host.`
 
 type down struct {
 	*kit.CLI
@@ -72,6 +73,7 @@ func (d *down) run(ctx context.Context) error {
 	if r.Plan, err = api.PlanProjectRemoval(ctx, in); err != nil {
 		return err
 	}
+	volume.PrintWarnings(d.CLI, r.Plan.Warnings)
 	if d.plan {
 		return d.PrintResult(r, func(w io.Writer) { printRemoval(w, r) })
 	}

@@ -125,6 +125,13 @@ func describeNewApp(plan *model.AppPlan, s *compose.Service) string {
 	for _, h := range s.App.Hosts {
 		hosts = append(hosts, s.Hide("hosts", h.Host))
 	}
+	for _, c := range plan.Changes { // the server adds the hosts that it remembers
+		name, _, _ := strings.Cut(c.To, " ")
+		given := slices.ContainsFunc(s.App.Hosts, func(h model.HostInput) bool { return h.Host == name })
+		if c.Field == "host" && strings.HasSuffix(c.To, "pinned)") && !given {
+			hosts = append(hosts, name)
+		}
+	}
 	for _, d := range s.DependsOn {
 		after = append(after, d.App)
 	}
@@ -256,6 +263,9 @@ func (u *up) printWarnings(plan *model.ProjectPlan) {
 	warnings := slices.Clone(plan.Warnings)
 	for _, a := range plan.Apps {
 		for _, w := range cmp.Or(a.Plan, &model.AppPlan{}).Warnings {
+			if risksData(a, w) {
+				w.Acknowledge = "confirm it, or give --yes"
+			}
 			if !slices.Contains(warnings, w) {
 				warnings = append(warnings, w)
 			}

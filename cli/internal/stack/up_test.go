@@ -80,6 +80,31 @@ func TestUp_NeedsConsent(t *testing.T) {
 	c.muster(4, "up", "./data is no longer the live copy", "of ./data would be copied")
 }
 
+func TestUp_AsksBeforeARiskToData(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", shop)
+	edit := func(pairs ...string) { c.write("compose.yaml", strings.NewReplacer(pairs...).Replace(shop)) }
+	c.muster(0, "up --wait --wait-timeout 1m")
+	edit("db", "mysql")
+	c.muster(4, "up --yes", "service db is no longer in the file", "--prune")
+	c.muster(0, "up --prune --plan", "not warning", "not consent")
+	edit("db", "mysql", "data:", "rows:")
+	c.muster(4, "up", "needs --yes", "no longer mounts shop.data")
+	c.muster(4, "up --prune", "needs --yes", "shop.data of a removed service")
+	edit("environment: [PASSWORD]", "scale: 2")
+	c.muster(4, "up", "needs --yes", "2 replicas", "not --volume")
+	edit("{data: }", "{rows: {name: shop.data}}", "data:", "rows:")
+	c.muster(0, "up", "it keeps version 1")
+	edit("data:", "rows:")
+	c.muster(4, "up", "needs --yes", "shop.data is left behind", "not --acknowledge", "not muster deploy")
+	c.muster(0, "up --yes", "version 2")
+
+	c.muster(0, "volume create one")
+	c.muster(0, "volume create two")
+	c.muster(3, "volume remove one absent two", "absent")
+	c.muster(0, "volume list", "not one (", "not two (")
+}
+
 func TestUp_RefusesBeforeAnyChange(t *testing.T) {
 	c := newCluster(t, 1)
 	c.muster(0, "deploy other -p 82:80 -- serve")
@@ -124,6 +149,9 @@ func TestUp_RemembersHosts(t *testing.T) {
 	c.muster(2, "up --host shop.localhost", "SERVICE=NAME", "db and web")
 	c.muster(0, "up --host web=shop.localhost", "serves shop.localhost")
 	c.muster(0, "up", "no changes")
+	c.muster(0, "down", "not forgotten")
+	c.muster(0, "up", "serves shop.localhost")
+	c.muster(0, "down -v --plan", "shop.localhost of web is forgotten")
 	c.muster(0, "host list", "shop.localhost")
 	c.muster(0, "up --remove-host web=shop.localhost")
 	c.muster(0, "host list", "not shop.localhost")

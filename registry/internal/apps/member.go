@@ -1,8 +1,10 @@
 package apps
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -51,7 +53,7 @@ func (o *observedApp) observeExits(v View) {
 			continue
 		}
 		final := s.Status == model.ServiceFailed || s.Status == model.ServiceStopped && !succeeded(s) ||
-			v.AnyInstance(s.InstanceID).Status == model.Failed
+			v.AnyInstance(s.InstanceID).Status == model.Failed || o.isBrokenUpdate(v, s)
 		r.Failed = r.Failed && (final || !o.app.RollsOut() && !succeeded(s))
 		if r.Release != o.app.TargetRelease || r.Number > o.app.Replicas {
 			continue
@@ -68,6 +70,56 @@ func (o *observedApp) observeExits(v View) {
 		}
 	}
 	o.member.finished = len(ended) > 0 && len(ended) == o.app.Replicas
+}
+
+const (
+	// updateRestarts is the number of restarts after which a crash can fail an update.
+	updateRestarts = 3
+	// warmUp is the time that another app gets to accept clients, because it may have no check that says so.
+	warmUp = 30 * time.Second
+)
+
+// isBrokenUpdate reports whether the only replica of an app keeps crashing after an update, although it has no other
+// app to wait for. Further restarts would only prolong the outage.
+func (o *observedApp) isBrokenUpdate(v View, s *model.Service) bool {
+	a := o.app
+	return a.Replicas == 1 && a.CurrentRelease > 0 && s.Replica.Release != a.CurrentRelease && !a.Member.OneShot &&
+		s.Status == model.ServiceRestarting && s.Restarts >= updateRestarts &&
+		othersReadySince(v, a, lastStart(s).Add(-warmUp))
+}
+
+// lastStart returns the earliest possible time of a service's last start. A program that exits at once is never
+// reported as running, so the pauses of its policy count too.
+func lastStart(s *model.Service) time.Time {
+	policy := s.Restart.WithDefaults()
+	at, pause := s.CreatedAt, policy.Backoff
+	for range min(s.Restarts, 1000) { // the number comes from a node
+		at = at.Add(pause)
+		pause = min(2*pause, policy.Longest)
+	}
+	return core.Later(at, *cmp.Or(s.StartedAt, &at))
+}
+
+// othersReadySince reports whether the rest of an app's project has been ready since a time. Its dependents do not
+// count, because they wait for it or fail with it.
+func othersReadySince(v View, a *model.App, since time.Time) bool {
+	affected := []string{a.Name}
+	for _, other := range projects.InOrder(projects.MembersOf(v, a.Project)) {
+		switch {
+		case other.ID == a.ID, other.Desired != model.WantRunning, other.HasCompleted():
+		case slices.ContainsFunc(affected, func(name string) bool { return projects.DependsOn(other, name) }):
+			affected = append(affected, other.Name)
+		case !isSettled(other):
+			return false
+		default:
+			for s := range v.ReplicasOf(other.ID) {
+				if !s.Gone() && HealthySince(s).After(since) {
+					return false
+				}
+			}
+		}
+	}
+	return true
 }
 
 // isOverdue reports whether an app has waited for its whole deadline for a dependency that makes no progress.

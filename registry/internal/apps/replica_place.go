@@ -312,6 +312,9 @@ func RefusalText(verdict scheduler.Verdict, pinned *model.Node) string {
 
 // stopFirstAdvice continues the reason why a replacement has no room beside the old replica.
 func stopFirstAdvice(a *model.App) string {
+	if a.Member != nil {
+		return ". To stop the old replica first, set deploy.update_config.order to stop-first in the Compose file"
+	}
 	return fmt.Sprintf(". To stop the old replica first, run muster deploy %s --unavailable 1",
 		model.AppPath(a.Project, a.Name))
 }

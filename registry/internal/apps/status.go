@@ -47,7 +47,8 @@ func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 		a.Rollout = a.Requested.For(o.target) // failRollout may have changed it
 	}
 	if latest := v.UnresolvedFailure(a); latest != nil && a.Status == model.AppCompleted {
-		a.StatusReason = fmt.Sprintf("release %d has failed", latest.Number)
+		a.StatusReason = fmt.Sprintf("release %d has completed, but the later release %d has failed: %s",
+			a.TargetRelease, latest.Number, latest.StatusReason)
 	} else if latest != nil && a.Status == model.AppRunning && !a.RollsOut() {
 		a.StatusReason = fmt.Sprintf("release %d has failed, and release %d runs", latest.Number, a.TargetRelease)
 	}
@@ -156,7 +157,7 @@ func (o *observedApp) awaited(v View) string {
 			return describe(s, "its node does not confirm its end, so its lease has to expire")
 		} else if r.Ending && o.state.Exclusive && !r.Fenced {
 			return describe(s,
-				"its node has to confirm the removal; if it is off, run muster app recover "+core.AppPath(o.app))
+				"its node has to confirm the removal; if it is off, run "+volumes.RecoverCommand(o.app))
 		} else if r.Ending && o.app.Member != nil && o.app.Desired == model.WantTerminated {
 			return describe(s, "its node has to confirm the removal; if it will not return, run muster node remove "+
 				string(nodeName(v, s)))
@@ -221,7 +222,7 @@ func afterLoss(v View, s *model.Service) string {
 		return fmt.Sprintf(", and the app may run only there. To move it, run muster deploy %s --reset node, and "+
 			"muster app recover %[1]s", core.AppPath(a))
 	case release.Tied():
-		return ", and has its data. Wait for the node, or run muster app recover " + model.AppPath(a.Project, a.Name)
+		return ", and has its data. Wait for the node, or run " + volumes.RecoverCommand(a)
 	case v.Holds(model.Brake):
 		return ", and no replica moves while the brake holds"
 	}

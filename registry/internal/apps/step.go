@@ -199,8 +199,10 @@ func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 		failed.StatusReason = o.member.failure
 	} else if s := o.services[culprit]; s == nil {
 		failed.StatusReason = fmt.Sprintf("no progress within the deadline of %s: %s", a.Rollout.Deadline, o.awaited(v))
-		failed.StatusReason = strings.Replace(failed.StatusReason, stopFirstAdvice(a),
-			". To stop the old replica first, repeat the deployment with --unavailable 1", 1)
+		if a.Member == nil {
+			failed.StatusReason = strings.Replace(failed.StatusReason, stopFirstAdvice(a),
+				". To stop the old replica first, repeat the deployment with --unavailable 1", 1)
+		}
 	} else {
 		failed.StatusReason = fmt.Sprintf("%s on %s: %s", s.Name, nodeName(v, s), o.failures[culprit])
 		if a.CurrentRelease > 0 { // the next deployment starts from that release

@@ -67,7 +67,8 @@ func (r *Area) recoverReplicas(v View, w *Writes, all group, in *model.RecoverPr
 	}
 	if len(losses)+len(lost) == 0 {
 		return nil, model.Errorf(model.Conflict, "no replica or volume of %s is on a node that is UNHEALTHY or gone, "+
-			"so there is nothing to recover. muster volume jobs shows a recovery in progress", in.Name)
+			"so there is nothing to recover. muster volume jobs shows a recovery in progress. To return to a backup, "+
+			"stop the apps and run muster volume restore", in.Name)
 	}
 	jobs, err := r.restoreLosses(v, w, losses, whole, in)
 	if err != nil {
@@ -81,6 +82,7 @@ func (r *Area) recoverReplicas(v View, w *Writes, all group, in *model.RecoverPr
 	out := &ProjectJobs{Jobs: jobs, Warnings: returnWarnings(v, lost)}
 	out.Warnings = append(out.Warnings,
 		affected.hostPathWarnings("is not restored", "provide its files on the new node")...)
+	out.Warnings = append(out.Warnings, emptyWarnings(v, whole.names)...)
 	for _, a := range affected.apps() {
 		a = a.Clone()
 		if a.Member != nil && len(jobs) > 0 {
@@ -90,6 +92,21 @@ func (r *Area) recoverReplicas(v View, w *Writes, all group, in *model.RecoverPr
 		out.Apps = append(out.Apps, a)
 	}
 	return out, nil
+}
+
+// emptyWarnings names the lost volumes that have no backup.
+func emptyWarnings(v View, lost []string) (warnings []model.Warning) {
+	for _, name := range lost {
+		if len(backupsOf(v, name)) == 0 {
+			warnings = append(warnings, model.Warning{
+				Code:        model.WarnVolumeNotBackedUp,
+				Message:     "the volume " + name + " has no backup, and starts empty",
+				Avoid:       "copy its files from the volume that its node keeps if it returns; see muster volume list",
+				Acknowledge: "do nothing",
+			})
+		}
+	}
+	return warnings
 }
 
 // restoreLosses enqueues one restore for each node, and gives up the volumes that have no backup.

@@ -36,7 +36,7 @@ func (e Explainer) App(a *model.App) *model.Why {
 	w.explainLastKill(a)
 	for _, o := range e.Facts.VolumeRecordsOf(a) {
 		for _, kept := range o.Kept {
-			w.because("a restore has kept the former data of %s as %s on %s", o.Name, kept.Name, kept.Node)
+			w.because("a restore or a move has kept the former data of %s as %s on %s", o.Name, kept.Name, kept.Node)
 		}
 	}
 	w.explainVolumes(a)
@@ -46,6 +46,7 @@ func (e Explainer) App(a *model.App) *model.Why {
 	if strings.Contains(a.StatusReason, "muster app recover") {
 		w.recover(a)
 	}
+	w.adviseOnLostNode(a)
 	w.releases(a, sick)
 	return w.Why
 }

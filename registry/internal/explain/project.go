@@ -16,6 +16,7 @@ func (e Explainer) Project(p *model.Project, id string, apps []*model.App) *mode
 	w.Well = w.Severity == model.SeverityOK || w.Severity == model.SeverityIdle
 	w.Summary = fmt.Sprintf("project %s is %s with %s", p.Name, w.State, phrase.Counted(len(apps), "app"))
 	w.explainApps(apps)
+	w.adviseOnLostNode(apps...)
 	if p.Applied == nil {
 		return w.Why
 	}
@@ -91,6 +92,24 @@ func (w answer) lookAtApp(a *model.App) {
 		Command: "muster why " + path,
 		Object:  string(a.ID),
 	})
+}
+
+// adviseOnLostNode advises the recovery of a project, if one of its apps waits for that.
+func (w answer) adviseOnLostNode(apps ...*model.App) {
+	for _, a := range apps {
+		name := strings.ToLower(a.Project)
+		if command := "muster project recover " + name; strings.Contains(a.StatusReason, command) {
+			w.advise(model.Remedy{
+				Title:    "Recover " + name,
+				Text:     "if its node or disk will not return: %s",
+				Command:  command,
+				Mutation: mutation("recoverProject", "name", name),
+				Affects: "the lost apps of " + name + " start on another node, without what they wrote after their " +
+					"last backups; keep a lost node off until it can reach the server, or it may run its own copies",
+			})
+			return
+		}
+	}
 }
 
 // adviseOnVersion advises on a project whose latest version has failed.

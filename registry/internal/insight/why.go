@@ -186,6 +186,9 @@ func (f facts) WarningsOf(a *model.App) []model.Warning {
 		if a.Address == "" && f.network.AppAddresses(v).Take(a) == "" {
 			warnings = append(warnings, a.AddressWarnings()...)
 		}
+		if a.Member != nil {
+			return volumes.WithComposeAdvice(warnings)
+		}
 		return warnings
 	}
 	return nil

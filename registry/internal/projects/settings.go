@@ -88,10 +88,18 @@ func (r *Area) changeSettings(
 			core.Projects.Delete(v, w, p.Name, reason)
 			return nil
 		}
-		return core.Projects.Put(w, p.Name, p, nil, reason)
+		return core.Projects.Put(w, p.Name, p, SealedOf(v, p.Name), reason)
 	})
 	if err != nil {
 		return nil, 0, err
 	}
 	return p, revision, nil
+}
+
+// SealedOf returns the sealed part of a project, or nil. Each write of the project has to pass it on.
+func SealedOf(v View, project string) []byte {
+	if row := core.Projects.Row(v, SettingsOf(v, project).Name); row != nil {
+		return row.Sealed
+	}
+	return nil
 }

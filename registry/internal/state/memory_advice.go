@@ -28,6 +28,10 @@ func (v View) MemoryAdvice(i *model.Instance, reason string) (text, command stri
 	if a == nil {
 		return text + "use a new instance with " + flag, ""
 	}
+	if a.Member != nil {
+		command = "muster up"
+		return text + fmt.Sprintf("set mem_limit: %dM in the Compose file, and run ", 2*i.MemLimitMB) + command, command
+	}
 	command = "muster deploy " + appPath(a) + " " + flag
 	return text + "run " + command, command
 }

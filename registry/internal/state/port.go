@@ -184,7 +184,14 @@ func (v View) PortTaken(services []*model.Service) func(*model.Node) string {
 	return func(n *model.Node) string {
 		for _, c := range claims {
 			if other, port := v.PortConflict(n.UID, c); other != nil {
-				return fmt.Sprintf("its port %s is that of the service %s", port, other.ID)
+				reason := fmt.Sprintf("its port %s is that of the service %s", port, other.ID)
+				if other.Replica == nil {
+					return reason
+				}
+				if a := v.App(other.Replica.AppID); a != nil {
+					reason += " of " + model.AppPath(a.Project, a.Name)
+				}
+				return reason
 			}
 		}
 		return ""

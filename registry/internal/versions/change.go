@@ -21,6 +21,9 @@ type change struct {
 	closes  bool
 	removed []*model.App
 	rolled  map[string]bool // the members whose target release has changed
+
+	orphans    []*model.App // they have left the file, and stay
+	remembered rememberedApps
 }
 
 func (r *Area) newChange(t *target, plan *model.ProjectPlan) *change {
@@ -50,6 +53,11 @@ func (c *change) write(v View, w *Writes) error {
 	if err := c.pruneApps(v, w); err != nil {
 		return err
 	}
+	if c.remembered, err = readRemembered(v, c.Name); err != nil {
+		return err
+	}
+	c.remembered.addApps(v, c.removed)
+	c.plan.Warnings = append(c.plan.Warnings, c.remembered.forgetApps(c.target)...)
 	c.require(w, slices.All(c.members), c.deployMember)
 	c.require(w, slices.All(c.members), c.restartMember)
 	c.require(w, slices.Backward(c.members), c.repeatOneShot)
@@ -68,6 +76,7 @@ func (c *change) pruneApps(v View, w *Writes) error {
 		case c.Prune:
 			c.removed = append(c.removed, a)
 		default:
+			c.orphans = append(c.orphans, a)
 			c.plan.Apps = append(c.plan.Apps, model.PlannedApp{Name: a.Name, Action: model.ActionOrphan})
 		}
 	}
@@ -80,12 +89,15 @@ func (c *change) deployMember(v View, w *Writes, m *member, out *model.PlannedAp
 	if err != nil {
 		return err
 	}
+	if err := c.checkOrphans(v, before, d.Release); err != nil {
+		return err
+	}
 	*out = model.PlannedApp{Name: m.App.Name, Action: model.ActionKeep, Plan: &model.AppPlan{
 		Creates:    before == nil,
 		Changes:    append([]model.FieldChange{}, d.Changes...),
 		Placements: []model.Placement{},
 		Volumes:    d.Volumes,
-		Warnings:   d.Warnings,
+		Warnings:   memberWarnings(d.Warnings),
 	}}
 	c.rolled[out.Name] = before == nil || d.Release.Number > before.LatestRelease
 	if c.rolled[out.Name] {

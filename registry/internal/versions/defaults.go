@@ -21,14 +21,19 @@ func (c *change) withDefaults(v View, m *member, before *model.App) *model.Deplo
 		in.MemLimitMB, in.MemReservationMB = defaultSize(in.MemLimitMB, in.MemReservationMB,
 			model.DefaultMemReservationMB)
 	}
+	backup := c.remembered[in.Name].Backup
+	if before == nil {
+		c.recallHosts(in)
+	} else {
+		backup = before.Backup
+	}
 	single := in.Replicas == nil || *in.Replicas <= 1
 	if in.Surge == nil && in.Unavailable == nil && (single && !hasHost(v, in, before) || c.isOneShot(in.Name)) {
 		in.Surge = new(0)
 	}
-	if before != nil { // a file that does not mention backups must not end them
-		given := model.DeployAppInput{BackupSettings: in.BackupSettings, Reset: in.Reset}
-		in.BackupSettings = given.BackupOnto(before.Backup)
-	}
+	// A file that does not mention backups must not end them.
+	given := model.DeployAppInput{BackupSettings: in.BackupSettings, Reset: in.Reset}
+	in.BackupSettings = given.BackupOnto(backup)
 	in.Restart = c.restartPolicy(in)
 	in.Checks = c.withImageCheck(v, in)
 	in.Volumes = slices.Clone(in.Volumes)

@@ -203,7 +203,8 @@ func (c *change) placeReplicas(v View, w *Writes) error {
 		if refusals[m] == nil || refusals[m]() == "" || out.Action == model.ActionKeep {
 			return nil
 		}
-		return model.Errorf(model.NoCapacity, "it fits on no node, so nothing was changed: %s", refusals[m]())
+		return model.Errorf(model.NoCapacity, "it fits on no node, so nothing was changed: %s%s",
+			refusals[m](), c.pruneAdvice())
 	})
 	return nil
 }

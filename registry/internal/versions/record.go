@@ -27,6 +27,7 @@ func (c *change) recordVersion(v View, w *Writes) error {
 	if err := c.rememberInput(v, &applied); err != nil {
 		return err
 	}
+	c.warnOfBackups(v)
 	c.plan.Changed = v.Head().Revision != c.head || !w.Empty()
 	if c.plan.Changed {
 		applied.Status = model.ProjectDeploying
@@ -39,7 +40,8 @@ func (c *change) recordVersion(v View, w *Writes) error {
 		return nil
 	}
 	c.plan.Changed = true
-	return core.Projects.Put(w, p.Name, &p, nil, fmt.Sprintf("version %d was applied", applied.Version))
+	reason := fmt.Sprintf("version %d was applied", applied.Version)
+	return core.Projects.Put(w, p.Name, &p, c.remembered.encode(), reason)
 }
 
 // rememberInput stores what the next request and the removal of the project need to know.
@@ -55,6 +57,7 @@ func (c *change) rememberInput(v View, applied *model.AppliedProject) error {
 	rememberNodes(applied, c.removed)
 	for _, m := range c.members {
 		delete(applied.Nodes, m.App.Name)
+		delete(c.remembered, m.App.Name)
 	}
 	c.recordVolumes(v, applied)
 	return checkCount("binds", len(applied.Binds), model.MaxProjectBinds)

@@ -65,6 +65,14 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 	for _, version := range core.VersionsOf(v, in.Name) {
 		forgetVersion(v, w, version, reason)
 	}
+	remembered, err := readRemembered(v, in.Name)
+	if err != nil {
+		return err
+	}
+	remembered.addApps(v, members)
+	if in.Volumes {
+		plan.Warnings = append(plan.Warnings, remembered.forgetApps(&target{})...)
+	}
 	rememberNodes(applied, members)
 	applied.FormerVersion = 0
 	applied.DeletesVolumes = in.Volumes
@@ -72,7 +80,7 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 	applied.StatusReason = "removal was requested"
 	p.Applied = applied
 	plan.Changed = true
-	return core.Projects.Put(w, p.Name, p, nil, applied.StatusReason)
+	return core.Projects.Put(w, p.Name, p, remembered.encode(), applied.StatusReason)
 }
 
 func (r *Area) removeApps(v View, w *Writes, apps []*model.App, plan *model.ProjectPlan, reason string) error {
@@ -107,5 +115,5 @@ func finishRemoval(v View, w *Writes, p model.Project) error {
 		core.Projects.Delete(v, w, p.Name, reason)
 		return nil
 	}
-	return core.Projects.Put(w, p.Name, &p, nil, reason)
+	return core.Projects.Put(w, p.Name, &p, projects.SealedOf(v, p.Name), reason)
 }

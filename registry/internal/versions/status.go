@@ -65,7 +65,7 @@ func (r *Area) reconcileProject(ctx context.Context, name string) (settled bool)
 		case !emptied:
 			return updateStatus(v, w, p)
 		case awaited != "":
-			return writeStatus(w, *p, model.ProjectRemoving, awaited)
+			return writeStatus(v, w, *p, model.ProjectRemoving, awaited)
 		}
 		return finishRemoval(v, w, *p)
 	}
@@ -76,7 +76,7 @@ func (r *Area) reconcileProject(ctx context.Context, name string) (settled bool)
 	return false
 }
 
-func writeStatus(w *Writes, p model.Project, status model.ProjectStatus, reason string) error {
+func writeStatus(v View, w *Writes, p model.Project, status model.ProjectStatus, reason string) error {
 	reason = model.Printable(reason, model.MaxReasonBytes)
 	if status == p.Applied.Status && reason == p.Applied.StatusReason {
 		return nil
@@ -84,7 +84,7 @@ func writeStatus(w *Writes, p model.Project, status model.ProjectStatus, reason 
 	p.Applied = new(*p.Applied)
 	p.Applied.Status = status
 	p.Applied.StatusReason = reason
-	return core.Projects.Put(w, p.Name, &p, nil, cmp.Or(reason, "it is "+string(status)))
+	return core.Projects.Put(w, p.Name, &p, projects.SealedOf(v, p.Name), cmp.Or(reason, "it is "+string(status)))
 }
 
 func updateStatus(v View, w *Writes, p *model.Project) error {
@@ -93,10 +93,10 @@ func updateStatus(v View, w *Writes, p *model.Project) error {
 		if len(members) == 0 {
 			return nil
 		}
-		return writeStatus(w, *p, model.ProjectRemoving, describeApp(members[len(members)-1]))
+		return writeStatus(v, w, *p, model.ProjectRemoving, describeApp(members[len(members)-1]))
 	}
 	status, reason := statusOf(v, members)
-	return cmp.Or(updateVersion(v, w, p), writeStatus(w, *p, status, reason))
+	return cmp.Or(updateVersion(v, w, p), writeStatus(v, w, *p, status, reason))
 }
 
 func describeApp(a *model.App) string {

@@ -29,9 +29,10 @@ func (c *change) recordVolumes(v View, applied *model.AppliedProject) {
 	for _, m := range c.members {
 		mounted = append(mounted, projects.VolumesOf(v, c.app(v, m))...)
 	}
+	c.warnOfFormerVolumes(v, mounted)
 	created := slices.Clone(applied.Volumes)
 	for _, name := range core.Sorted(mounted) {
-		if !volumes.Exists(v, name) && otherOwner(v, c.Name, name) == "" {
+		if (!volumes.Exists(v, name) || c.isRestored(v, name)) && otherOwner(v, c.Name, name) == "" {
 			created = append(created, name)
 		}
 	}
@@ -43,6 +44,12 @@ func (c *change) recordVolumes(v View, applied *model.AppliedProject) {
 			c.plan.Volumes = append(c.plan.Volumes, model.LeftVolume{Name: name})
 		}
 	}
+}
+
+// isRestored reports whether a volume is named after the project, and comes from a backup that no app has used yet.
+func (c *change) isRestored(v View, name string) bool {
+	o := v.VolumeRecord(name)
+	return strings.HasPrefix(name, c.Name+".") && o != nil && !o.Declared && o.Owner == "" && len(o.Backups) > 0
 }
 
 // boundPath returns the local path for which a volume stands, or "".

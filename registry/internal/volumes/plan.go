@@ -173,9 +173,13 @@ func (c *Review) refuseSecondDatabase(m replicaMount, others []appMount) {
 	for _, other := range others {
 		owner := core.AppPath(other.app)
 		if other.app.Project != c.app.Project && declares(other.release) && owner == OwnerOf(c.v, m.Name) {
+			separate, shared := c.separateAdvice(m), sharedAdvice(m.VolumeMount)
+			if c.app.Member != nil {
+				separate, shared = separateInFile, sharedInFile
+			}
 			c.Refusal = model.Errorf(model.Conflict, "the volume %s belongs to %s, and both images keep their data "+
 				"in %s, so two writers would destroy it: %s. If they can share it, %s",
-				m.Name, owner, m.Path, c.separateAdvice(m), sharedAdvice(m.VolumeMount))
+				m.Name, owner, m.Path, separate, shared)
 		}
 	}
 }

@@ -177,8 +177,7 @@ func WhyAwaited(v View, a *model.App, i *model.Instance) string {
 			return fmt.Sprintf("its volume %s is being restored on %s (%s)", name, j.Node, j.ID)
 		}
 		if where := WhereLost(v, name); where != "" {
-			return fmt.Sprintf("its volume %s %s. To continue from a backup, run muster app recover %s",
-				name, where, core.AppPath(a))
+			return fmt.Sprintf("its volume %s %s. To continue from a backup, run %s", name, where, RecoverCommand(a))
 		}
 	}
 	return ""

@@ -61,7 +61,7 @@ func (m replicaMount) describe() string {
 		return "the host directory " + m.HostPath
 	}
 	if m.Subpath != "" {
-		return m.Subpath + " of the volume " + m.Name
+		return "the volume " + m.Name + " (subpath " + m.Subpath + ")"
 	}
 	return "the volume " + m.Name
 }
@@ -90,6 +90,8 @@ func (c *Review) warnOfOthers(m replicaMount, writers []string) {
 	case len(writers) > 0 && !m.ReadOnly && (isNew || owner != self):
 		w.Message = fmt.Sprintf("%s writes to the same files in the volume %s as %s, which destroys a database",
 			self, m.Name, strings.Join(writers, " and "))
+	case sameProject && c.app.Member != nil && isRemoved(c.v.AppAt(owner)): // its service was renamed
+		return
 	case isNew && owner != "" && owner != self && !(m.ReadOnly && sameProject):
 		w.Message = fmt.Sprintf("%s gets the data of %s in the volume %s", self, owner, m.Name)
 	default:
@@ -98,6 +100,8 @@ func (c *Review) warnOfOthers(m replicaMount, writers []string) {
 	w.Acknowledge = sharedAdvice(m.VolumeMount)
 	c.warn(w)
 }
+
+func isRemoved(a *model.App) bool { return a == nil || a.Desired == model.WantTerminated }
 
 // mountAt returns the innermost mount of the first replica that has a path.
 func mountAt(mounts []replicaMount, p string) (found replicaMount, ok bool) {
@@ -111,6 +115,9 @@ func mountAt(mounts []replicaMount, p string) (found replicaMount, ok bool) {
 
 // warnOfLeaving warns that a path loses its data.
 func (c *Review) warnOfLeaving(old replicaMount) {
+	if c.app.Member != nil && (old.ReadOnly || old.Tmpfs != "") { // the service has stored nothing there
+		return
+	}
 	now := "on the disk of the replica, which is deleted with it"
 	if m, ok := mountAt(c.after, old.Path); ok && c.exists(m) {
 		now = "in " + m.describe()

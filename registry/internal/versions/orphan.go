@@ -1,0 +1,74 @@
+package versions
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// lastRelease returns the target of an app, or its latest release if it has no target.
+func lastRelease(v View, a *model.App) *model.Release {
+	return v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
+}
+
+// writesTo reports whether an app, which may be nil, can write to the files of a mount.
+func writesTo(v View, a *model.App, m model.VolumeMount) bool {
+	if a == nil {
+		return false
+	}
+	release := lastRelease(v, a)
+	mounts := slices.Concat(release.Spec.Volumes, volumes.OwnMounts(a, release, 1))
+	return slices.ContainsFunc(mounts, func(o model.VolumeMount) bool {
+		return !o.ReadOnly && (o.Overlaps(m) || m.HostPath != "" && o.HostPath == m.HostPath)
+	})
+}
+
+// checkOrphans refuses a release that newly takes the data or a port of an app that has left the file, as after a
+// renaming. before is nil for a new app.
+func (c *change) checkOrphans(v View, before *model.App, release *model.Release) error {
+	const advice = "run muster up --prune, which removes %[1]s first and keeps its volumes"
+	for _, old := range c.orphans {
+		if old.HasCompleted() {
+			continue
+		}
+		for _, m := range release.Spec.Volumes {
+			if !m.ReadOnly && writesTo(v, old, m) && !writesTo(v, before, m) {
+				return model.Errorf(model.Conflict, "the service %s is no longer in the file, but still has %s, and "+
+					"two writers destroy a database: "+advice, old.Name, m.Name+m.HostPath)
+			}
+		}
+		if release.Spec.NodeID != nil || len(release.Spec.NodeSelector) > 0 || runningNode(v, old) == "" {
+			continue
+		}
+		taken, own := fixedPorts(v, old), fixedPorts(v, before)
+		for p := range model.EachPort(release.Spec.Ports()...) {
+			if taken[p.NodePort()] && !own[p.NodePort()] {
+				return model.Errorf(model.Conflict, "the service %s is no longer in the file, but still publishes "+
+					"the port %s: "+advice, old.Name, p.NodePort())
+			}
+		}
+	}
+	return nil
+}
+
+// fixedPorts returns the node ports that an app, which may be nil, asks for.
+func fixedPorts(v View, a *model.App) map[model.NodePort]bool {
+	ports := map[model.NodePort]bool{}
+	if a != nil {
+		for p := range model.EachPort(lastRelease(v, a).Spec.Ports()...) {
+			ports[p.NodePort()] = p.Fixed()
+		}
+	}
+	return ports
+}
+
+// pruneAdvice continues the reason why an app fits on no node.
+func (c *change) pruneAdvice() string {
+	if len(c.orphans) == 0 {
+		return ""
+	}
+	return ". muster up --prune frees the room and the ports of " + core.JoinFunc(c.orphans, ", ", core.AppPath)
+}

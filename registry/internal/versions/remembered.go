@@ -1,0 +1,113 @@
+package versions
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+)
+
+// warnHostDropped is the code of the warning that a host of muster up --host is no longer served.
+const warnHostDropped = "HOST_DROPPED"
+
+// rememberedApp has the settings of a removed app that its file may lack.
+type rememberedApp struct {
+	Hosts  []model.HostInput    `json:"hosts,omitempty"` // the pinned ones
+	Backup model.BackupSettings `json:"backup"`
+}
+
+// rememberedApps is the sealed part of a project, by the names of apps. Its logins stay out of the change log.
+type rememberedApps map[string]rememberedApp
+
+func readRemembered(v View, project string) (rememberedApps, error) {
+	all := rememberedApps{}
+	if sealed := projects.SealedOf(v, project); len(sealed) > 0 {
+		if err := json.Unmarshal(sealed, &all); err != nil {
+			return nil, fmt.Errorf("read the remembered hosts of project %s: %w", project, err)
+		}
+	}
+	return all, nil
+}
+
+func (all rememberedApps) encode() []byte {
+	if len(all) == 0 {
+		return nil
+	}
+	text, _ := json.Marshal(all) // cannot fail for inputs
+	return text
+}
+
+// addApps records apps whose removal is about to begin.
+func (all rememberedApps) addApps(v View, apps []*model.App) {
+	for _, a := range apps {
+		if a.Desired != model.WantTerminated {
+			pinned := slices.DeleteFunc(hosts.InputsOf(v, a.ID), func(h model.HostInput) bool { return !*h.Pinned })
+			all[a.Name] = rememberedApp{Hosts: pinned, Backup: a.Backup}
+		}
+	}
+}
+
+// forgetApps deletes the apps that a target neither has nor keeps, and warns of the hosts that end with them.
+func (all rememberedApps) forgetApps(t *target) (warnings []model.Warning) {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if t.member(name) != nil || slices.Contains(t.Keep, name) {
+			continue
+		}
+		for _, h := range all[name].Hosts {
+			if !t.namesHost(h.Host) || len(h.Logins)+len(h.AllowFrom) > 0 {
+				warnings = append(warnings, model.Warning{
+					Code:        warnHostDropped,
+					Message:     "the host " + h.Host + " of " + name + " is forgotten, with its logins and settings",
+					Avoid:       "give them again with muster up --host SERVICE=" + h.Host,
+					Acknowledge: "do nothing",
+				})
+			}
+		}
+		delete(all, name)
+	}
+	return warnings
+}
+
+func indexOfHost(all []model.HostInput, host string) int {
+	return slices.IndexFunc(all, func(h model.HostInput) bool { return h.Host == host })
+}
+
+func (t *target) namesHost(host string) bool {
+	return slices.ContainsFunc(t.members, func(m *member) bool { return indexOfHost(m.App.Hosts, host) >= 0 })
+}
+
+// recallHosts adds the pinned hosts of a removed app to the input that creates it again.
+func (c *change) recallHosts(in *model.DeployAppInput) {
+	in.Hosts = slices.Clone(in.Hosts)
+	for _, old := range c.remembered[in.Name].Hosts {
+		if k := indexOfHost(in.Hosts, old.Host); k >= 0 {
+			completeHost(&in.Hosts[k], old)
+		} else if !slices.Contains(in.RemoveHosts, old.Host) && !c.namesHost(old.Host) {
+			in.Hosts = append(in.Hosts, old)
+		}
+	}
+}
+
+// completeHost gives h the settings of a pinned host that it omits, unless it unpins the host.
+func completeHost(h *model.HostInput, old model.HostInput) {
+	h.Pinned = cmp.Or(h.Pinned, old.Pinned)
+	if !*h.Pinned {
+		return
+	}
+	h.Port = cmp.Or(h.Port, old.Port)
+	h.Protocol = cmp.Or(h.Protocol, old.Protocol)
+	h.StripPath = cmp.Or(h.StripPath, old.StripPath)
+	h.RedirectTo = cmp.Or(h.RedirectTo, old.RedirectTo)
+	h.AllowHTTP = cmp.Or(h.AllowHTTP, old.AllowHTTP)
+	if h.Logins == nil {
+		h.Logins = old.Logins
+	}
+	if h.AllowFrom == nil {
+		h.AllowFrom = old.AllowFrom
+	}
+}

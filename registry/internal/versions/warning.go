@@ -1,0 +1,77 @@
+package versions
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// memberWarnings returns the warnings of a deployment that hold for a file. The file lists all mounts on purpose, and
+// warnOfBackups judges all apps together.
+func memberWarnings(all []model.Warning) []model.Warning {
+	return volumes.WithComposeAdvice(slices.DeleteFunc(all, func(w model.Warning) bool {
+		return w.Code == model.WarnFileUnmounted || w.Code == model.WarnVolumeNotBackedUp
+	}))
+}
+
+// warnOfBackups names the volumes without a schedule, if they have had one until now, or others of the project have.
+func (c *change) warnOfBackups(v View) {
+	decided, expected := map[string]bool{}, false
+	for a := range v.Apps() {
+		if every := a.Backup.BackupEvery; every != nil && a.Desired != model.WantTerminated {
+			for _, name := range projects.VolumesOf(v, a) {
+				decided[name] = true
+				expected = expected || *every > 0 && strings.EqualFold(a.Project, c.Name)
+			}
+		}
+	}
+	var names, services []string
+	for _, m := range slices.Backward(c.members) { // an app comes before the one-shots that prepare its volumes
+		for _, name := range projects.VolumesOf(v, c.app(v, m)) {
+			inMemory := slices.ContainsFunc(m.App.Volumes,
+				func(o model.VolumeMount) bool { return o.Name == name && o.Tmpfs != "" })
+			if o := v.VolumeRecord(name); !decided[name] && !inMemory && (expected || o != nil && o.Every > 0) {
+				decided[name] = true
+				names = append(names, name)
+				services = append(services, m.App.Name)
+			}
+		}
+	}
+	if len(names) > 0 {
+		c.plan.Warnings = append(c.plan.Warnings, model.Warning{
+			Code: model.WarnVolumeNotBackedUp,
+			Message: "no backups are scheduled for " + strings.Join(core.Sorted(names), ", ") +
+				", so that data is lost with its machine",
+			Avoid:       "add x-muster: {backup_every: 1h} to " + strings.Join(core.Sorted(services), ", "),
+			Acknowledge: "set backup_every: 0s there",
+		})
+	}
+}
+
+// warnOfFormerVolumes warns of a new app with an empty volume, while the file no longer mounts the volumes of an
+// orphan or of the removed project. A service may have been renamed together with its volume.
+func (c *change) warnOfFormerVolumes(v View, mounted []string) {
+	var former []string
+	if applied := appliedOf(v, c.Name); applied.Status == model.ProjectRemoved {
+		former = rememberedVolumes(&applied)
+	}
+	left := slices.DeleteFunc(existingVolumes(v, c.orphans, former...),
+		func(name string) bool { return slices.Contains(mounted, name) })
+	leaves := func(w model.Warning) bool { return w.Code == model.WarnVolumeLeftBehind }
+	for _, a := range c.plan.Apps[:len(c.members)] {
+		k := slices.IndexFunc(a.Plan.Volumes, func(o model.PlannedVolume) bool { return o.Use == model.UseNew })
+		if len(left) == 0 || k < 0 || !a.Plan.Creates || slices.ContainsFunc(a.Plan.Warnings, leaves) {
+			continue
+		}
+		a.Plan.Warnings = append(a.Plan.Warnings, volumes.WithComposeAdvice([]model.Warning{{
+			Code: model.WarnVolumeLeftBehind,
+			Message: fmt.Sprintf("%s starts with the new, empty volume %s, and the file no longer mounts %s",
+				a.Name, a.Plan.Volumes[k].Volume, strings.Join(left, ", ")),
+		}})...)
+	}
+}

@@ -10,7 +10,7 @@ type CreateVolumeInput struct {
 	Name string `json:"name"`
 }
 
-// IsTimeZoneFile reports whether a host path is one that every node lets instances read.
+// IsTimeZoneFile reports whether every node lets instances read a host path.
 func IsTimeZoneFile(hostPath string) bool {
 	return hostPath == "/etc/localtime" || hostPath == "/etc/timezone"
 }

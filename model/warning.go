@@ -39,6 +39,8 @@ const (
 	WarnVolumeAtTmp = "VOLUME_AT_TMP"
 	// WarnVolumeNotBackedUp: an app without a schedule of backups takes over a volume that was backed up.
 	WarnVolumeNotBackedUp = "VOLUME_NOT_BACKED_UP"
+	// WarnHostDropped: a project forgets a host that was given on the command line.
+	WarnHostDropped = "HOST_DROPPED"
 )
 
 // WarningCodes returns the codes that DeployAppInput.Acknowledge accepts.

@@ -58,6 +58,9 @@ func TestCanonicalInput_Defaults(t *testing.T) {
 		"deployApp":       reflect.TypeFor[model.DeployAppInput](),
 		"rollbackApp":     reflect.TypeFor[model.RollbackAppInput](),
 		"restartApp":      reflect.TypeFor[model.RestartAppInput](),
+		"applyProject":    reflect.TypeFor[model.ApplyProjectInput](),
+		"rollbackProject": reflect.TypeFor[model.RollbackProjectInput](),
+		"removeProject":   reflect.TypeFor[model.RemoveProjectInput](),
 	}
 	for _, mutation := range schema.Mutation.Fields {
 		input := mutation.Arguments.ForName("input")

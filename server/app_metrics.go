@@ -39,7 +39,7 @@ func appMetrics(apps []model.AppStats) []metric {
 				}
 			},
 		},
-		byApp("muster_app_replicas", "Replicas that should run; 0 for a stopped or completed app.", apps, wantedReplicas),
+		byApp("muster_app_replicas", "Replicas that should run; 0 if stopped or completed.", apps, wantedReplicas),
 		byApp("muster_app_replicas_ready", "Replicas that are healthy and get requests.",
 			apps, func(s stats) int { return s.App.ReadyReplicas }),
 		byApp("muster_app_replicas_waiting", "Replicas that no node can take.",

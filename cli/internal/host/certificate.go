@@ -32,7 +32,9 @@ func CertCommand(cli *kit.CLI) *cobra.Command {
 			Use:   "list",
 			Short: "List the certificates of hosts",
 			Args:  kit.ExactArgs(0, "no arguments"),
-			RunE:  printQuery(cli, listCertificates, printCertificates),
+			RunE: func(c *cobra.Command, args []string) error {
+				return printQuery(cli, listCertificates, printCertificates)(c, args)
+			},
 		},
 		addCommand(cli),
 		verbCommand(cli, "renew", "Order a certificate now, with a new key", "is being ordered; see muster cert list",
@@ -40,12 +42,15 @@ func CertCommand(cli *kit.CLI) *cobra.Command {
 		verbCommand(cli, "remove", "Delete a certificate; hosts that used it get another one", "was removed",
 			(*client.Client).RemoveHostCertificate),
 		&cobra.Command{
-			Use:     "root",
-			Short:   "Print the root certificate for .localhost and .internal names",
-			Long:    rootLong,
-			Example: "  muster cert root > muster.crt",
-			Args:    kit.ExactArgs(0, "no arguments"),
-			RunE:    printQuery(cli, readRoot, printRoot),
+			Use:         "root",
+			Annotations: kit.Ignores("no-color"),
+			Short:       "Print the root certificate for .localhost and .internal names",
+			Long:        rootLong,
+			Example:     "  muster cert root > muster.crt",
+			Args:        kit.ExactArgs(0, "no arguments"),
+			RunE: func(c *cobra.Command, args []string) error {
+				return printQuery(cli, readRoot, printRoot)(c, args)
+			},
 		})
 }
 
@@ -137,9 +142,10 @@ type certificateCall func(api *client.Client, ctx context.Context, name string) 
 
 func verbCommand(cli *kit.CLI, verb, short, outcome string, call certificateCall) *cobra.Command {
 	return &cobra.Command{
-		Use:   verb + " NAME",
-		Short: short,
-		Args:  kit.ExactArgs(1, "the first name of a certificate"),
+		Use:         verb + " NAME",
+		Annotations: kit.Ignores("no-color"),
+		Short:       short,
+		Args:        kit.ExactArgs(1, "the first name of a certificate"),
 		RunE: func(c *cobra.Command, args []string) error {
 			named := func(api *client.Client, ctx context.Context) (*model.HostCertificate, error) {
 				return call(api, ctx, args[0])

@@ -30,14 +30,18 @@ func Command(cli *kit.CLI) *cobra.Command {
 			Use:   "list",
 			Short: "List the hosts of all apps",
 			Args:  kit.ExactArgs(0, "no arguments"),
-			RunE:  printQuery(cli, (*client.Client).Hosts, PrintHosts),
+			RunE: func(c *cobra.Command, args []string) error {
+				return printQuery(cli, (*client.Client).Hosts, PrintHosts)(c, args)
+			},
 		},
 		&cobra.Command{
 			Use:   "nodes",
 			Short: "List the nodes that answer for hosts",
 			Long:  nodesLong,
 			Args:  kit.ExactArgs(0, "no arguments"),
-			RunE:  printQuery(cli, (*client.Client).Ingress, printNodes),
+			RunE: func(c *cobra.Command, args []string) error {
+				return printQuery(cli, (*client.Client).Ingress, printNodes)(c, args)
+			},
 		},
 		consoleCommand(cli))
 }

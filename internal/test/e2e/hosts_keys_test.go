@@ -152,7 +152,7 @@ func (h *hosts) keyRevoked(t *testing.T) {
 	}
 	until(t, "its stream has ended", func() bool {
 		_, now := h.scrape(1, reader)
-		return now["muster_transport_streams"] == before["muster_transport_streams"]-2 // requests and directory
+		return now["muster_transport_streams"] == before["muster_transport_streams"]-4 // requests, directory, routes, paths
 	})
 	if took := time.Since(revoked); took > timeLimit(time.Second) {
 		t.Errorf("its stream ended after %s", took)

@@ -43,15 +43,9 @@ func TestProject_OneShots(t *testing.T) {
 	apply("2", "3", model.ProjectFailed)
 	says(t, s.mustCLI("project", "show", "shop"), "release 2 of migrate has failed")
 	says(t, s.mustCLI("why", "shop"), "its dependency migrate has failed")
-	for _, c := range []string{"project show shop", "why shop", "why shop/web", "project list", "project rollback shop --plan"} {
-		t.Log(s.cli(strings.Fields(c)...))
-	} // DEBUG
 	says(t, s.mustCLI("project", "rollback", "shop", "--wait"), "shop returns to version 1, as version 3")
 	says(t, s.mustCLI("project", "history", "shop"), "rollback to version 1")
 	says(t, s.mustCLI("exec", "shop/web", "--", "/bin/sh", "-c", "echo runs: $(cat /data/runs)."), "runs: run-1 run-2.")
-	for _, c := range []string{"project history shop", "why shop", "why", "health", "ps", "app restart shop/migrate --wait", "app show shop/migrate", "run shop/migrate -- cat /data/runs"} {
-		t.Log(s.cli(strings.Fields(c)...))
-	} // DEBUG
 
 	_, err := s.api.RemoveProject(t.Context(), model.RemoveProjectInput{Name: "shop", Volumes: true})
 	check(t, err)

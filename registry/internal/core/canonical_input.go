@@ -18,6 +18,7 @@ func inputDefaults() []any {
 		model.PortMapping{Count: 1, Protocol: model.TCP},
 		model.Check{Interval: model.DefaultCheckInterval, Tries: 1, FailAfter: 1, PassAfter: 1},
 		model.RestartPolicy{}.WithDefaults(),
+		model.Dependency{Condition: model.DependencyStarted},
 		model.RegistrationSpec{Priority: new(model.DefaultPriority)},
 	}
 }

@@ -12,9 +12,6 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/projects"
 )
 
-// warnHostDropped is the code of the warning that a host of muster up --host is no longer served.
-const warnHostDropped = "HOST_DROPPED"
-
 // rememberedApp has the settings of a removed app that its file may lack.
 type rememberedApp struct {
 	Hosts  []model.HostInput    `json:"hosts,omitempty"` // the pinned ones
@@ -61,7 +58,7 @@ func (all rememberedApps) forgetApps(t *target) (warnings []model.Warning) {
 		for _, h := range all[name].Hosts {
 			if !t.namesHost(h.Host) || len(h.Logins)+len(h.AllowFrom) > 0 {
 				warnings = append(warnings, model.Warning{
-					Code:        warnHostDropped,
+					Code:        model.WarnHostDropped,
 					Message:     "the host " + h.Host + " of " + name + " is forgotten, with its logins and settings",
 					Avoid:       "give them again with muster up --host SERVICE=" + h.Host,
 					Acknowledge: "do nothing",

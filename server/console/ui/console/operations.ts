@@ -772,7 +772,8 @@ export type ConditionName =
   | 'VOLUME_BACKUP_SLOW'
   | 'FILES_DAMAGED'
   | 'CERTIFICATE_FAILING'
-  | 'NO_INGRESS';
+  | 'NO_INGRESS'
+  | 'AUTHORITY_EXPIRING';
 
 export type ConditionStatus = 'HOLDS' | 'CLEAR';
 
@@ -1113,6 +1114,14 @@ export type FillFileInput = {
 
 export type CreateVolumeInput = {
   name: Scalars['String']['input'];
+};
+
+export type PathKind = 'DIRECT' | 'WIREGUARD' | 'RELAY' | 'OPERATOR' | 'NONE' | 'UNKNOWN';
+
+export type ReportPathsInput = {
+  uid: Scalars['ID']['input'];
+  incarnation: Scalars['Int64']['input'];
+  data: Scalars['Bytes']['input'];
 };
 
 export type EntryFragment = {

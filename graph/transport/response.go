@@ -40,7 +40,7 @@ func encodeJSON(v any) []byte {
 func mayBeLarge(operation *graphql.OperationContext) bool {
 	large := []string{
 		"registerNode", "reportInstances", "answerAgentRequest", "reportIngress", "reportPaths",
-		"launchInstance", "deployService", "deployApp", "planApp",
+		"launchInstance", "deployService", "deployApp", "planApp", "applyProject", "planProject", "fillConflicts",
 	}
 	for _, selection := range operation.Operation.SelectionSet {
 		field, ok := selection.(*ast.Field)

@@ -60,6 +60,14 @@ func TestUp_FromPlanToDown(t *testing.T) {
 	c.muster(0, "ps -a", "other", "not shop")
 }
 
+func TestUp_SendsMoreThanAnOrdinaryRequest(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", shop+"secrets: {key: {file: key}}\n")
+	c.write("key", strings.Repeat("k", 200_000))
+	c.write("compose.override.yaml", "services: {db: {secrets: [key]}}")
+	c.muster(0, "up", "2 to create")
+}
+
 func TestUp_NeedsConsent(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", shop)

@@ -65,3 +65,19 @@ func TestHosts_StatusNamesTheWaitForRequests(t *testing.T) {
 		}
 	})
 }
+
+func TestHosts_PagesContinueAfterPathsAndWildcards(t *testing.T) {
+	withIngress(t, func(t *testing.T, f *ingressFarm) {
+		for _, host := range []string{"*.a.internal", "a.internal/api", "b.internal"} {
+			f.giveHost("web", host)
+		}
+		page := model.PageInput{First: new(1)}
+		for k := range 3 {
+			got, err := f.Hosts().List(ctx, page)
+			if err != nil || len(got.Edges) != 1 || got.PageInfo.HasNextPage != (k < 2) {
+				t.Fatalf("page %d: %+v, %v", k, got, err)
+			}
+			page.After = &got.Edges[0].Cursor
+		}
+	})
+}

@@ -35,7 +35,7 @@ func takePage[T any](
 	if err != nil {
 		return nil, nil, err
 	}
-	after, err := core.ParseNamedCursor(page.After, kind.ID(""), func(string) bool { return false })
+	after, err := core.ParseLongCursor(page.After, kind.ID(""))
 	if err != nil {
 		return nil, nil, err
 	}

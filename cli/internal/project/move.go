@@ -27,8 +27,8 @@ The server carries the move out; the same command shows its progress again. If i
 is cancelled before the copy is complete, the apps run where they were.`
 
 type moveFlags struct {
-	to, from             string
-	plan, cancel, detach bool
+	to, from                   string
+	plan, cancel, detach, wait bool
 }
 
 func moveCommand(cli *kit.CLI) *cobra.Command {
@@ -48,6 +48,8 @@ func moveCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().BoolVar(&f.plan, "plan", false, "print what would move, and change nothing")
 	c.Flags().BoolVar(&f.cancel, "cancel", false, "cancel the move in progress")
 	c.Flags().BoolVar(&f.detach, "detach", false, "do not wait")
+	c.Flags().BoolVar(&f.wait, "wait", true, "accepted, because other commands need it")
+	c.Flags().Lookup("wait").Hidden = true
 	return c
 }
 
@@ -77,7 +79,7 @@ func moveProject(ctx context.Context, cli *kit.CLI, name string, f moveFlags) er
 	if !f.cancel {
 		volume.PrintWarnings(cli, m.Warnings)
 	}
-	if !f.plan && !f.detach {
+	if !f.plan && !f.detach && f.wait {
 		if m, err = awaitMove(ctx, cli, api, m); err != nil {
 			return err
 		}

@@ -150,6 +150,13 @@ func (w answer) nodeConditions(n *model.Node, objects ...string) {
 			w.adviseOnMissingVolume(n, c)
 			continue
 		}
+		if c.Code == model.PathMissing { // its message has the remedy
+			w.advise(model.Remedy{
+				Title: "See the paths", Text: "repair the path as said above, and check it: %s",
+				Command: "muster node show " + string(n.ID),
+			})
+			continue
+		}
 		onHost := model.Remedy{
 			Title: "Repair it", Text: "run on " + n.Hostname + ", as root: %s", Command: c.Fix, Host: n.Hostname,
 		}

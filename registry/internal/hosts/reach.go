@@ -86,7 +86,8 @@ func (t *trace) servingNodes() string {
 
 func (t *trace) examineDNS(ctx context.Context) bool {
 	site := t.hosts[0].Name
-	advice := "let the A and AAAA records of " + t.name + " lead to ports 80 and 443 of " + t.servingNodes()
+	advice := "let the A and AAAA records of " + t.name + " lead to ports 80 and 443 of " + t.servingNodes() +
+		"; leave out nodes that visitors cannot reach"
 	c := t.stock.best(site)
 	valid := c.validAt(t.stock.now)
 	switch {

@@ -108,7 +108,7 @@ func (t *trace) probeReplica(
 	for _, from := range t.serving {
 		if slices.Contains(t.feed.reportOf(from.UID).Unreachable, target) {
 			return model.LinkBroken, fmt.Sprintf("%s cannot connect to %s at %s", from.ID, s.Name, target),
-				fmt.Sprintf("see muster why %s, and run muster doctor on %s", n.ID, from.ID)
+				connectionAdvice(from, n)
 		}
 	}
 	if !answered {
@@ -126,4 +126,14 @@ func (t *trace) askAgent(ctx context.Context, i *model.Instance, kind model.Link
 		return "", false
 	}
 	return answer.Message, true
+}
+
+// connectionAdvice says what to do if the ingress of a node cannot reach the instances of another.
+func connectionAdvice(from, to *model.Node) string {
+	for _, c := range to.Conditions {
+		if c.Code == model.PathMissing && from.UID != to.UID {
+			return fmt.Sprintf("see muster why %s: %s", to.ID, c.Message)
+		}
+	}
+	return fmt.Sprintf("see muster why %s, and run muster doctor on %s", to.ID, from.ID)
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// callerLister is a Driver that knows who is connected to the listeners of a machine.
+// callerLister is a Driver that lists the clients connected to a machine's ports.
 type callerLister interface {
 	Callers(ctx context.Context, machine string) ([]netip.Addr, error)
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/muster-cloud/muster/internal/compose"
 )
 
-// BuildService builds and imports the image of a Compose service. builder may be empty. dir is that of the project.
+// BuildService builds and imports the image of a Compose service. builder may be empty.
+// dir is the project's directory.
 func BuildService(ctx context.Context, cli *kit.CLI, from compose.Build, builder, dir string) error {
 	b := imageBuild{
 		name:    from.Name,

@@ -75,7 +75,7 @@ func (n *Node) requestPass() {
 	}
 }
 
-// SetPeers sets the other nodes. list is what they were derived from; see StoredPeers.
+// SetPeers sets the other nodes. They are derived from list, the server's answer; see StoredPeers.
 func (n *Node) SetPeers(list *model.Peers, own netip.Prefix, peers map[model.NodeID]Peer) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -148,6 +148,82 @@ func (v *AccessKeyEdge) GetCursor() string { return v.Cursor }
 // GetNode returns AccessKeyEdge.Node, and is useful for accessing the field via an interface.
 func (v *AccessKeyEdge) GetNode() *AccessKey { return v.Node }
 
+// AddAlertTargetResponse is returned by AddAlertTarget on success.
+type AddAlertTargetResponse struct {
+	// Adds a receiver of alerts or heartbeats, at most 16. CONFLICT: the name is taken, and `replace` is not set.
+	AddAlertTarget *model.AddAlertTargetPayload `json:"-"`
+}
+
+// GetAddAlertTarget returns AddAlertTargetResponse.AddAlertTarget, and is useful for accessing the field via an interface.
+func (v *AddAlertTargetResponse) GetAddAlertTarget() *model.AddAlertTargetPayload {
+	return v.AddAlertTarget
+}
+
+func (v *AddAlertTargetResponse) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*AddAlertTargetResponse
+		AddAlertTarget json.RawMessage `json:"addAlertTarget"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.AddAlertTargetResponse = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.AddAlertTarget
+		src := firstPass.AddAlertTarget
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.AddAlertTargetPayload)
+			err = UnmarshalAddAlertTargetPayload(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal AddAlertTargetResponse.AddAlertTarget: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalAddAlertTargetResponse struct {
+	AddAlertTarget json.RawMessage `json:"addAlertTarget"`
+}
+
+func (v *AddAlertTargetResponse) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *AddAlertTargetResponse) __premarshalJSON() (*__premarshalAddAlertTargetResponse, error) {
+	var retval __premarshalAddAlertTargetResponse
+
+	{
+
+		dst := &retval.AddAlertTarget
+		src := v.AddAlertTarget
+		if src != nil {
+			var err error
+			*dst, err = MarshalAddAlertTargetPayload(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal AddAlertTargetResponse.AddAlertTarget: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
 // AddHostCertificateAddHostCertificateAddHostCertificatePayload includes the requested fields of the GraphQL type AddHostCertificatePayload.
 // The GraphQL type's documentation follows.
 //
@@ -370,6 +446,97 @@ func (v *App) GetCreatedAt() time.Time { return v.CreatedAt }
 
 // GetRevision returns App.Revision, and is useful for accessing the field via an interface.
 func (v *App) GetRevision() int64 { return v.Revision }
+
+// AppAlertSettingsApp includes the requested fields of the GraphQL type App.
+// The GraphQL type's documentation follows.
+//
+// A number of equal replicas. Each is a service in an instance of its own.
+type AppAlertSettingsApp struct {
+	// The id of the app, such as `app-1`; never reused.
+	Id string `json:"id"`
+	// Whether and when its problems are sent as alerts.
+	AlertSettings model.AlertSettings `json:"-"`
+}
+
+// GetId returns AppAlertSettingsApp.Id, and is useful for accessing the field via an interface.
+func (v *AppAlertSettingsApp) GetId() string { return v.Id }
+
+// GetAlertSettings returns AppAlertSettingsApp.AlertSettings, and is useful for accessing the field via an interface.
+func (v *AppAlertSettingsApp) GetAlertSettings() model.AlertSettings { return v.AlertSettings }
+
+func (v *AppAlertSettingsApp) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*AppAlertSettingsApp
+		AlertSettings json.RawMessage `json:"alertSettings"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.AppAlertSettingsApp = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.AlertSettings
+		src := firstPass.AlertSettings
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalAlertSettings(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal AppAlertSettingsApp.AlertSettings: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalAppAlertSettingsApp struct {
+	Id string `json:"id"`
+
+	AlertSettings json.RawMessage `json:"alertSettings"`
+}
+
+func (v *AppAlertSettingsApp) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *AppAlertSettingsApp) __premarshalJSON() (*__premarshalAppAlertSettingsApp, error) {
+	var retval __premarshalAppAlertSettingsApp
+
+	retval.Id = v.Id
+	{
+
+		dst := &retval.AlertSettings
+		src := v.AlertSettings
+		var err error
+		*dst, err = MarshalAlertSettings(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal AppAlertSettingsApp.AlertSettings: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
+// AppAlertSettingsResponse is returned by AppAlertSettings on success.
+type AppAlertSettingsResponse struct {
+	// Returns an app, or null. A key that is limited to some nodes sees no apps.
+	App *AppAlertSettingsApp `json:"app"`
+}
+
+// GetApp returns AppAlertSettingsResponse.App, and is useful for accessing the field via an interface.
+func (v *AppAlertSettingsResponse) GetApp() *AppAlertSettingsApp { return v.App }
 
 // AppBackups includes the requested fields of the GraphQL type App.
 // The GraphQL type's documentation follows.
@@ -818,6 +985,27 @@ func (v *Brake) GetSince() *time.Time { return v.Since }
 // GetReleasesAt returns Brake.ReleasesAt, and is useful for accessing the field via an interface.
 func (v *Brake) GetReleasesAt() *time.Time { return v.ReleasesAt }
 
+// CancelJobCancelJobCancelJobPayload includes the requested fields of the GraphQL type CancelJobPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `cancelJob`.
+type CancelJobCancelJobCancelJobPayload struct {
+	// The runs that were cancelled.
+	Runs []model.JobRun `json:"runs"`
+}
+
+// GetRuns returns CancelJobCancelJobCancelJobPayload.Runs, and is useful for accessing the field via an interface.
+func (v *CancelJobCancelJobCancelJobPayload) GetRuns() []model.JobRun { return v.Runs }
+
+// CancelJobResponse is returned by CancelJob on success.
+type CancelJobResponse struct {
+	// Cancels the runs of a job that have not ended. Its schedule continues.
+	CancelJob *CancelJobCancelJobCancelJobPayload `json:"cancelJob"`
+}
+
+// GetCancelJob returns CancelJobResponse.CancelJob, and is useful for accessing the field via an interface.
+func (v *CancelJobResponse) GetCancelJob() *CancelJobCancelJobCancelJobPayload { return v.CancelJob }
+
 // CancelProjectMoveCancelProjectMoveCancelProjectMovePayload includes the requested fields of the GraphQL type CancelProjectMovePayload.
 // The GraphQL type's documentation follows.
 //
@@ -1201,6 +1389,92 @@ type CreateAccessKeyResponse struct {
 // GetCreateAccessKey returns CreateAccessKeyResponse.CreateAccessKey, and is useful for accessing the field via an interface.
 func (v *CreateAccessKeyResponse) GetCreateAccessKey() *CreatedKey { return v.CreateAccessKey }
 
+// CreateJobCreateJobCreateJobPayload includes the requested fields of the GraphQL type CreateJobPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `createJob`.
+type CreateJobCreateJobCreateJobPayload struct {
+	// The job.
+	Job *model.Job `json:"-"`
+}
+
+// GetJob returns CreateJobCreateJobCreateJobPayload.Job, and is useful for accessing the field via an interface.
+func (v *CreateJobCreateJobCreateJobPayload) GetJob() *model.Job { return v.Job }
+
+func (v *CreateJobCreateJobCreateJobPayload) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*CreateJobCreateJobCreateJobPayload
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.CreateJobCreateJobCreateJobPayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.Job)
+			err = UnmarshalJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal CreateJobCreateJobCreateJobPayload.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalCreateJobCreateJobCreateJobPayload struct {
+	Job json.RawMessage `json:"job"`
+}
+
+func (v *CreateJobCreateJobCreateJobPayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *CreateJobCreateJobCreateJobPayload) __premarshalJSON() (*__premarshalCreateJobCreateJobCreateJobPayload, error) {
+	var retval __premarshalCreateJobCreateJobCreateJobPayload
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = json.Marshal(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal CreateJobCreateJobCreateJobPayload.Job: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// CreateJobResponse is returned by CreateJob on success.
+type CreateJobResponse struct {
+	// Creates a job. CONFLICT: it exists with other settings, and `replace` is not set.
+	CreateJob *CreateJobCreateJobCreateJobPayload `json:"createJob"`
+}
+
+// GetCreateJob returns CreateJobResponse.CreateJob, and is useful for accessing the field via an interface.
+func (v *CreateJobResponse) GetCreateJob() *CreateJobCreateJobCreateJobPayload { return v.CreateJob }
+
 // CreateJoinTokenResponse is returned by CreateJoinToken on success.
 type CreateJoinTokenResponse struct {
 	// Creates a token with which machines join the cluster as nodes, or as servers.
@@ -1414,6 +1688,18 @@ type DrainNodeResponse struct {
 
 // GetDrainNode returns DrainNodeResponse.DrainNode, and is useful for accessing the field via an interface.
 func (v *DrainNodeResponse) GetDrainNode() *DrainNodeDrainNodeDrainNodePayload { return v.DrainNode }
+
+// EnableEncryptionResponse is returned by EnableEncryption on success.
+type EnableEncryptionResponse struct {
+	// Encrypts variables, registry passwords and private keys from now on, and erases their plain form from the database and
+	// the replicated log of each server. It can be repeated, but not undone. CONFLICT: a server is away or too old.
+	EnableEncryption *model.EnableEncryptionPayload `json:"enableEncryption"`
+}
+
+// GetEnableEncryption returns EnableEncryptionResponse.EnableEncryption, and is useful for accessing the field via an interface.
+func (v *EnableEncryptionResponse) GetEnableEncryption() *model.EnableEncryptionPayload {
+	return v.EnableEncryption
+}
 
 // Entries includes the requested fields of the GraphQL type Registrations.
 // The GraphQL type's documentation follows.
@@ -1792,6 +2078,89 @@ func (v *ForgetNodeResponse) GetForgetNode() *ForgetNodeForgetNodeForgetNodePayl
 	return v.ForgetNode
 }
 
+// GetAlertingResponse is returned by GetAlerting on success.
+type GetAlertingResponse struct {
+	// Returns the targets of alerts, the open alerts and the silences. A key that is limited to some nodes sees none.
+	Alerting *model.Alerting `json:"-"`
+}
+
+// GetAlerting returns GetAlertingResponse.Alerting, and is useful for accessing the field via an interface.
+func (v *GetAlertingResponse) GetAlerting() *model.Alerting { return v.Alerting }
+
+func (v *GetAlertingResponse) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*GetAlertingResponse
+		Alerting json.RawMessage `json:"alerting"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.GetAlertingResponse = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Alerting
+		src := firstPass.Alerting
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.Alerting)
+			err = UnmarshalAlerting(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal GetAlertingResponse.Alerting: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalGetAlertingResponse struct {
+	Alerting json.RawMessage `json:"alerting"`
+}
+
+func (v *GetAlertingResponse) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *GetAlertingResponse) __premarshalJSON() (*__premarshalGetAlertingResponse, error) {
+	var retval __premarshalGetAlertingResponse
+
+	{
+
+		dst := &retval.Alerting
+		src := v.Alerting
+		if src != nil {
+			var err error
+			*dst, err = MarshalAlerting(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal GetAlertingResponse.Alerting: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// GetEncryptionResponse is returned by GetEncryption on success.
+type GetEncryptionResponse struct {
+	// Returns the state of encryption at rest.
+	Encryption *model.Encryption `json:"encryption"`
+}
+
+// GetEncryption returns GetEncryptionResponse.Encryption, and is useful for accessing the field via an interface.
+func (v *GetEncryptionResponse) GetEncryption() *model.Encryption { return v.Encryption }
+
 // GetIngressResponse is returned by GetIngress on success.
 type GetIngressResponse struct {
 	// Returns the nodes that answer for hosts, and where certificates come from.
@@ -1800,6 +2169,80 @@ type GetIngressResponse struct {
 
 // GetIngress returns GetIngressResponse.Ingress, and is useful for accessing the field via an interface.
 func (v *GetIngressResponse) GetIngress() *model.Ingress { return v.Ingress }
+
+// GetJobResponse is returned by GetJob on success.
+type GetJobResponse struct {
+	// Returns a job. Null if it does not exist.
+	Job *model.Job `json:"-"`
+}
+
+// GetJob returns GetJobResponse.Job, and is useful for accessing the field via an interface.
+func (v *GetJobResponse) GetJob() *model.Job { return v.Job }
+
+func (v *GetJobResponse) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*GetJobResponse
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.GetJobResponse = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.Job)
+			err = UnmarshalJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal GetJobResponse.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalGetJobResponse struct {
+	Job json.RawMessage `json:"job"`
+}
+
+func (v *GetJobResponse) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *GetJobResponse) __premarshalJSON() (*__premarshalGetJobResponse, error) {
+	var retval __premarshalGetJobResponse
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = json.Marshal(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal GetJobResponse.Job: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
 
 // GetProjectResponse is returned by GetProject on success.
 type GetProjectResponse struct {
@@ -2580,6 +3023,36 @@ type InstanceWarningsResponse struct {
 // GetInstance returns InstanceWarningsResponse.Instance, and is useful for accessing the field via an interface.
 func (v *InstanceWarningsResponse) GetInstance() *InstanceWarningsInstance { return v.Instance }
 
+// JobLogsResponse is returned by JobLogs on success.
+type JobLogsResponse struct {
+	// Streams the output of all attempts of a run, also after its end. `release` of a line is the number of the run.
+	JobLogs *model.AppLogPiece `json:"jobLogs"`
+}
+
+// GetJobLogs returns JobLogsResponse.JobLogs, and is useful for accessing the field via an interface.
+func (v *JobLogsResponse) GetJobLogs() *model.AppLogPiece { return v.JobLogs }
+
+// JobRunsJob includes the requested fields of the GraphQL type Job.
+// The GraphQL type's documentation follows.
+//
+// A command that runs on a schedule or on request, each time in a new instance.
+type JobRunsJob struct {
+	// Its last 50 runs at present and older ones that still matter, newest first.
+	Runs []model.JobRun `json:"runs"`
+}
+
+// GetRuns returns JobRunsJob.Runs, and is useful for accessing the field via an interface.
+func (v *JobRunsJob) GetRuns() []model.JobRun { return v.Runs }
+
+// JobRunsResponse is returned by JobRuns on success.
+type JobRunsResponse struct {
+	// Returns a job. Null if it does not exist.
+	Job *JobRunsJob `json:"job"`
+}
+
+// GetJob returns JobRunsResponse.Job, and is useful for accessing the field via an interface.
+func (v *JobRunsResponse) GetJob() *JobRunsJob { return v.Job }
+
 // JoinNodeJoinNodeJoinNodePayload includes the requested fields of the GraphQL type JoinNodePayload.
 // The GraphQL type's documentation follows.
 //
@@ -2906,6 +3379,127 @@ type ListInstancesResponse struct {
 // GetInstances returns ListInstancesResponse.Instances, and is useful for accessing the field via an interface.
 func (v *ListInstancesResponse) GetInstances() *InstanceConnection { return v.Instances }
 
+// ListJobsJobsJobConnection includes the requested fields of the GraphQL type JobConnection.
+// The GraphQL type's documentation follows.
+//
+// A page of jobs.
+type ListJobsJobsJobConnection struct {
+	// The jobs of this page.
+	Edges []ListJobsJobsJobConnectionEdgesJobEdge `json:"edges"`
+	// How to continue.
+	PageInfo ListJobsJobsJobConnectionPageInfo `json:"pageInfo"`
+}
+
+// GetEdges returns ListJobsJobsJobConnection.Edges, and is useful for accessing the field via an interface.
+func (v *ListJobsJobsJobConnection) GetEdges() []ListJobsJobsJobConnectionEdgesJobEdge {
+	return v.Edges
+}
+
+// GetPageInfo returns ListJobsJobsJobConnection.PageInfo, and is useful for accessing the field via an interface.
+func (v *ListJobsJobsJobConnection) GetPageInfo() ListJobsJobsJobConnectionPageInfo {
+	return v.PageInfo
+}
+
+// ListJobsJobsJobConnectionEdgesJobEdge includes the requested fields of the GraphQL type JobEdge.
+// The GraphQL type's documentation follows.
+//
+// A job with its cursor.
+type ListJobsJobsJobConnectionEdgesJobEdge struct {
+	// The job.
+	Node model.Job `json:"-"`
+}
+
+// GetNode returns ListJobsJobsJobConnectionEdgesJobEdge.Node, and is useful for accessing the field via an interface.
+func (v *ListJobsJobsJobConnectionEdgesJobEdge) GetNode() model.Job { return v.Node }
+
+func (v *ListJobsJobsJobConnectionEdgesJobEdge) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ListJobsJobsJobConnectionEdgesJobEdge
+		Node json.RawMessage `json:"node"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ListJobsJobsJobConnectionEdgesJobEdge = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Node
+		src := firstPass.Node
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalJob(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ListJobsJobsJobConnectionEdgesJobEdge.Node: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalListJobsJobsJobConnectionEdgesJobEdge struct {
+	Node json.RawMessage `json:"node"`
+}
+
+func (v *ListJobsJobsJobConnectionEdgesJobEdge) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ListJobsJobsJobConnectionEdgesJobEdge) __premarshalJSON() (*__premarshalListJobsJobsJobConnectionEdgesJobEdge, error) {
+	var retval __premarshalListJobsJobsJobConnectionEdgesJobEdge
+
+	{
+
+		dst := &retval.Node
+		src := v.Node
+		var err error
+		*dst, err = json.Marshal(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal ListJobsJobsJobConnectionEdgesJobEdge.Node: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
+// ListJobsJobsJobConnectionPageInfo includes the requested fields of the GraphQL type PageInfo.
+// The GraphQL type's documentation follows.
+//
+// The position of a page in a list.
+type ListJobsJobsJobConnectionPageInfo struct {
+	// Whether results follow after this page.
+	HasNextPage bool `json:"hasNextPage"`
+	// The cursor of the last result, to request the next page with; null on an empty page.
+	EndCursor *string `json:"endCursor"`
+}
+
+// GetHasNextPage returns ListJobsJobsJobConnectionPageInfo.HasNextPage, and is useful for accessing the field via an interface.
+func (v *ListJobsJobsJobConnectionPageInfo) GetHasNextPage() bool { return v.HasNextPage }
+
+// GetEndCursor returns ListJobsJobsJobConnectionPageInfo.EndCursor, and is useful for accessing the field via an interface.
+func (v *ListJobsJobsJobConnectionPageInfo) GetEndCursor() *string { return v.EndCursor }
+
+// ListJobsResponse is returned by ListJobs on success.
+type ListJobsResponse struct {
+	// Lists the jobs, sorted by project and name.
+	Jobs *ListJobsJobsJobConnection `json:"jobs"`
+}
+
+// GetJobs returns ListJobsResponse.Jobs, and is useful for accessing the field via an interface.
+func (v *ListJobsResponse) GetJobs() *ListJobsJobsJobConnection { return v.Jobs }
+
 // ListJoinTokensResponse is returned by ListJoinTokens on success.
 type ListJoinTokensResponse struct {
 	// Lists the join tokens that have not expired.
@@ -3078,6 +3672,15 @@ type ListRegistryLoginsResponse struct {
 
 // GetRegistryLogins returns ListRegistryLoginsResponse.RegistryLogins, and is useful for accessing the field via an interface.
 func (v *ListRegistryLoginsResponse) GetRegistryLogins() []RegistryLogin { return v.RegistryLogins }
+
+// ListSecretsResponse is returned by ListSecrets on success.
+type ListSecretsResponse struct {
+	// Lists the secrets without their values, sorted by project and name.
+	Secrets *model.SecretConnection `json:"secrets"`
+}
+
+// GetSecrets returns ListSecretsResponse.Secrets, and is useful for accessing the field via an interface.
+func (v *ListSecretsResponse) GetSecrets() *model.SecretConnection { return v.Secrets }
 
 // ListServersResponse is returned by ListServers on success.
 type ListServersResponse struct {
@@ -4325,7 +4928,7 @@ func (v *ReadAppBackupsResponse) GetApp() *AppBackups { return v.App }
 
 // ReadAssignedSecretResponse is returned by ReadAssignedSecret on success.
 type ReadAssignedSecretResponse struct {
-	// For agents: returns the value of a secret that an instance on the node mounts.
+	// For agents: returns the value of a secret that an instance on the node uses. FORBIDDEN for an ADMIN key too.
 	AssignedSecret *[]byte `json:"assignedSecret"`
 }
 
@@ -5262,6 +5865,31 @@ func (v *ReleaseSpec) __premarshalJSON() (*__premarshalReleaseSpec, error) {
 	return &retval, nil
 }
 
+// RemoveAlertTargetRemoveAlertTargetRemoveAlertTargetPayload includes the requested fields of the GraphQL type RemoveAlertTargetPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `removeAlertTarget`.
+type RemoveAlertTargetRemoveAlertTargetRemoveAlertTargetPayload struct {
+	// The number of waiting messages that were deleted.
+	Discarded int `json:"discarded"`
+}
+
+// GetDiscarded returns RemoveAlertTargetRemoveAlertTargetRemoveAlertTargetPayload.Discarded, and is useful for accessing the field via an interface.
+func (v *RemoveAlertTargetRemoveAlertTargetRemoveAlertTargetPayload) GetDiscarded() int {
+	return v.Discarded
+}
+
+// RemoveAlertTargetResponse is returned by RemoveAlertTarget on success.
+type RemoveAlertTargetResponse struct {
+	// Removes a target and the messages that wait for it.
+	RemoveAlertTarget *RemoveAlertTargetRemoveAlertTargetRemoveAlertTargetPayload `json:"removeAlertTarget"`
+}
+
+// GetRemoveAlertTarget returns RemoveAlertTargetResponse.RemoveAlertTarget, and is useful for accessing the field via an interface.
+func (v *RemoveAlertTargetResponse) GetRemoveAlertTarget() *RemoveAlertTargetRemoveAlertTargetRemoveAlertTargetPayload {
+	return v.RemoveAlertTarget
+}
+
 // RemoveAppRemoveAppRemoveAppPayload includes the requested fields of the GraphQL type RemoveAppPayload.
 // The GraphQL type's documentation follows.
 //
@@ -5318,6 +5946,92 @@ type RemoveImageResponse struct {
 // GetRemoveImage returns RemoveImageResponse.RemoveImage, and is useful for accessing the field via an interface.
 func (v *RemoveImageResponse) GetRemoveImage() *RemovedImage { return v.RemoveImage }
 
+// RemoveJobRemoveJobRemoveJobPayload includes the requested fields of the GraphQL type RemoveJobPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `removeJob`.
+type RemoveJobRemoveJobRemoveJobPayload struct {
+	// The job.
+	Job *model.Job `json:"-"`
+}
+
+// GetJob returns RemoveJobRemoveJobRemoveJobPayload.Job, and is useful for accessing the field via an interface.
+func (v *RemoveJobRemoveJobRemoveJobPayload) GetJob() *model.Job { return v.Job }
+
+func (v *RemoveJobRemoveJobRemoveJobPayload) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*RemoveJobRemoveJobRemoveJobPayload
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.RemoveJobRemoveJobRemoveJobPayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.Job)
+			err = UnmarshalJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal RemoveJobRemoveJobRemoveJobPayload.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalRemoveJobRemoveJobRemoveJobPayload struct {
+	Job json.RawMessage `json:"job"`
+}
+
+func (v *RemoveJobRemoveJobRemoveJobPayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *RemoveJobRemoveJobRemoveJobPayload) __premarshalJSON() (*__premarshalRemoveJobRemoveJobRemoveJobPayload, error) {
+	var retval __premarshalRemoveJobRemoveJobRemoveJobPayload
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = json.Marshal(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal RemoveJobRemoveJobRemoveJobPayload.Job: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// RemoveJobResponse is returned by RemoveJob on success.
+type RemoveJobResponse struct {
+	// Deletes a job with its history, and stops its runs.
+	RemoveJob *RemoveJobRemoveJobRemoveJobPayload `json:"removeJob"`
+}
+
+// GetRemoveJob returns RemoveJobResponse.RemoveJob, and is useful for accessing the field via an interface.
+func (v *RemoveJobResponse) GetRemoveJob() *RemoveJobRemoveJobRemoveJobPayload { return v.RemoveJob }
+
 // RemoveNodeRemoveNodeRemoveNodePayload includes the requested fields of the GraphQL type RemoveNodePayload.
 // The GraphQL type's documentation follows.
 //
@@ -5362,6 +6076,29 @@ type RemoveProjectResponse struct {
 // GetRemoveProject returns RemoveProjectResponse.RemoveProject, and is useful for accessing the field via an interface.
 func (v *RemoveProjectResponse) GetRemoveProject() *RemoveProjectRemoveProjectRemoveProjectPayload {
 	return v.RemoveProject
+}
+
+// RemoveSecretRemoveSecretRemoveSecretPayload includes the requested fields of the GraphQL type RemoveSecretPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `removeSecret`.
+type RemoveSecretRemoveSecretRemoveSecretPayload struct {
+	// The secret.
+	Secret *model.Secret `json:"secret"`
+}
+
+// GetSecret returns RemoveSecretRemoveSecretRemoveSecretPayload.Secret, and is useful for accessing the field via an interface.
+func (v *RemoveSecretRemoveSecretRemoveSecretPayload) GetSecret() *model.Secret { return v.Secret }
+
+// RemoveSecretResponse is returned by RemoveSecret on success.
+type RemoveSecretResponse struct {
+	// Deletes a secret with all its values. CONFLICT: it is in use.
+	RemoveSecret *RemoveSecretRemoveSecretRemoveSecretPayload `json:"removeSecret"`
+}
+
+// GetRemoveSecret returns RemoveSecretResponse.RemoveSecret, and is useful for accessing the field via an interface.
+func (v *RemoveSecretResponse) GetRemoveSecret() *RemoveSecretRemoveSecretRemoveSecretPayload {
+	return v.RemoveSecret
 }
 
 // RemoveServerRemoveServerRemoveServerPayload includes the requested fields of the GraphQL type RemoveServerPayload.
@@ -6123,6 +6860,27 @@ type RoutesResponse struct {
 
 // GetRoutes returns RoutesResponse.Routes, and is useful for accessing the field via an interface.
 func (v *RoutesResponse) GetRoutes() *model.DirectoryPart { return v.Routes }
+
+// RunJobResponse is returned by RunJob on success.
+type RunJobResponse struct {
+	// Runs a job now, and returns at once. CONFLICT: it runs already, and allows no overlap.
+	RunJob *RunJobRunJobRunJobPayload `json:"runJob"`
+}
+
+// GetRunJob returns RunJobResponse.RunJob, and is useful for accessing the field via an interface.
+func (v *RunJobResponse) GetRunJob() *RunJobRunJobRunJobPayload { return v.RunJob }
+
+// RunJobRunJobRunJobPayload includes the requested fields of the GraphQL type RunJobPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `runJob`.
+type RunJobRunJobRunJobPayload struct {
+	// The run.
+	Run *model.JobRun `json:"run"`
+}
+
+// GetRun returns RunJobRunJobRunJobPayload.Run, and is useful for accessing the field via an interface.
+func (v *RunJobRunJobRunJobPayload) GetRun() *model.JobRun { return v.Run }
 
 // ScaleAppResponse is returned by ScaleApp on success.
 type ScaleAppResponse struct {
@@ -7231,6 +7989,15 @@ type SetConsoleHostSetConsoleHostSetConsoleHostPayload struct {
 // GetHost returns SetConsoleHostSetConsoleHostSetConsoleHostPayload.Host, and is useful for accessing the field via an interface.
 func (v *SetConsoleHostSetConsoleHostSetConsoleHostPayload) GetHost() *model.Host { return v.Host }
 
+// SetSecretResponse is returned by SetSecret on success.
+type SetSecretResponse struct {
+	// Creates a secret or replaces its value, and rolls the value out to the apps that have another.
+	SetSecret *model.SetSecretPayload `json:"setSecret"`
+}
+
+// GetSetSecret returns SetSecretResponse.SetSecret, and is useful for accessing the field via an interface.
+func (v *SetSecretResponse) GetSetSecret() *model.SetSecretPayload { return v.SetSecret }
+
 // SetVolumeBackupKeyResponse is returned by SetVolumeBackupKey on success.
 type SetVolumeBackupKeyResponse struct {
 	// Creates or stores the key that encrypts the backups of volumes.
@@ -7277,6 +8044,31 @@ func (v *SignIn) GetConsolePath() string { return v.ConsolePath }
 
 // GetExpiresAt returns SignIn.ExpiresAt, and is useful for accessing the field via an interface.
 func (v *SignIn) GetExpiresAt() time.Time { return v.ExpiresAt }
+
+// SilenceAlertsResponse is returned by SilenceAlerts on success.
+type SilenceAlertsResponse struct {
+	// Holds back messages about new problems for some time. A problem that outlasts the silence is sent then.
+	SilenceAlerts *SilenceAlertsSilenceAlertsSilenceAlertsPayload `json:"silenceAlerts"`
+}
+
+// GetSilenceAlerts returns SilenceAlertsResponse.SilenceAlerts, and is useful for accessing the field via an interface.
+func (v *SilenceAlertsResponse) GetSilenceAlerts() *SilenceAlertsSilenceAlertsSilenceAlertsPayload {
+	return v.SilenceAlerts
+}
+
+// SilenceAlertsSilenceAlertsSilenceAlertsPayload includes the requested fields of the GraphQL type SilenceAlertsPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `silenceAlerts`.
+type SilenceAlertsSilenceAlertsSilenceAlertsPayload struct {
+	// The silence.
+	Silence *model.AlertSilence `json:"silence"`
+}
+
+// GetSilence returns SilenceAlertsSilenceAlertsSilenceAlertsPayload.Silence, and is useful for accessing the field via an interface.
+func (v *SilenceAlertsSilenceAlertsSilenceAlertsPayload) GetSilence() *model.AlertSilence {
+	return v.Silence
+}
 
 // StartAppResponse is returned by StartApp on success.
 type StartAppResponse struct {
@@ -7474,6 +8266,29 @@ type TerminateInstanceTerminateInstanceTerminateInstancePayload struct {
 func (v *TerminateInstanceTerminateInstanceTerminateInstancePayload) GetInstance() *Instance {
 	return v.Instance
 }
+
+// TestAlertTargetResponse is returned by TestAlertTarget on success.
+type TestAlertTargetResponse struct {
+	// Sends one test message to a target, and waits up to 8 seconds for its answer.
+	TestAlertTarget *TestAlertTargetTestAlertTargetTestAlertTargetPayload `json:"testAlertTarget"`
+}
+
+// GetTestAlertTarget returns TestAlertTargetResponse.TestAlertTarget, and is useful for accessing the field via an interface.
+func (v *TestAlertTargetResponse) GetTestAlertTarget() *TestAlertTargetTestAlertTargetTestAlertTargetPayload {
+	return v.TestAlertTarget
+}
+
+// TestAlertTargetTestAlertTargetTestAlertTargetPayload includes the requested fields of the GraphQL type TestAlertTargetPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `testAlertTarget`.
+type TestAlertTargetTestAlertTargetTestAlertTargetPayload struct {
+	// Why the target has not accepted the message; empty if it has.
+	Problem string `json:"problem"`
+}
+
+// GetProblem returns TestAlertTargetTestAlertTargetTestAlertTargetPayload.Problem, and is useful for accessing the field via an interface.
+func (v *TestAlertTargetTestAlertTargetTestAlertTargetPayload) GetProblem() string { return v.Problem }
 
 // TokenUse includes the requested fields of the GraphQL type TokenUse.
 // The GraphQL type's documentation follows.
@@ -8632,6 +9447,76 @@ type __AcceptVolumeInput struct {
 // GetInput returns __AcceptVolumeInput.Input, and is useful for accessing the field via an interface.
 func (v *__AcceptVolumeInput) GetInput() model.AcceptVolumeInput { return v.Input }
 
+// __AddAlertTargetInput is used internally by genqlient
+type __AddAlertTargetInput struct {
+	Input model.AddAlertTargetInput `json:"-"`
+}
+
+// GetInput returns __AddAlertTargetInput.Input, and is useful for accessing the field via an interface.
+func (v *__AddAlertTargetInput) GetInput() model.AddAlertTargetInput { return v.Input }
+
+func (v *__AddAlertTargetInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__AddAlertTargetInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__AddAlertTargetInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __AddAlertTargetInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__AddAlertTargetInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__AddAlertTargetInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__AddAlertTargetInput) __premarshalJSON() (*__premarshal__AddAlertTargetInput, error) {
+	var retval __premarshal__AddAlertTargetInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalAddAlertTargetInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __AddAlertTargetInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
 // __AddHostCertificateInput is used internally by genqlient
 type __AddHostCertificateInput struct {
 	Chain string `json:"chain"`
@@ -8679,6 +9564,14 @@ type __AnswerAgentRequestInput struct {
 
 // GetInput returns __AnswerAgentRequestInput.Input, and is useful for accessing the field via an interface.
 func (v *__AnswerAgentRequestInput) GetInput() model.AgentAnswerInput { return v.Input }
+
+// __AppAlertSettingsInput is used internally by genqlient
+type __AppAlertSettingsInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __AppAlertSettingsInput.Id, and is useful for accessing the field via an interface.
+func (v *__AppAlertSettingsInput) GetId() string { return v.Id }
 
 // __AppByIDInput is used internally by genqlient
 type __AppByIDInput struct {
@@ -8822,6 +9715,14 @@ type __BackUpVolumeInput struct {
 // GetName returns __BackUpVolumeInput.Name, and is useful for accessing the field via an interface.
 func (v *__BackUpVolumeInput) GetName() string { return v.Name }
 
+// __CancelJobInput is used internally by genqlient
+type __CancelJobInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __CancelJobInput.Name, and is useful for accessing the field via an interface.
+func (v *__CancelJobInput) GetName() string { return v.Name }
+
 // __CancelProjectMoveInput is used internally by genqlient
 type __CancelProjectMoveInput struct {
 	Name string `json:"name"`
@@ -8865,6 +9766,83 @@ type __CreateAccessKeyInput struct {
 
 // GetInput returns __CreateAccessKeyInput.Input, and is useful for accessing the field via an interface.
 func (v *__CreateAccessKeyInput) GetInput() model.CreateAccessKeyInput { return v.Input }
+
+// __CreateJobInput is used internally by genqlient
+type __CreateJobInput struct {
+	Job     model.JobInput `json:"-"`
+	Replace bool           `json:"replace"`
+}
+
+// GetJob returns __CreateJobInput.Job, and is useful for accessing the field via an interface.
+func (v *__CreateJobInput) GetJob() model.JobInput { return v.Job }
+
+// GetReplace returns __CreateJobInput.Replace, and is useful for accessing the field via an interface.
+func (v *__CreateJobInput) GetReplace() bool { return v.Replace }
+
+func (v *__CreateJobInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__CreateJobInput
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__CreateJobInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __CreateJobInput.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__CreateJobInput struct {
+	Job json.RawMessage `json:"job"`
+
+	Replace bool `json:"replace"`
+}
+
+func (v *__CreateJobInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__CreateJobInput) __premarshalJSON() (*__premarshal__CreateJobInput, error) {
+	var retval __premarshal__CreateJobInput
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		var err error
+		*dst, err = MarshalJobInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __CreateJobInput.Job: %w", err)
+		}
+	}
+	retval.Replace = v.Replace
+	return &retval, nil
+}
 
 // __CreateJoinTokenInput is used internally by genqlient
 type __CreateJoinTokenInput struct {
@@ -9248,6 +10226,14 @@ func (v *__DrainNodeInput) __premarshalJSON() (*__premarshal__DrainNodeInput, er
 	return &retval, nil
 }
 
+// __EnableEncryptionInput is used internally by genqlient
+type __EnableEncryptionInput struct {
+	Plan bool `json:"plan"`
+}
+
+// GetPlan returns __EnableEncryptionInput.Plan, and is useful for accessing the field via an interface.
+func (v *__EnableEncryptionInput) GetPlan() bool { return v.Plan }
+
 // __ExplainInput is used internally by genqlient
 type __ExplainInput struct {
 	Id      *string `json:"id"`
@@ -9279,6 +10265,14 @@ type __ForgetNodeInput struct {
 
 // GetId returns __ForgetNodeInput.Id, and is useful for accessing the field via an interface.
 func (v *__ForgetNodeInput) GetId() string { return v.Id }
+
+// __GetJobInput is used internally by genqlient
+type __GetJobInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __GetJobInput.Name, and is useful for accessing the field via an interface.
+func (v *__GetJobInput) GetName() string { return v.Name }
 
 // __GetProjectInput is used internally by genqlient
 type __GetProjectInput struct {
@@ -9339,6 +10333,38 @@ type __InstanceWarningsInput struct {
 
 // GetId returns __InstanceWarningsInput.Id, and is useful for accessing the field via an interface.
 func (v *__InstanceWarningsInput) GetId() string { return v.Id }
+
+// __JobLogsInput is used internally by genqlient
+type __JobLogsInput struct {
+	Name   string  `json:"name"`
+	Run    int     `json:"run"`
+	After  *string `json:"after"`
+	Tail   *int    `json:"tail"`
+	Follow *bool   `json:"follow"`
+}
+
+// GetName returns __JobLogsInput.Name, and is useful for accessing the field via an interface.
+func (v *__JobLogsInput) GetName() string { return v.Name }
+
+// GetRun returns __JobLogsInput.Run, and is useful for accessing the field via an interface.
+func (v *__JobLogsInput) GetRun() int { return v.Run }
+
+// GetAfter returns __JobLogsInput.After, and is useful for accessing the field via an interface.
+func (v *__JobLogsInput) GetAfter() *string { return v.After }
+
+// GetTail returns __JobLogsInput.Tail, and is useful for accessing the field via an interface.
+func (v *__JobLogsInput) GetTail() *int { return v.Tail }
+
+// GetFollow returns __JobLogsInput.Follow, and is useful for accessing the field via an interface.
+func (v *__JobLogsInput) GetFollow() *bool { return v.Follow }
+
+// __JobRunsInput is used internally by genqlient
+type __JobRunsInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __JobRunsInput.Name, and is useful for accessing the field via an interface.
+func (v *__JobRunsInput) GetName() string { return v.Name }
 
 // __JoinNodeInput is used internally by genqlient
 type __JoinNodeInput struct {
@@ -9562,6 +10588,14 @@ func (v *__ListInstancesInput) GetFirst() *int { return v.First }
 // GetAfter returns __ListInstancesInput.After, and is useful for accessing the field via an interface.
 func (v *__ListInstancesInput) GetAfter() *string { return v.After }
 
+// __ListJobsInput is used internally by genqlient
+type __ListJobsInput struct {
+	After *string `json:"after"`
+}
+
+// GetAfter returns __ListJobsInput.After, and is useful for accessing the field via an interface.
+func (v *__ListJobsInput) GetAfter() *string { return v.After }
+
 // __ListNewestChangesInput is used internally by genqlient
 type __ListNewestChangesInput struct {
 	Id    string `json:"id"`
@@ -9625,6 +10659,14 @@ func (v *__ListRefusalsInput) GetId() string { return v.Id }
 
 // GetFirst returns __ListRefusalsInput.First, and is useful for accessing the field via an interface.
 func (v *__ListRefusalsInput) GetFirst() int { return v.First }
+
+// __ListSecretsInput is used internally by genqlient
+type __ListSecretsInput struct {
+	After *string `json:"after"`
+}
+
+// GetAfter returns __ListSecretsInput.After, and is useful for accessing the field via an interface.
+func (v *__ListSecretsInput) GetAfter() *string { return v.After }
 
 // __ListServicesInput is used internally by genqlient
 type __ListServicesInput struct {
@@ -10504,6 +11546,14 @@ type __ReleaseBrakeInput struct {
 // GetReason returns __ReleaseBrakeInput.Reason, and is useful for accessing the field via an interface.
 func (v *__ReleaseBrakeInput) GetReason() string { return v.Reason }
 
+// __RemoveAlertTargetInput is used internally by genqlient
+type __RemoveAlertTargetInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __RemoveAlertTargetInput.Name, and is useful for accessing the field via an interface.
+func (v *__RemoveAlertTargetInput) GetName() string { return v.Name }
+
 // __RemoveAppInput is used internally by genqlient
 type __RemoveAppInput struct {
 	Id string `json:"id"`
@@ -10528,6 +11578,14 @@ type __RemoveImageInput struct {
 // GetName returns __RemoveImageInput.Name, and is useful for accessing the field via an interface.
 func (v *__RemoveImageInput) GetName() string { return v.Name }
 
+// __RemoveJobInput is used internally by genqlient
+type __RemoveJobInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __RemoveJobInput.Name, and is useful for accessing the field via an interface.
+func (v *__RemoveJobInput) GetName() string { return v.Name }
+
 // __RemoveNodeInput is used internally by genqlient
 type __RemoveNodeInput struct {
 	Id string `json:"id"`
@@ -10543,6 +11601,14 @@ type __RemoveProjectInput struct {
 
 // GetInput returns __RemoveProjectInput.Input, and is useful for accessing the field via an interface.
 func (v *__RemoveProjectInput) GetInput() model.RemoveProjectInput { return v.Input }
+
+// __RemoveSecretInput is used internally by genqlient
+type __RemoveSecretInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __RemoveSecretInput.Name, and is useful for accessing the field via an interface.
+func (v *__RemoveSecretInput) GetName() string { return v.Name }
 
 // __RemoveServerInput is used internally by genqlient
 type __RemoveServerInput struct {
@@ -10808,6 +11874,18 @@ func (v *__RoutesInput) GetUid() string { return v.Uid }
 // GetIncarnation returns __RoutesInput.Incarnation, and is useful for accessing the field via an interface.
 func (v *__RoutesInput) GetIncarnation() int64 { return v.Incarnation }
 
+// __RunJobInput is used internally by genqlient
+type __RunJobInput struct {
+	Name      string `json:"name"`
+	RequestId string `json:"requestId"`
+}
+
+// GetName returns __RunJobInput.Name, and is useful for accessing the field via an interface.
+func (v *__RunJobInput) GetName() string { return v.Name }
+
+// GetRequestId returns __RunJobInput.RequestId, and is useful for accessing the field via an interface.
+func (v *__RunJobInput) GetRequestId() string { return v.RequestId }
+
 // __ScaleAppInput is used internally by genqlient
 type __ScaleAppInput struct {
 	Input model.ScaleAppInput `json:"input"`
@@ -10949,6 +12027,14 @@ func (v *__SetConsoleHostInput) GetName() string { return v.Name }
 // GetAllowFrom returns __SetConsoleHostInput.AllowFrom, and is useful for accessing the field via an interface.
 func (v *__SetConsoleHostInput) GetAllowFrom() []string { return v.AllowFrom }
 
+// __SetSecretInput is used internally by genqlient
+type __SetSecretInput struct {
+	Input model.SetSecretInput `json:"input"`
+}
+
+// GetInput returns __SetSecretInput.Input, and is useful for accessing the field via an interface.
+func (v *__SetSecretInput) GetInput() model.SetSecretInput { return v.Input }
+
 // __SetVolumeBackupKeyInput is used internally by genqlient
 type __SetVolumeBackupKeyInput struct {
 	Key     string `json:"key"`
@@ -10960,6 +12046,76 @@ func (v *__SetVolumeBackupKeyInput) GetKey() string { return v.Key }
 
 // GetReplace returns __SetVolumeBackupKeyInput.Replace, and is useful for accessing the field via an interface.
 func (v *__SetVolumeBackupKeyInput) GetReplace() bool { return v.Replace }
+
+// __SilenceAlertsInput is used internally by genqlient
+type __SilenceAlertsInput struct {
+	Input model.SilenceAlertsInput `json:"-"`
+}
+
+// GetInput returns __SilenceAlertsInput.Input, and is useful for accessing the field via an interface.
+func (v *__SilenceAlertsInput) GetInput() model.SilenceAlertsInput { return v.Input }
+
+func (v *__SilenceAlertsInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__SilenceAlertsInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__SilenceAlertsInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __SilenceAlertsInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__SilenceAlertsInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__SilenceAlertsInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__SilenceAlertsInput) __premarshalJSON() (*__premarshal__SilenceAlertsInput, error) {
+	var retval __premarshal__SilenceAlertsInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalSilenceAlertsInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __SilenceAlertsInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
 
 // __StartAppInput is used internally by genqlient
 type __StartAppInput struct {
@@ -11024,6 +12180,14 @@ type __TerminateInstanceInput struct {
 
 // GetId returns __TerminateInstanceInput.Id, and is useful for accessing the field via an interface.
 func (v *__TerminateInstanceInput) GetId() string { return v.Id }
+
+// __TestAlertTargetInput is used internally by genqlient
+type __TestAlertTargetInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __TestAlertTargetInput.Name, and is useful for accessing the field via an interface.
+func (v *__TestAlertTargetInput) GetName() string { return v.Name }
 
 // __UncordonNodeInput is used internally by genqlient
 type __UncordonNodeInput struct {
@@ -11221,6 +12385,50 @@ func AcceptVolume(
 	}
 
 	data_ = &AcceptVolumeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by AddAlertTarget.
+const AddAlertTarget_Operation = `
+mutation AddAlertTarget ($input: AddAlertTargetInput!) {
+	addAlertTarget(input: $input) {
+		target {
+			name
+			service
+			after
+			heartbeatEvery
+			waiting
+			deliveredAt
+			problem
+		}
+		signingKey
+		revision
+	}
+}
+`
+
+func AddAlertTarget(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.AddAlertTargetInput,
+) (data_ *AddAlertTargetResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "AddAlertTarget",
+		Query:  AddAlertTarget_Operation,
+		Variables: &__AddAlertTargetInput{
+			Input: input,
+		},
+	}
+
+	data_ = &AddAlertTargetResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -11603,6 +12811,44 @@ func AnswerAgentRequest(
 	return data_, err_
 }
 
+// The query executed by AppAlertSettings.
+const AppAlertSettings_Operation = `
+query AppAlertSettings ($id: ID!) {
+	app(id: $id) {
+		id
+		alertSettings {
+			alerts
+			alertAfter
+		}
+	}
+}
+`
+
+func AppAlertSettings(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *AppAlertSettingsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "AppAlertSettings",
+		Query:  AppAlertSettings_Operation,
+		Variables: &__AppAlertSettingsInput{
+			Id: id,
+		},
+	}
+
+	data_ = &AppAlertSettingsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by AppByID.
 const AppByID_Operation = `
 query AppByID ($id: ID!) {
@@ -11934,6 +13180,19 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
 	volumeFills {
 		volume
 		ids
@@ -12122,6 +13381,19 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
 	volumeFills {
 		volume
 		ids
@@ -12238,6 +13510,12 @@ fragment ProjectPlanFields on ProjectPlan {
 				acknowledge
 			}
 		}
+	}
+	jobs {
+		name
+		action
+		nextTimes
+		timeZone
 	}
 	volumes {
 		name
@@ -12387,6 +13665,58 @@ func BackUpVolume(
 	}
 
 	data_ = &BackUpVolumeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by CancelJob.
+const CancelJob_Operation = `
+mutation CancelJob ($name: String!) {
+	cancelJob(input: {name:$name}) {
+		runs {
+			... JobRunFields
+		}
+	}
+}
+fragment JobRunFields on JobRun {
+	job
+	number
+	status
+	statusReason
+	actor
+	dueAt
+	times
+	attempts
+	startedAt
+	endedAt
+	retryAt
+	serviceId
+	nodeId
+	exitCode
+}
+`
+
+func CancelJob(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *CancelJobResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "CancelJob",
+		Query:  CancelJob_Operation,
+		Variables: &__CancelJobInput{
+			Name: name,
+		},
+	}
+
+	data_ = &CancelJobResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -12764,6 +14094,93 @@ func CreateAccessKey(
 	return data_, err_
 }
 
+// The mutation executed by CreateJob.
+const CreateJob_Operation = `
+mutation CreateJob ($job: JobInput!, $replace: Boolean!) {
+	createJob(input: {job:$job,replace:$replace}) {
+		job {
+			... ScheduledJobFields
+		}
+	}
+}
+fragment ScheduledJobFields on Job {
+	name
+	project
+	app
+	image
+	command
+	user
+	schedule
+	timeZone
+	timeLimit
+	startWithin
+	retries
+	overlap
+	cpuLimit
+	memLimitMb
+	volumes {
+		name
+		hostPath
+		path
+		readOnly
+	}
+	secrets
+	secretEnv
+	envNames
+	applied
+	createdAt
+	nextAt
+	nextTimes
+	runCount
+	lastRun {
+		... JobRunFields
+	}
+}
+fragment JobRunFields on JobRun {
+	job
+	number
+	status
+	statusReason
+	actor
+	dueAt
+	times
+	attempts
+	startedAt
+	endedAt
+	retryAt
+	serviceId
+	nodeId
+	exitCode
+}
+`
+
+func CreateJob(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	job model.JobInput,
+	replace bool,
+) (data_ *CreateJobResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "CreateJob",
+		Query:  CreateJob_Operation,
+		Variables: &__CreateJobInput{
+			Job:     job,
+			Replace: replace,
+		},
+	}
+
+	data_ = &CreateJobResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by CreateJoinToken.
 const CreateJoinToken_Operation = `
 mutation CreateJoinToken ($input: CreateJoinTokenInput!) {
@@ -13082,6 +14499,19 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
 	volumeFills {
 		volume
 		ids
@@ -13276,6 +14706,19 @@ fragment RuntimeFields on Runtime {
 		uid
 		gid
 		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
 	}
 	volumeFills {
 		volume
@@ -13563,6 +15006,47 @@ func DrainNode(
 	return data_, err_
 }
 
+// The mutation executed by EnableEncryption.
+const EnableEncryption_Operation = `
+mutation EnableEncryption ($plan: Boolean!) {
+	enableEncryption(input: {plan:$plan}) {
+		encryption {
+			status
+			since
+			keyId
+			keyFile
+		}
+		copies
+		revision
+	}
+}
+`
+
+func EnableEncryption(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	plan bool,
+) (data_ *EnableEncryptionResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "EnableEncryption",
+		Query:  EnableEncryption_Operation,
+		Variables: &__EnableEncryptionInput{
+			Plan: plan,
+		},
+	}
+
+	data_ = &EnableEncryptionResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by Explain.
 const Explain_Operation = `
 query Explain ($id: ID, $changes: Int!) {
@@ -13807,6 +15291,93 @@ func ForgetNode(
 	return data_, err_
 }
 
+// The query executed by GetAlerting.
+const GetAlerting_Operation = `
+query GetAlerting {
+	alerting {
+		targets {
+			name
+			service
+			after
+			heartbeatEvery
+			waiting
+			deliveredAt
+			problem
+		}
+		alerts {
+			id
+			subject
+			severity
+			summary
+			since
+			targets
+			silenced
+			over
+		}
+		alertCount
+		silences {
+			subject
+			until
+			reason
+		}
+	}
+}
+`
+
+func GetAlerting(
+	ctx_ context.Context,
+	client_ graphql.Client,
+) (data_ *GetAlertingResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "GetAlerting",
+		Query:  GetAlerting_Operation,
+	}
+
+	data_ = &GetAlertingResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by GetEncryption.
+const GetEncryption_Operation = `
+query GetEncryption {
+	encryption {
+		status
+		since
+		keyId
+		keyFile
+	}
+}
+`
+
+func GetEncryption(
+	ctx_ context.Context,
+	client_ graphql.Client,
+) (data_ *GetEncryptionResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "GetEncryption",
+		Query:  GetEncryption_Operation,
+	}
+
+	data_ = &GetEncryptionResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by GetIngress.
 const GetIngress_Operation = `
 query GetIngress {
@@ -13835,6 +15406,89 @@ func GetIngress(
 	}
 
 	data_ = &GetIngressResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by GetJob.
+const GetJob_Operation = `
+query GetJob ($name: String!) {
+	job(name: $name) {
+		... ScheduledJobFields
+	}
+}
+fragment ScheduledJobFields on Job {
+	name
+	project
+	app
+	image
+	command
+	user
+	schedule
+	timeZone
+	timeLimit
+	startWithin
+	retries
+	overlap
+	cpuLimit
+	memLimitMb
+	volumes {
+		name
+		hostPath
+		path
+		readOnly
+	}
+	secrets
+	secretEnv
+	envNames
+	applied
+	createdAt
+	nextAt
+	nextTimes
+	runCount
+	lastRun {
+		... JobRunFields
+	}
+}
+fragment JobRunFields on JobRun {
+	job
+	number
+	status
+	statusReason
+	actor
+	dueAt
+	times
+	attempts
+	startedAt
+	endedAt
+	retryAt
+	serviceId
+	nodeId
+	exitCode
+}
+`
+
+func GetJob(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *GetJobResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "GetJob",
+		Query:  GetJob_Operation,
+		Variables: &__GetJobInput{
+			Name: name,
+		},
+	}
+
+	data_ = &GetJobResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -14231,6 +15885,130 @@ func InstanceWarnings(
 	}
 
 	data_ = &InstanceWarningsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The subscription executed by JobLogs.
+const JobLogs_Operation = `
+subscription JobLogs ($name: String!, $run: Int!, $after: String, $tail: Int, $follow: Boolean) {
+	jobLogs(name: $name, run: $run, after: $after, tail: $tail, follow: $follow) {
+		lines {
+			time
+			node
+			replica
+			service
+			release
+			stream
+			text
+		}
+		notes
+		place
+	}
+}
+`
+
+// To unsubscribe, use [graphql.WebSocketClient.Unsubscribe]
+func JobLogs(
+	ctx_ context.Context,
+	client_ graphql.WebSocketClient,
+	name string,
+	run int,
+	after *string,
+	tail *int,
+	follow *bool,
+) (dataChan_ chan JobLogsWsResponse, subscriptionID_ string, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "JobLogs",
+		Query:  JobLogs_Operation,
+		Variables: &__JobLogsInput{
+			Name:   name,
+			Run:    run,
+			After:  after,
+			Tail:   tail,
+			Follow: follow,
+		},
+	}
+
+	dataChan_ = make(chan JobLogsWsResponse)
+	subscriptionID_, err_ = client_.Subscribe(req_, dataChan_, JobLogsForwardData)
+
+	return dataChan_, subscriptionID_, err_
+}
+
+type JobLogsWsResponse graphql.BaseResponse[*JobLogsResponse]
+
+func JobLogsForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessage) error {
+	var gqlResp graphql.Response
+	var wsResp JobLogsWsResponse
+	err := json.Unmarshal(jsonRawMsg, &gqlResp)
+	if err != nil {
+		return err
+	}
+	if len(gqlResp.Errors) == 0 {
+		err = json.Unmarshal(jsonRawMsg, &wsResp)
+		if err != nil {
+			return err
+		}
+	} else {
+		wsResp.Errors = gqlResp.Errors
+	}
+	dataChan_, ok := interfaceChan.(chan JobLogsWsResponse)
+	if !ok {
+		return errors.New("failed to cast interface into 'chan JobLogsWsResponse'")
+	}
+	dataChan_ <- wsResp
+	return nil
+}
+
+// The query executed by JobRuns.
+const JobRuns_Operation = `
+query JobRuns ($name: String!) {
+	job(name: $name) {
+		runs {
+			... JobRunFields
+		}
+	}
+}
+fragment JobRunFields on JobRun {
+	job
+	number
+	status
+	statusReason
+	actor
+	dueAt
+	times
+	attempts
+	startedAt
+	endedAt
+	retryAt
+	serviceId
+	nodeId
+	exitCode
+}
+`
+
+func JobRuns(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *JobRunsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "JobRuns",
+		Query:  JobRuns_Operation,
+		Variables: &__JobRunsInput{
+			Name: name,
+		},
+	}
+
+	data_ = &JobRunsResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -14706,6 +16484,19 @@ fragment RuntimeFields on Runtime {
 		uid
 		gid
 		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
 	}
 	volumeFills {
 		volume
@@ -15549,6 +17340,97 @@ func ListInstances(
 	return data_, err_
 }
 
+// The query executed by ListJobs.
+const ListJobs_Operation = `
+query ListJobs ($after: String) {
+	jobs(first: 100, after: $after) {
+		edges {
+			node {
+				... ScheduledJobFields
+			}
+		}
+		pageInfo {
+			hasNextPage
+			endCursor
+		}
+	}
+}
+fragment ScheduledJobFields on Job {
+	name
+	project
+	app
+	image
+	command
+	user
+	schedule
+	timeZone
+	timeLimit
+	startWithin
+	retries
+	overlap
+	cpuLimit
+	memLimitMb
+	volumes {
+		name
+		hostPath
+		path
+		readOnly
+	}
+	secrets
+	secretEnv
+	envNames
+	applied
+	createdAt
+	nextAt
+	nextTimes
+	runCount
+	lastRun {
+		... JobRunFields
+	}
+}
+fragment JobRunFields on JobRun {
+	job
+	number
+	status
+	statusReason
+	actor
+	dueAt
+	times
+	attempts
+	startedAt
+	endedAt
+	retryAt
+	serviceId
+	nodeId
+	exitCode
+}
+`
+
+func ListJobs(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	after *string,
+) (data_ *ListJobsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListJobs",
+		Query:  ListJobs_Operation,
+		Variables: &__ListJobsInput{
+			After: after,
+		},
+	}
+
+	data_ = &ListJobsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ListJoinTokens.
 const ListJoinTokens_Operation = `
 query ListJoinTokens {
@@ -16017,6 +17899,57 @@ func ListRegistryLogins(
 	return data_, err_
 }
 
+// The query executed by ListSecrets.
+const ListSecrets_Operation = `
+query ListSecrets ($after: String) {
+	secrets(first: 100, after: $after) {
+		edges {
+			node {
+				... SecretFields
+			}
+		}
+		pageInfo {
+			hasNextPage
+			endCursor
+		}
+	}
+}
+fragment SecretFields on Secret {
+	project
+	name
+	version
+	updatedAt
+	updatedBy
+	users
+	outdated
+}
+`
+
+func ListSecrets(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	after *string,
+) (data_ *ListSecretsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListSecrets",
+		Query:  ListSecrets_Operation,
+		Variables: &__ListSecretsInput{
+			After: after,
+		},
+	}
+
+	data_ = &ListSecretsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ListServers.
 const ListServers_Operation = `
 query ListServers {
@@ -16198,6 +18131,19 @@ fragment RuntimeFields on Runtime {
 		uid
 		gid
 		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
 	}
 	volumeFills {
 		volume
@@ -17204,6 +19150,12 @@ fragment ProjectPlanFields on ProjectPlan {
 			}
 		}
 	}
+	jobs {
+		name
+		action
+		nextTimes
+		timeZone
+	}
 	volumes {
 		name
 		deleted
@@ -17357,6 +19309,12 @@ fragment ProjectPlanFields on ProjectPlan {
 			}
 		}
 	}
+	jobs {
+		name
+		action
+		nextTimes
+		timeZone
+	}
 	volumes {
 		name
 		deleted
@@ -17442,6 +19400,12 @@ fragment ProjectPlanFields on ProjectPlan {
 				acknowledge
 			}
 		}
+	}
+	jobs {
+		name
+		action
+		nextTimes
+		timeZone
 	}
 	volumes {
 		name
@@ -18120,6 +20084,19 @@ fragment RuntimeFields on Runtime {
 		uid
 		gid
 		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
 	}
 	volumeFills {
 		volume
@@ -19069,6 +21046,19 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
 	volumeFills {
 		volume
 		ids
@@ -19168,6 +21158,40 @@ func ReleaseBrake(
 	}
 
 	data_ = &ReleaseBrakeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by RemoveAlertTarget.
+const RemoveAlertTarget_Operation = `
+mutation RemoveAlertTarget ($name: String!) {
+	removeAlertTarget(input: {name:$name}) {
+		discarded
+	}
+}
+`
+
+func RemoveAlertTarget(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *RemoveAlertTargetResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RemoveAlertTarget",
+		Query:  RemoveAlertTarget_Operation,
+		Variables: &__RemoveAlertTargetInput{
+			Name: name,
+		},
+	}
+
+	data_ = &RemoveAlertTargetResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -19372,6 +21396,91 @@ func RemoveImage(
 	return data_, err_
 }
 
+// The mutation executed by RemoveJob.
+const RemoveJob_Operation = `
+mutation RemoveJob ($name: String!) {
+	removeJob(input: {name:$name}) {
+		job {
+			... ScheduledJobFields
+		}
+	}
+}
+fragment ScheduledJobFields on Job {
+	name
+	project
+	app
+	image
+	command
+	user
+	schedule
+	timeZone
+	timeLimit
+	startWithin
+	retries
+	overlap
+	cpuLimit
+	memLimitMb
+	volumes {
+		name
+		hostPath
+		path
+		readOnly
+	}
+	secrets
+	secretEnv
+	envNames
+	applied
+	createdAt
+	nextAt
+	nextTimes
+	runCount
+	lastRun {
+		... JobRunFields
+	}
+}
+fragment JobRunFields on JobRun {
+	job
+	number
+	status
+	statusReason
+	actor
+	dueAt
+	times
+	attempts
+	startedAt
+	endedAt
+	retryAt
+	serviceId
+	nodeId
+	exitCode
+}
+`
+
+func RemoveJob(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *RemoveJobResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RemoveJob",
+		Query:  RemoveJob_Operation,
+		Variables: &__RemoveJobInput{
+			Name: name,
+		},
+	}
+
+	data_ = &RemoveJobResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by RemoveNode.
 const RemoveNode_Operation = `
 mutation RemoveNode ($id: ID!) {
@@ -19525,6 +21634,12 @@ fragment ProjectPlanFields on ProjectPlan {
 			}
 		}
 	}
+	jobs {
+		name
+		action
+		nextTimes
+		timeZone
+	}
 	volumes {
 		name
 		deleted
@@ -19553,6 +21668,51 @@ func RemoveProject(
 	}
 
 	data_ = &RemoveProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by RemoveSecret.
+const RemoveSecret_Operation = `
+mutation RemoveSecret ($name: String!) {
+	removeSecret(input: {name:$name}) {
+		secret {
+			... SecretFields
+		}
+	}
+}
+fragment SecretFields on Secret {
+	project
+	name
+	version
+	updatedAt
+	updatedBy
+	users
+	outdated
+}
+`
+
+func RemoveSecret(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *RemoveSecretResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RemoveSecret",
+		Query:  RemoveSecret_Operation,
+		Variables: &__RemoveSecretInput{
+			Name: name,
+		},
+	}
+
+	data_ = &RemoveSecretResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -19726,6 +21886,19 @@ fragment RuntimeFields on Runtime {
 		uid
 		gid
 		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
 	}
 	volumeFills {
 		volume
@@ -20066,6 +22239,19 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
 	volumeFills {
 		volume
 		ids
@@ -20394,6 +22580,19 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
 	volumeFills {
 		volume
 		ids
@@ -20679,6 +22878,19 @@ fragment RuntimeFields on Runtime {
 		uid
 		gid
 		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
 	}
 	volumeFills {
 		volume
@@ -21284,6 +23496,19 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
 	volumeFills {
 		volume
 		ids
@@ -21392,6 +23617,12 @@ fragment ProjectPlanFields on ProjectPlan {
 				acknowledge
 			}
 		}
+	}
+	jobs {
+		name
+		action
+		nextTimes
+		timeZone
 	}
 	volumes {
 		name
@@ -21588,6 +23819,60 @@ func RoutesForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessage) er
 	}
 	dataChan_ <- wsResp
 	return nil
+}
+
+// The mutation executed by RunJob.
+const RunJob_Operation = `
+mutation RunJob ($name: String!, $requestId: String!) {
+	runJob(input: {name:$name,requestId:$requestId}) {
+		run {
+			... JobRunFields
+		}
+	}
+}
+fragment JobRunFields on JobRun {
+	job
+	number
+	status
+	statusReason
+	actor
+	dueAt
+	times
+	attempts
+	startedAt
+	endedAt
+	retryAt
+	serviceId
+	nodeId
+	exitCode
+}
+`
+
+func RunJob(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+	requestId string,
+) (data_ *RunJobResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RunJob",
+		Query:  RunJob_Operation,
+		Variables: &__RunJobInput{
+			Name:      name,
+			RequestId: requestId,
+		},
+	}
+
+	data_ = &RunJobResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
 }
 
 // The mutation executed by ScaleApp.
@@ -21982,6 +24267,19 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
 	volumeFills {
 		volume
 		ids
@@ -22185,6 +24483,54 @@ func SetConsoleHost(
 	return data_, err_
 }
 
+// The mutation executed by SetSecret.
+const SetSecret_Operation = `
+mutation SetSecret ($input: SetSecretInput!) {
+	setSecret(input: $input) {
+		secret {
+			... SecretFields
+		}
+		changed
+		apps
+		revision
+	}
+}
+fragment SecretFields on Secret {
+	project
+	name
+	version
+	updatedAt
+	updatedBy
+	users
+	outdated
+}
+`
+
+func SetSecret(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.SetSecretInput,
+) (data_ *SetSecretResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "SetSecret",
+		Query:  SetSecret_Operation,
+		Variables: &__SetSecretInput{
+			Input: input,
+		},
+	}
+
+	data_ = &SetSecretResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by SetVolumeBackupKey.
 const SetVolumeBackupKey_Operation = `
 mutation SetVolumeBackupKey ($key: String!, $replace: Boolean!) {
@@ -22210,6 +24556,44 @@ func SetVolumeBackupKey(
 	}
 
 	data_ = &SetVolumeBackupKeyResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by SilenceAlerts.
+const SilenceAlerts_Operation = `
+mutation SilenceAlerts ($input: SilenceAlertsInput!) {
+	silenceAlerts(input: $input) {
+		silence {
+			subject
+			until
+			reason
+		}
+	}
+}
+`
+
+func SilenceAlerts(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.SilenceAlertsInput,
+) (data_ *SilenceAlertsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "SilenceAlerts",
+		Query:  SilenceAlerts_Operation,
+		Variables: &__SilenceAlertsInput{
+			Input: input,
+		},
+	}
+
+	data_ = &SilenceAlertsResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -22510,6 +24894,19 @@ fragment RuntimeFields on Runtime {
 		uid
 		gid
 		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
 	}
 	volumeFills {
 		volume
@@ -22869,6 +25266,19 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
 	volumeFills {
 		volume
 		ids
@@ -23055,6 +25465,40 @@ func TerminateInstance(
 	}
 
 	data_ = &TerminateInstanceResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by TestAlertTarget.
+const TestAlertTarget_Operation = `
+mutation TestAlertTarget ($name: String!) {
+	testAlertTarget(input: {name:$name}) {
+		problem
+	}
+}
+`
+
+func TestAlertTarget(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *TestAlertTargetResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "TestAlertTarget",
+		Query:  TestAlertTarget_Operation,
+		Variables: &__TestAlertTargetInput{
+			Name: name,
+		},
+	}
+
+	data_ = &TestAlertTargetResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -23788,6 +26232,19 @@ fragment RuntimeFields on Runtime {
 		gid
 		mode
 	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
 	volumeFills {
 		volume
 		ids
@@ -24451,6 +26908,19 @@ fragment RuntimeFields on Runtime {
 		uid
 		gid
 		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
 	}
 	volumeFills {
 		volume

@@ -37,6 +37,8 @@ type ResolverRoot interface {
 	HostChange() HostChangeResolver
 	Image() ImageResolver
 	Instance() InstanceResolver
+	Job() JobResolver
+	JobChange() JobChangeResolver
 	JoinToken() JoinTokenResolver
 	Mutation() MutationResolver
 	Node() NodeResolver
@@ -45,6 +47,7 @@ type ResolverRoot interface {
 	ProjectMoveChange() ProjectMoveChangeResolver
 	Query() QueryResolver
 	Registration() RegistrationResolver
+	SecretChange() SecretChangeResolver
 	Service() ServiceResolver
 	State() StateResolver
 	Subscription() SubscriptionResolver
@@ -90,6 +93,12 @@ type ComplexityRoot struct {
 		Node   func(childComplexity int) int
 	}
 
+	AddAlertTargetPayload struct {
+		Revision   func(childComplexity int) int
+		SigningKey func(childComplexity int) int
+		Target     func(childComplexity int) int
+	}
+
 	AddHostCertificatePayload struct {
 		Certificate func(childComplexity int) int
 		Revision    func(childComplexity int) int
@@ -110,6 +119,45 @@ type ComplexityRoot struct {
 		Probe  func(childComplexity int) int
 	}
 
+	Alert struct {
+		ID       func(childComplexity int) int
+		Over     func(childComplexity int) int
+		Severity func(childComplexity int) int
+		Silenced func(childComplexity int) int
+		Since    func(childComplexity int) int
+		Subject  func(childComplexity int) int
+		Summary  func(childComplexity int) int
+		Targets  func(childComplexity int) int
+	}
+
+	AlertSettings struct {
+		AlertAfter func(childComplexity int) int
+		Alerts     func(childComplexity int) int
+	}
+
+	AlertSilence struct {
+		Reason  func(childComplexity int) int
+		Subject func(childComplexity int) int
+		Until   func(childComplexity int) int
+	}
+
+	AlertTarget struct {
+		After          func(childComplexity int) int
+		DeliveredAt    func(childComplexity int) int
+		HeartbeatEvery func(childComplexity int) int
+		Name           func(childComplexity int) int
+		Problem        func(childComplexity int) int
+		Service        func(childComplexity int) int
+		Waiting        func(childComplexity int) int
+	}
+
+	Alerting struct {
+		AlertCount func(childComplexity int) int
+		Alerts     func(childComplexity int) int
+		Silences   func(childComplexity int) int
+		Targets    func(childComplexity int) int
+	}
+
 	AllowProjectPayload struct {
 		Project  func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -121,6 +169,7 @@ type ComplexityRoot struct {
 
 	App struct {
 		Address         func(childComplexity int) int
+		AlertSettings   func(childComplexity int) int
 		BackupPolicy    func(childComplexity int) int
 		CreatedAt       func(childComplexity int) int
 		CurrentRelease  func(childComplexity int) int
@@ -328,6 +377,11 @@ type ComplexityRoot struct {
 		Until  func(childComplexity int) int
 	}
 
+	CancelJobPayload struct {
+		Revision func(childComplexity int) int
+		Runs     func(childComplexity int) int
+	}
+
 	CancelProjectMovePayload struct {
 		Move     func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -459,6 +513,11 @@ type ComplexityRoot struct {
 		Text      func(childComplexity int) int
 	}
 
+	CreateJobPayload struct {
+		Job      func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	CreateJoinTokenPayload struct {
 		JoinToken func(childComplexity int) int
 		Revision  func(childComplexity int) int
@@ -544,6 +603,19 @@ type ComplexityRoot struct {
 	DrainNodePayload struct {
 		Node     func(childComplexity int) int
 		Revision func(childComplexity int) int
+	}
+
+	EnableEncryptionPayload struct {
+		Copies     func(childComplexity int) int
+		Encryption func(childComplexity int) int
+		Revision   func(childComplexity int) int
+	}
+
+	Encryption struct {
+		KeyFile func(childComplexity int) int
+		KeyID   func(childComplexity int) int
+		Since   func(childComplexity int) int
+		Status  func(childComplexity int) int
 	}
 
 	Evidence struct {
@@ -853,6 +925,76 @@ type ComplexityRoot struct {
 		Type       func(childComplexity int) int
 	}
 
+	Job struct {
+		App         func(childComplexity int) int
+		Applied     func(childComplexity int) int
+		CPULimit    func(childComplexity int) int
+		Command     func(childComplexity int) int
+		CreatedAt   func(childComplexity int) int
+		EnvNames    func(childComplexity int) int
+		Image       func(childComplexity int) int
+		LastRun     func(childComplexity int) int
+		MemLimitMB  func(childComplexity int) int
+		Name        func(childComplexity int) int
+		NextAt      func(childComplexity int) int
+		NextTimes   func(childComplexity int) int
+		Overlap     func(childComplexity int) int
+		Project     func(childComplexity int) int
+		Retries     func(childComplexity int) int
+		RunCount    func(childComplexity int) int
+		Runs        func(childComplexity int) int
+		Schedule    func(childComplexity int) int
+		SecretEnv   func(childComplexity int) int
+		Secrets     func(childComplexity int) int
+		StartWithin func(childComplexity int) int
+		TimeLimit   func(childComplexity int) int
+		TimeZone    func(childComplexity int) int
+		User        func(childComplexity int) int
+		Volumes     func(childComplexity int) int
+	}
+
+	JobChange struct {
+		Actor          func(childComplexity int) int
+		At             func(childComplexity int) int
+		Cursor         func(childComplexity int) int
+		Job            func(childComplexity int) int
+		Left           func(childComplexity int) int
+		ObjectKind     func(childComplexity int) int
+		PreviousStatus func(childComplexity int) int
+		Reason         func(childComplexity int) int
+		Revision       func(childComplexity int) int
+		Run            func(childComplexity int) int
+		Type           func(childComplexity int) int
+	}
+
+	JobConnection struct {
+		Edges      func(childComplexity int) int
+		PageInfo   func(childComplexity int) int
+		TotalCount func(childComplexity int) int
+	}
+
+	JobEdge struct {
+		Cursor func(childComplexity int) int
+		Node   func(childComplexity int) int
+	}
+
+	JobRun struct {
+		Actor        func(childComplexity int) int
+		Attempts     func(childComplexity int) int
+		DueAt        func(childComplexity int) int
+		EndedAt      func(childComplexity int) int
+		ExitCode     func(childComplexity int) int
+		Job          func(childComplexity int) int
+		NodeID       func(childComplexity int) int
+		Number       func(childComplexity int) int
+		RetryAt      func(childComplexity int) int
+		ServiceID    func(childComplexity int) int
+		StartedAt    func(childComplexity int) int
+		Status       func(childComplexity int) int
+		StatusReason func(childComplexity int) int
+		Times        func(childComplexity int) int
+	}
+
 	JobVolume struct {
 		As        func(childComplexity int) int
 		Backup    func(childComplexity int) int
@@ -1011,6 +1153,7 @@ type ComplexityRoot struct {
 
 	Mutation struct {
 		AcceptVolume               func(childComplexity int, input model.AcceptVolumeInput) int
+		AddAlertTarget             func(childComplexity int, input model.AddAlertTargetInput) int
 		AddHostCertificate         func(childComplexity int, input AddHostCertificateInput) int
 		AdoptInstance              func(childComplexity int, input AdoptInstanceInput) int
 		AllowProject               func(childComplexity int, input model.AllowProjectInput) int
@@ -1018,11 +1161,13 @@ type ComplexityRoot struct {
 		ApplyProject               func(childComplexity int, input model.ApplyProjectInput) int
 		BackUpProject              func(childComplexity int, input BackUpProjectInput) int
 		BackUpVolume               func(childComplexity int, input BackUpVolumeInput) int
+		CancelJob                  func(childComplexity int, input CancelJobInput) int
 		CancelProjectMove          func(childComplexity int, input CancelProjectMoveInput) int
 		CancelVolumeJob            func(childComplexity int, input CancelVolumeJobInput) int
 		CloseProject               func(childComplexity int, input CloseProjectInput) int
 		CordonNode                 func(childComplexity int, input CordonNodeInput) int
 		CreateAccessKey            func(childComplexity int, input model.CreateAccessKeyInput) int
+		CreateJob                  func(childComplexity int, input CreateJobInput) int
 		CreateJoinToken            func(childComplexity int, input model.CreateJoinTokenInput) int
 		CreateSignIn               func(childComplexity int, input CreateSignInInput) int
 		CreateVolume               func(childComplexity int, input model.CreateVolumeInput) int
@@ -1030,6 +1175,7 @@ type ComplexityRoot struct {
 		DeployService              func(childComplexity int, input model.DeployServiceInput) int
 		Deregister                 func(childComplexity int, input model.DeregisterInput) int
 		DrainNode                  func(childComplexity int, input model.DrainNodeInput) int
+		EnableEncryption           func(childComplexity int, input EnableEncryptionInput) int
 		ForgetNode                 func(childComplexity int, input ForgetNodeInput) int
 		Heartbeat                  func(childComplexity int, input model.HeartbeatInput) int
 		JoinNode                   func(childComplexity int, input model.JoinNodeInput) int
@@ -1050,11 +1196,14 @@ type ComplexityRoot struct {
 		RegisterNode               func(childComplexity int, input model.RegisterNodeInput) int
 		RegisterService            func(childComplexity int, input model.RegisterServiceInput) int
 		ReleaseBrake               func(childComplexity int, input ReleaseBrakeInput) int
+		RemoveAlertTarget          func(childComplexity int, input RemoveAlertTargetInput) int
 		RemoveApp                  func(childComplexity int, input RemoveAppInput) int
 		RemoveHostCertificate      func(childComplexity int, input RemoveHostCertificateInput) int
 		RemoveImage                func(childComplexity int, input RemoveImageInput) int
+		RemoveJob                  func(childComplexity int, input RemoveJobInput) int
 		RemoveNode                 func(childComplexity int, input RemoveNodeInput) int
 		RemoveProject              func(childComplexity int, input model.RemoveProjectInput) int
+		RemoveSecret               func(childComplexity int, input RemoveSecretInput) int
 		RemoveServer               func(childComplexity int, input RemoveServerInput) int
 		RemoveService              func(childComplexity int, input RemoveServiceInput) int
 		RemoveVolume               func(childComplexity int, input model.RemoveVolumeInput) int
@@ -1076,11 +1225,14 @@ type ComplexityRoot struct {
 		RollbackProject            func(childComplexity int, input model.RollbackProjectInput) int
 		RotateAccessKey            func(childComplexity int, input RotateAccessKeyInput) int
 		RotateCertificateAuthority func(childComplexity int, input RotateCertificateAuthorityInput) int
+		RunJob                     func(childComplexity int, input RunJobInput) int
 		ScaleApp                   func(childComplexity int, input model.ScaleAppInput) int
 		ScanVolumeBackups          func(childComplexity int, input ScanVolumeBackupsInput) int
 		ScheduleVolumeBackups      func(childComplexity int, input ScheduleVolumeBackupsInput) int
 		SetConsoleHost             func(childComplexity int, input SetConsoleHostInput) int
+		SetSecret                  func(childComplexity int, input model.SetSecretInput) int
 		SetVolumeBackupKey         func(childComplexity int, input SetVolumeBackupKeyInput) int
+		SilenceAlerts              func(childComplexity int, input model.SilenceAlertsInput) int
 		StartApp                   func(childComplexity int, input StartAppInput) int
 		StartInstance              func(childComplexity int, input StartInstanceInput) int
 		StartService               func(childComplexity int, input StartServiceInput) int
@@ -1088,9 +1240,19 @@ type ComplexityRoot struct {
 		StopInstance               func(childComplexity int, input StopInstanceInput) int
 		StopService                func(childComplexity int, input StopServiceInput) int
 		TerminateInstance          func(childComplexity int, input TerminateInstanceInput) int
+		TestAlertTarget            func(childComplexity int, input TestAlertTargetInput) int
 		UncordonNode               func(childComplexity int, input UncordonNodeInput) int
 		VerifyFeed                 func(childComplexity int, input VerifyFeedInput) int
 		VerifyVolumeBackup         func(childComplexity int, input VerifyVolumeBackupInput) int
+	}
+
+	NamedSecret struct {
+		GID  func(childComplexity int) int
+		ID   func(childComplexity int) int
+		Mode func(childComplexity int) int
+		Name func(childComplexity int) int
+		Path func(childComplexity int) int
+		UID  func(childComplexity int) int
 	}
 
 	Node struct {
@@ -1250,6 +1412,13 @@ type ComplexityRoot struct {
 		Reason func(childComplexity int) int
 	}
 
+	PlannedJob struct {
+		Action    func(childComplexity int) int
+		Name      func(childComplexity int) int
+		NextTimes func(childComplexity int) int
+		TimeZone  func(childComplexity int) int
+	}
+
 	PlannedVolume struct {
 		Path       func(childComplexity int) int
 		Replica    func(childComplexity int) int
@@ -1354,6 +1523,7 @@ type ComplexityRoot struct {
 		BaseVersion func(childComplexity int) int
 		Changed     func(childComplexity int) int
 		Closes      func(childComplexity int) int
+		Jobs        func(childComplexity int) int
 		RollbackOf  func(childComplexity int) int
 		TakesOver   func(childComplexity int) int
 		Version     func(childComplexity int) int
@@ -1388,6 +1558,7 @@ type ComplexityRoot struct {
 
 	Query struct {
 		AccessKeys             func(childComplexity int, first *int, after *string) int
+		Alerting               func(childComplexity int) int
 		App                    func(childComplexity int, id string) int
 		Apps                   func(childComplexity int, filter *model.AppFilter, first *int, after *string) int
 		AssignedSecret         func(childComplexity int, uid string, incarnation int64, secret string) int
@@ -1397,6 +1568,7 @@ type ComplexityRoot struct {
 		Changes                func(childComplexity int, since *model.Cursor, objectID *string, first *int) int
 		ClusterHealth          func(childComplexity int) int
 		Difference             func(childComplexity int, from model.Moment, to *model.Moment, first *int, after *string) int
+		Encryption             func(childComplexity int) int
 		FillConflicts          func(childComplexity int, input model.FillCheck) int
 		FillManifest           func(childComplexity int, volume string) int
 		HostCertificates       func(childComplexity int, first *int, after *string) int
@@ -1408,6 +1580,8 @@ type ComplexityRoot struct {
 		Instance               func(childComplexity int, id string) int
 		InstanceTypes          func(childComplexity int) int
 		Instances              func(childComplexity int, filter *model.InstanceFilter, first *int, after *string) int
+		Job                    func(childComplexity int, name string) int
+		Jobs                   func(childComplexity int, first *int, after *string) int
 		JoinTokens             func(childComplexity int) int
 		Node                   func(childComplexity int, id string) int
 		Nodes                  func(childComplexity int, filter *model.NodeFilter, first *int, after *string) int
@@ -1426,6 +1600,7 @@ type ComplexityRoot struct {
 		ReachURL               func(childComplexity int, url string) int
 		Registrations          func(childComplexity int, cluster *string, protocol *string, service *string, address *string, preferred *bool) int
 		RegistryLogins         func(childComplexity int) int
+		Secrets                func(childComplexity int, first *int, after *string) int
 		ServerInfo             func(childComplexity int) int
 		Servers                func(childComplexity int) int
 		Service                func(childComplexity int, id string) int
@@ -1612,6 +1787,11 @@ type ComplexityRoot struct {
 		Title    func(childComplexity int) int
 	}
 
+	RemoveAlertTargetPayload struct {
+		Discarded func(childComplexity int) int
+		Revision  func(childComplexity int) int
+	}
+
 	RemoveAppPayload struct {
 		App      func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -1628,6 +1808,11 @@ type ComplexityRoot struct {
 		UsedBy   func(childComplexity int) int
 	}
 
+	RemoveJobPayload struct {
+		Job      func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	RemoveNodePayload struct {
 		Node     func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -1636,6 +1821,11 @@ type ComplexityRoot struct {
 	RemoveProjectPayload struct {
 		Plan     func(childComplexity int) int
 		Revision func(childComplexity int) int
+	}
+
+	RemoveSecretPayload struct {
+		Revision func(childComplexity int) int
+		Secret   func(childComplexity int) int
 	}
 
 	RemoveServerPayload struct {
@@ -1781,6 +1971,11 @@ type ComplexityRoot struct {
 		Revision               func(childComplexity int) int
 	}
 
+	RunJobPayload struct {
+		Revision func(childComplexity int) int
+		Run      func(childComplexity int) int
+	}
+
 	Runtime struct {
 		Aliases         func(childComplexity int) int
 		CapDrop         func(childComplexity int) int
@@ -1794,11 +1989,13 @@ type ComplexityRoot struct {
 		Init            func(childComplexity int) int
 		Internal        func(childComplexity int) int
 		MountFiles      func(childComplexity int) int
+		NamedSecrets    func(childComplexity int) int
 		Networks        func(childComplexity int) int
 		NoNewPrivileges func(childComplexity int) int
 		PidsLimit       func(childComplexity int) int
 		Ports           func(childComplexity int) int
 		ReadOnly        func(childComplexity int) int
+		SecretEnv       func(childComplexity int) int
 		Secrets         func(childComplexity int) int
 		ShmSizeMB       func(childComplexity int) int
 		StopGrace       func(childComplexity int) int
@@ -1826,12 +2023,52 @@ type ComplexityRoot struct {
 		Revision func(childComplexity int) int
 	}
 
+	Secret struct {
+		Name      func(childComplexity int) int
+		Outdated  func(childComplexity int) int
+		Project   func(childComplexity int) int
+		UpdatedAt func(childComplexity int) int
+		UpdatedBy func(childComplexity int) int
+		Users     func(childComplexity int) int
+		Version   func(childComplexity int) int
+	}
+
+	SecretChange struct {
+		Actor          func(childComplexity int) int
+		At             func(childComplexity int) int
+		Cursor         func(childComplexity int) int
+		Left           func(childComplexity int) int
+		ObjectKind     func(childComplexity int) int
+		PreviousStatus func(childComplexity int) int
+		Reason         func(childComplexity int) int
+		Revision       func(childComplexity int) int
+		Secret         func(childComplexity int) int
+		Type           func(childComplexity int) int
+	}
+
+	SecretConnection struct {
+		Edges      func(childComplexity int) int
+		PageInfo   func(childComplexity int) int
+		TotalCount func(childComplexity int) int
+	}
+
+	SecretEdge struct {
+		Cursor func(childComplexity int) int
+		Node   func(childComplexity int) int
+	}
+
 	SecretMount struct {
 		GID  func(childComplexity int) int
 		ID   func(childComplexity int) int
 		Mode func(childComplexity int) int
 		Path func(childComplexity int) int
 		UID  func(childComplexity int) int
+	}
+
+	SecretVariable struct {
+		ID       func(childComplexity int) int
+		Name     func(childComplexity int) int
+		Variable func(childComplexity int) int
 	}
 
 	Server struct {
@@ -1970,9 +2207,21 @@ type ComplexityRoot struct {
 		Revision func(childComplexity int) int
 	}
 
+	SetSecretPayload struct {
+		Apps     func(childComplexity int) int
+		Changed  func(childComplexity int) int
+		Revision func(childComplexity int) int
+		Secret   func(childComplexity int) int
+	}
+
 	SetVolumeBackupKeyPayload struct {
 		Key      func(childComplexity int) int
 		Revision func(childComplexity int) int
+	}
+
+	SilenceAlertsPayload struct {
+		Revision func(childComplexity int) int
+		Silence  func(childComplexity int) int
 	}
 
 	StartAppPayload struct {
@@ -2037,6 +2286,8 @@ type ComplexityRoot struct {
 		HostChanges         func(childComplexity int, since *model.Cursor, initial *bool) int
 		InstanceChanges     func(childComplexity int, since *model.Cursor, initial *bool, filter *model.InstanceFilter) int
 		InstanceLogs        func(childComplexity int, id string, after *string, tail *int, follow *bool) int
+		JobChanges          func(childComplexity int, since *model.Cursor, initial *bool) int
+		JobLogs             func(childComplexity int, name string, run int, after *string, tail *int, follow *bool) int
 		NodeChanges         func(childComplexity int, since *model.Cursor, initial *bool, filter *model.NodeFilter) int
 		Overview            func(childComplexity int, after *model.Cursor, at *time.Time) int
 		PathPlans           func(childComplexity int, uid string, incarnation int64) int
@@ -2044,6 +2295,7 @@ type ComplexityRoot struct {
 		ProjectMoveChanges  func(childComplexity int, since *model.Cursor, initial *bool) int
 		RegistrationChanges func(childComplexity int, since *model.Cursor, initial *bool, filter *model.RegistrationFilter) int
 		Routes              func(childComplexity int, uid string, incarnation int64) int
+		SecretChanges       func(childComplexity int, since *model.Cursor, initial *bool) int
 		ServiceChanges      func(childComplexity int, since *model.Cursor, initial *bool, filter *model.ServiceFilter) int
 		ServiceLogs         func(childComplexity int, id string, after *string, tail *int, follow *bool) int
 		UsageHistory        func(childComplexity int, id string, span *time.Duration) int
@@ -2074,6 +2326,10 @@ type ComplexityRoot struct {
 	TerminateInstancePayload struct {
 		Instance func(childComplexity int) int
 		Revision func(childComplexity int) int
+	}
+
+	TestAlertTargetPayload struct {
+		Problem func(childComplexity int) int
 	}
 
 	TimelineConnection struct {
@@ -2309,6 +2565,7 @@ type AppResolver interface {
 	Severity(ctx context.Context, obj *model.App) (model.Severity, error)
 
 	BackupPolicy(ctx context.Context, obj *model.App) (*model.BackupPolicy, error)
+
 	VolumeRecords(ctx context.Context, obj *model.App) ([]*model.VolumeRecord, error)
 	Releases(ctx context.Context, obj *model.App) ([]*model.Release, error)
 	Services(ctx context.Context, obj *model.App) ([]*model.Service, error)
@@ -2338,6 +2595,13 @@ type InstanceResolver interface {
 	Changes(ctx context.Context, obj *model.Instance, first *int) ([]*model.Change, error)
 	Why(ctx context.Context, obj *model.Instance) (*model.Why, error)
 	Warnings(ctx context.Context, obj *model.Instance) ([]*model.Warning, error)
+}
+type JobResolver interface {
+	Runs(ctx context.Context, obj *model.Job) ([]*model.JobRun, error)
+}
+type JobChangeResolver interface {
+	Job(ctx context.Context, obj *model.Event) (*model.Job, error)
+	Run(ctx context.Context, obj *model.Event) (*model.JobRun, error)
 }
 type JoinTokenResolver interface {
 	Role(ctx context.Context, obj *model.JoinToken) (*model.NodeRole, error)
@@ -2375,6 +2639,10 @@ type MutationResolver interface {
 	ApplyProject(ctx context.Context, input model.ApplyProjectInput) (*ApplyProjectPayload, error)
 	RollbackProject(ctx context.Context, input model.RollbackProjectInput) (*RollbackProjectPayload, error)
 	RemoveProject(ctx context.Context, input model.RemoveProjectInput) (*RemoveProjectPayload, error)
+	AddAlertTarget(ctx context.Context, input model.AddAlertTargetInput) (*model.AddAlertTargetPayload, error)
+	RemoveAlertTarget(ctx context.Context, input RemoveAlertTargetInput) (*RemoveAlertTargetPayload, error)
+	TestAlertTarget(ctx context.Context, input TestAlertTargetInput) (*TestAlertTargetPayload, error)
+	SilenceAlerts(ctx context.Context, input model.SilenceAlertsInput) (*SilenceAlertsPayload, error)
 	OpenProject(ctx context.Context, input OpenProjectInput) (*OpenProjectPayload, error)
 	AllowProject(ctx context.Context, input model.AllowProjectInput) (*AllowProjectPayload, error)
 	ScaleApp(ctx context.Context, input model.ScaleAppInput) (*ScaleAppPayload, error)
@@ -2412,6 +2680,13 @@ type MutationResolver interface {
 	RemoveVolume(ctx context.Context, input model.RemoveVolumeInput) (*RemoveVolumePayload, error)
 	ReleaseBrake(ctx context.Context, input ReleaseBrakeInput) (*ReleaseBrakePayload, error)
 	RemoveServer(ctx context.Context, input RemoveServerInput) (*RemoveServerPayload, error)
+	SetSecret(ctx context.Context, input model.SetSecretInput) (*model.SetSecretPayload, error)
+	RemoveSecret(ctx context.Context, input RemoveSecretInput) (*RemoveSecretPayload, error)
+	EnableEncryption(ctx context.Context, input EnableEncryptionInput) (*model.EnableEncryptionPayload, error)
+	CreateJob(ctx context.Context, input CreateJobInput) (*CreateJobPayload, error)
+	RunJob(ctx context.Context, input RunJobInput) (*RunJobPayload, error)
+	CancelJob(ctx context.Context, input CancelJobInput) (*CancelJobPayload, error)
+	RemoveJob(ctx context.Context, input RemoveJobInput) (*RemoveJobPayload, error)
 	CreateAccessKey(ctx context.Context, input model.CreateAccessKeyInput) (*CreateAccessKeyPayload, error)
 	RevokeAccessKey(ctx context.Context, input RevokeAccessKeyInput) (*RevokeAccessKeyPayload, error)
 	RotateAccessKey(ctx context.Context, input RotateAccessKeyInput) (*RotateAccessKeyPayload, error)
@@ -2471,6 +2746,8 @@ type QueryResolver interface {
 	Project(ctx context.Context, name string) (*model.Project, error)
 	ProjectMove(ctx context.Context, name string) (*model.ProjectMove, error)
 	PlanProjectMove(ctx context.Context, input model.MoveProjectInput) (*model.ProjectMove, error)
+	Jobs(ctx context.Context, first *int, after *string) (*model.JobConnection, error)
+	Job(ctx context.Context, name string) (*model.Job, error)
 	Hosts(ctx context.Context, first *int, after *string) (*model.HostConnection, error)
 	HostCertificates(ctx context.Context, first *int, after *string) (*model.HostCertificateConnection, error)
 	Ingress(ctx context.Context) (*model.Ingress, error)
@@ -2478,6 +2755,7 @@ type QueryResolver interface {
 	PlanProject(ctx context.Context, input model.ApplyProjectInput, image model.PlanImage) (*model.ProjectPlan, error)
 	PlanProjectRollback(ctx context.Context, input model.RollbackProjectInput) (*model.ProjectPlan, error)
 	PlanProjectRemoval(ctx context.Context, input model.RemoveProjectInput) (*model.ProjectPlan, error)
+	Alerting(ctx context.Context) (*model.Alerting, error)
 	Projects(ctx context.Context, first *int, after *string) (*model.ProjectConnection, error)
 	Reach(ctx context.Context, from string, to string) (*model.Reach, error)
 	PlanApp(ctx context.Context, input model.DeployAppInput, image model.PlanImage) (*model.AppPlan, error)
@@ -2507,6 +2785,8 @@ type QueryResolver interface {
 	AuditLog(ctx context.Context, filter *model.AuditFilter, first *int, after *string) (*model.AuditConnection, error)
 	FillManifest(ctx context.Context, volume string) ([]byte, error)
 	FillConflicts(ctx context.Context, input model.FillCheck) ([]string, error)
+	Secrets(ctx context.Context, first *int, after *string) (*model.SecretConnection, error)
+	Encryption(ctx context.Context) (*model.Encryption, error)
 	AssignedSecret(ctx context.Context, uid string, incarnation int64, secret string) ([]byte, error)
 	Assignments(ctx context.Context, uid string, incarnation int64) (*model.Assignments, error)
 	Peers(ctx context.Context, uid string, incarnation int64) (*model.Peers, error)
@@ -2516,6 +2796,9 @@ type RegistrationResolver interface {
 	TTL(ctx context.Context, obj *model.Entry) (string, error)
 
 	Stale(ctx context.Context, obj *model.Entry) (bool, error)
+}
+type SecretChangeResolver interface {
+	Secret(ctx context.Context, obj *model.Event) (*model.Secret, error)
 }
 type ServiceResolver interface {
 	Instance(ctx context.Context, obj *model.Service) (*model.Instance, error)
@@ -2565,7 +2848,10 @@ type SubscriptionResolver interface {
 	Overview(ctx context.Context, after *model.Cursor, at *time.Time) (<-chan *model.Overview, error)
 	UsageHistory(ctx context.Context, id string, span *time.Duration) (<-chan *model.UsageHistory, error)
 	AgentRequests(ctx context.Context, uid string, incarnation int64) (<-chan *model.AgentRequest, error)
+	JobChanges(ctx context.Context, since *model.Cursor, initial *bool) (<-chan *model.Event, error)
+	JobLogs(ctx context.Context, name string, run int, after *string, tail *int, follow *bool) (<-chan *model.AppLogPiece, error)
 	HostChanges(ctx context.Context, since *model.Cursor, initial *bool) (<-chan *model.Event, error)
+	SecretChanges(ctx context.Context, since *model.Cursor, initial *bool) (<-chan *model.Event, error)
 	Routes(ctx context.Context, uid string, incarnation int64) (<-chan *model.DirectoryPart, error)
 	PathPlans(ctx context.Context, uid string, incarnation int64) (<-chan *model.DirectoryPart, error)
 	Directory(ctx context.Context, uid string, incarnation int64, known string) (<-chan *model.DirectoryPart, error)
@@ -2736,6 +3022,25 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.AccessKeyEdge.Node(childComplexity), true
 
+	case "AddAlertTargetPayload.revision":
+		if e.ComplexityRoot.AddAlertTargetPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AddAlertTargetPayload.Revision(childComplexity), true
+	case "AddAlertTargetPayload.signingKey":
+		if e.ComplexityRoot.AddAlertTargetPayload.SigningKey == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AddAlertTargetPayload.SigningKey(childComplexity), true
+	case "AddAlertTargetPayload.target":
+		if e.ComplexityRoot.AddAlertTargetPayload.Target == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AddAlertTargetPayload.Target(childComplexity), true
+
 	case "AddHostCertificatePayload.certificate":
 		if e.ComplexityRoot.AddHostCertificatePayload.Certificate == nil {
 			break
@@ -2805,6 +3110,155 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.AgentRequest.Probe(childComplexity), true
 
+	case "Alert.id":
+		if e.ComplexityRoot.Alert.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Alert.ID(childComplexity), true
+	case "Alert.over":
+		if e.ComplexityRoot.Alert.Over == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Alert.Over(childComplexity), true
+	case "Alert.severity":
+		if e.ComplexityRoot.Alert.Severity == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Alert.Severity(childComplexity), true
+	case "Alert.silenced":
+		if e.ComplexityRoot.Alert.Silenced == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Alert.Silenced(childComplexity), true
+	case "Alert.since":
+		if e.ComplexityRoot.Alert.Since == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Alert.Since(childComplexity), true
+	case "Alert.subject":
+		if e.ComplexityRoot.Alert.Subject == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Alert.Subject(childComplexity), true
+	case "Alert.summary":
+		if e.ComplexityRoot.Alert.Summary == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Alert.Summary(childComplexity), true
+	case "Alert.targets":
+		if e.ComplexityRoot.Alert.Targets == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Alert.Targets(childComplexity), true
+
+	case "AlertSettings.alertAfter":
+		if e.ComplexityRoot.AlertSettings.AlertAfter == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AlertSettings.AlertAfter(childComplexity), true
+	case "AlertSettings.alerts":
+		if e.ComplexityRoot.AlertSettings.Alerts == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AlertSettings.Alerts(childComplexity), true
+
+	case "AlertSilence.reason":
+		if e.ComplexityRoot.AlertSilence.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AlertSilence.Reason(childComplexity), true
+	case "AlertSilence.subject":
+		if e.ComplexityRoot.AlertSilence.Subject == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AlertSilence.Subject(childComplexity), true
+	case "AlertSilence.until":
+		if e.ComplexityRoot.AlertSilence.Until == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AlertSilence.Until(childComplexity), true
+
+	case "AlertTarget.after":
+		if e.ComplexityRoot.AlertTarget.After == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AlertTarget.After(childComplexity), true
+	case "AlertTarget.deliveredAt":
+		if e.ComplexityRoot.AlertTarget.DeliveredAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AlertTarget.DeliveredAt(childComplexity), true
+	case "AlertTarget.heartbeatEvery":
+		if e.ComplexityRoot.AlertTarget.HeartbeatEvery == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AlertTarget.HeartbeatEvery(childComplexity), true
+	case "AlertTarget.name":
+		if e.ComplexityRoot.AlertTarget.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AlertTarget.Name(childComplexity), true
+	case "AlertTarget.problem":
+		if e.ComplexityRoot.AlertTarget.Problem == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AlertTarget.Problem(childComplexity), true
+	case "AlertTarget.service":
+		if e.ComplexityRoot.AlertTarget.Service == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AlertTarget.Service(childComplexity), true
+	case "AlertTarget.waiting":
+		if e.ComplexityRoot.AlertTarget.Waiting == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AlertTarget.Waiting(childComplexity), true
+
+	case "Alerting.alertCount":
+		if e.ComplexityRoot.Alerting.AlertCount == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Alerting.AlertCount(childComplexity), true
+	case "Alerting.alerts":
+		if e.ComplexityRoot.Alerting.Alerts == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Alerting.Alerts(childComplexity), true
+	case "Alerting.silences":
+		if e.ComplexityRoot.Alerting.Silences == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Alerting.Silences(childComplexity), true
+	case "Alerting.targets":
+		if e.ComplexityRoot.Alerting.Targets == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Alerting.Targets(childComplexity), true
+
 	case "AllowProjectPayload.project":
 		if e.ComplexityRoot.AllowProjectPayload.Project == nil {
 			break
@@ -2831,6 +3285,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.App.Address(childComplexity), true
+	case "App.alertSettings":
+		if e.ComplexityRoot.App.AlertSettings == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.AlertSettings(childComplexity), true
 	case "App.backupPolicy":
 		if e.ComplexityRoot.App.BackupPolicy == nil {
 			break
@@ -3722,6 +4182,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.Brake.Until(childComplexity), true
 
+	case "CancelJobPayload.revision":
+		if e.ComplexityRoot.CancelJobPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.CancelJobPayload.Revision(childComplexity), true
+	case "CancelJobPayload.runs":
+		if e.ComplexityRoot.CancelJobPayload.Runs == nil {
+			break
+		}
+
+		return e.ComplexityRoot.CancelJobPayload.Runs(childComplexity), true
+
 	case "CancelProjectMovePayload.move":
 		if e.ComplexityRoot.CancelProjectMovePayload.Move == nil {
 			break
@@ -4253,6 +4726,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.CreateAccessKeyPayload.Text(childComplexity), true
 
+	case "CreateJobPayload.job":
+		if e.ComplexityRoot.CreateJobPayload.Job == nil {
+			break
+		}
+
+		return e.ComplexityRoot.CreateJobPayload.Job(childComplexity), true
+	case "CreateJobPayload.revision":
+		if e.ComplexityRoot.CreateJobPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.CreateJobPayload.Revision(childComplexity), true
+
 	case "CreateJoinTokenPayload.joinToken":
 		if e.ComplexityRoot.CreateJoinTokenPayload.JoinToken == nil {
 			break
@@ -4536,6 +5022,50 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.DrainNodePayload.Revision(childComplexity), true
+
+	case "EnableEncryptionPayload.copies":
+		if e.ComplexityRoot.EnableEncryptionPayload.Copies == nil {
+			break
+		}
+
+		return e.ComplexityRoot.EnableEncryptionPayload.Copies(childComplexity), true
+	case "EnableEncryptionPayload.encryption":
+		if e.ComplexityRoot.EnableEncryptionPayload.Encryption == nil {
+			break
+		}
+
+		return e.ComplexityRoot.EnableEncryptionPayload.Encryption(childComplexity), true
+	case "EnableEncryptionPayload.revision":
+		if e.ComplexityRoot.EnableEncryptionPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.EnableEncryptionPayload.Revision(childComplexity), true
+
+	case "Encryption.keyFile":
+		if e.ComplexityRoot.Encryption.KeyFile == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Encryption.KeyFile(childComplexity), true
+	case "Encryption.keyId":
+		if e.ComplexityRoot.Encryption.KeyID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Encryption.KeyID(childComplexity), true
+	case "Encryption.since":
+		if e.ComplexityRoot.Encryption.Since == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Encryption.Since(childComplexity), true
+	case "Encryption.status":
+		if e.ComplexityRoot.Encryption.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Encryption.Status(childComplexity), true
 
 	case "Evidence.clockSkew":
 		if e.ComplexityRoot.Evidence.ClockSkew == nil {
@@ -5845,6 +6375,341 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.InstanceTypeInfo.Type(childComplexity), true
 
+	case "Job.app":
+		if e.ComplexityRoot.Job.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.App(childComplexity), true
+	case "Job.applied":
+		if e.ComplexityRoot.Job.Applied == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.Applied(childComplexity), true
+	case "Job.cpuLimit":
+		if e.ComplexityRoot.Job.CPULimit == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.CPULimit(childComplexity), true
+	case "Job.command":
+		if e.ComplexityRoot.Job.Command == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.Command(childComplexity), true
+	case "Job.createdAt":
+		if e.ComplexityRoot.Job.CreatedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.CreatedAt(childComplexity), true
+	case "Job.envNames":
+		if e.ComplexityRoot.Job.EnvNames == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.EnvNames(childComplexity), true
+	case "Job.image":
+		if e.ComplexityRoot.Job.Image == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.Image(childComplexity), true
+	case "Job.lastRun":
+		if e.ComplexityRoot.Job.LastRun == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.LastRun(childComplexity), true
+	case "Job.memLimitMb":
+		if e.ComplexityRoot.Job.MemLimitMB == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.MemLimitMB(childComplexity), true
+	case "Job.name":
+		if e.ComplexityRoot.Job.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.Name(childComplexity), true
+	case "Job.nextAt":
+		if e.ComplexityRoot.Job.NextAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.NextAt(childComplexity), true
+	case "Job.nextTimes":
+		if e.ComplexityRoot.Job.NextTimes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.NextTimes(childComplexity), true
+	case "Job.overlap":
+		if e.ComplexityRoot.Job.Overlap == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.Overlap(childComplexity), true
+	case "Job.project":
+		if e.ComplexityRoot.Job.Project == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.Project(childComplexity), true
+	case "Job.retries":
+		if e.ComplexityRoot.Job.Retries == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.Retries(childComplexity), true
+	case "Job.runCount":
+		if e.ComplexityRoot.Job.RunCount == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.RunCount(childComplexity), true
+	case "Job.runs":
+		if e.ComplexityRoot.Job.Runs == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.Runs(childComplexity), true
+	case "Job.schedule":
+		if e.ComplexityRoot.Job.Schedule == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.Schedule(childComplexity), true
+	case "Job.secretEnv":
+		if e.ComplexityRoot.Job.SecretEnv == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.SecretEnv(childComplexity), true
+	case "Job.secrets":
+		if e.ComplexityRoot.Job.Secrets == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.Secrets(childComplexity), true
+	case "Job.startWithin":
+		if e.ComplexityRoot.Job.StartWithin == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.StartWithin(childComplexity), true
+	case "Job.timeLimit":
+		if e.ComplexityRoot.Job.TimeLimit == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.TimeLimit(childComplexity), true
+	case "Job.timeZone":
+		if e.ComplexityRoot.Job.TimeZone == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.TimeZone(childComplexity), true
+	case "Job.user":
+		if e.ComplexityRoot.Job.User == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.User(childComplexity), true
+	case "Job.volumes":
+		if e.ComplexityRoot.Job.Volumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Job.Volumes(childComplexity), true
+
+	case "JobChange.actor":
+		if e.ComplexityRoot.JobChange.Actor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobChange.Actor(childComplexity), true
+	case "JobChange.at":
+		if e.ComplexityRoot.JobChange.At == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobChange.At(childComplexity), true
+	case "JobChange.cursor":
+		if e.ComplexityRoot.JobChange.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobChange.Cursor(childComplexity), true
+	case "JobChange.job":
+		if e.ComplexityRoot.JobChange.Job == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobChange.Job(childComplexity), true
+	case "JobChange.left":
+		if e.ComplexityRoot.JobChange.Left == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobChange.Left(childComplexity), true
+	case "JobChange.kind":
+		if e.ComplexityRoot.JobChange.ObjectKind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobChange.ObjectKind(childComplexity), true
+	case "JobChange.previousStatus":
+		if e.ComplexityRoot.JobChange.PreviousStatus == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobChange.PreviousStatus(childComplexity), true
+	case "JobChange.reason":
+		if e.ComplexityRoot.JobChange.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobChange.Reason(childComplexity), true
+	case "JobChange.revision":
+		if e.ComplexityRoot.JobChange.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobChange.Revision(childComplexity), true
+	case "JobChange.run":
+		if e.ComplexityRoot.JobChange.Run == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobChange.Run(childComplexity), true
+	case "JobChange.type":
+		if e.ComplexityRoot.JobChange.Type == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobChange.Type(childComplexity), true
+
+	case "JobConnection.edges":
+		if e.ComplexityRoot.JobConnection.Edges == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobConnection.Edges(childComplexity), true
+	case "JobConnection.pageInfo":
+		if e.ComplexityRoot.JobConnection.PageInfo == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobConnection.PageInfo(childComplexity), true
+	case "JobConnection.totalCount":
+		if e.ComplexityRoot.JobConnection.TotalCount == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobConnection.TotalCount(childComplexity), true
+
+	case "JobEdge.cursor":
+		if e.ComplexityRoot.JobEdge.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobEdge.Cursor(childComplexity), true
+	case "JobEdge.node":
+		if e.ComplexityRoot.JobEdge.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobEdge.Node(childComplexity), true
+
+	case "JobRun.actor":
+		if e.ComplexityRoot.JobRun.Actor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.Actor(childComplexity), true
+	case "JobRun.attempts":
+		if e.ComplexityRoot.JobRun.Attempts == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.Attempts(childComplexity), true
+	case "JobRun.dueAt":
+		if e.ComplexityRoot.JobRun.DueAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.DueAt(childComplexity), true
+	case "JobRun.endedAt":
+		if e.ComplexityRoot.JobRun.EndedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.EndedAt(childComplexity), true
+	case "JobRun.exitCode":
+		if e.ComplexityRoot.JobRun.ExitCode == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.ExitCode(childComplexity), true
+	case "JobRun.job":
+		if e.ComplexityRoot.JobRun.Job == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.Job(childComplexity), true
+	case "JobRun.nodeId":
+		if e.ComplexityRoot.JobRun.NodeID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.NodeID(childComplexity), true
+	case "JobRun.number":
+		if e.ComplexityRoot.JobRun.Number == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.Number(childComplexity), true
+	case "JobRun.retryAt":
+		if e.ComplexityRoot.JobRun.RetryAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.RetryAt(childComplexity), true
+	case "JobRun.serviceId":
+		if e.ComplexityRoot.JobRun.ServiceID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.ServiceID(childComplexity), true
+	case "JobRun.startedAt":
+		if e.ComplexityRoot.JobRun.StartedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.StartedAt(childComplexity), true
+	case "JobRun.status":
+		if e.ComplexityRoot.JobRun.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.Status(childComplexity), true
+	case "JobRun.statusReason":
+		if e.ComplexityRoot.JobRun.StatusReason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.StatusReason(childComplexity), true
+	case "JobRun.times":
+		if e.ComplexityRoot.JobRun.Times == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobRun.Times(childComplexity), true
+
 	case "JobVolume.as":
 		if e.ComplexityRoot.JobVolume.As == nil {
 			break
@@ -6418,6 +7283,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.AcceptVolume(childComplexity, args["input"].(model.AcceptVolumeInput)), true
+	case "Mutation.addAlertTarget":
+		if e.ComplexityRoot.Mutation.AddAlertTarget == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_addAlertTarget_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.AddAlertTarget(childComplexity, args["input"].(model.AddAlertTargetInput)), true
 	case "Mutation.addHostCertificate":
 		if e.ComplexityRoot.Mutation.AddHostCertificate == nil {
 			break
@@ -6495,6 +7371,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.BackUpVolume(childComplexity, args["input"].(BackUpVolumeInput)), true
+	case "Mutation.cancelJob":
+		if e.ComplexityRoot.Mutation.CancelJob == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_cancelJob_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.CancelJob(childComplexity, args["input"].(CancelJobInput)), true
 	case "Mutation.cancelProjectMove":
 		if e.ComplexityRoot.Mutation.CancelProjectMove == nil {
 			break
@@ -6550,6 +7437,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.CreateAccessKey(childComplexity, args["input"].(model.CreateAccessKeyInput)), true
+	case "Mutation.createJob":
+		if e.ComplexityRoot.Mutation.CreateJob == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_createJob_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.CreateJob(childComplexity, args["input"].(CreateJobInput)), true
 	case "Mutation.createJoinToken":
 		if e.ComplexityRoot.Mutation.CreateJoinToken == nil {
 			break
@@ -6627,6 +7525,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.DrainNode(childComplexity, args["input"].(model.DrainNodeInput)), true
+	case "Mutation.enableEncryption":
+		if e.ComplexityRoot.Mutation.EnableEncryption == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_enableEncryption_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.EnableEncryption(childComplexity, args["input"].(EnableEncryptionInput)), true
 	case "Mutation.forgetNode":
 		if e.ComplexityRoot.Mutation.ForgetNode == nil {
 			break
@@ -6847,6 +7756,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.ReleaseBrake(childComplexity, args["input"].(ReleaseBrakeInput)), true
+	case "Mutation.removeAlertTarget":
+		if e.ComplexityRoot.Mutation.RemoveAlertTarget == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_removeAlertTarget_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RemoveAlertTarget(childComplexity, args["input"].(RemoveAlertTargetInput)), true
 	case "Mutation.removeApp":
 		if e.ComplexityRoot.Mutation.RemoveApp == nil {
 			break
@@ -6880,6 +7800,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.RemoveImage(childComplexity, args["input"].(RemoveImageInput)), true
+	case "Mutation.removeJob":
+		if e.ComplexityRoot.Mutation.RemoveJob == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_removeJob_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RemoveJob(childComplexity, args["input"].(RemoveJobInput)), true
 	case "Mutation.removeNode":
 		if e.ComplexityRoot.Mutation.RemoveNode == nil {
 			break
@@ -6902,6 +7833,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.RemoveProject(childComplexity, args["input"].(model.RemoveProjectInput)), true
+	case "Mutation.removeSecret":
+		if e.ComplexityRoot.Mutation.RemoveSecret == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_removeSecret_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RemoveSecret(childComplexity, args["input"].(RemoveSecretInput)), true
 	case "Mutation.removeServer":
 		if e.ComplexityRoot.Mutation.RemoveServer == nil {
 			break
@@ -7133,6 +8075,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.RotateCertificateAuthority(childComplexity, args["input"].(RotateCertificateAuthorityInput)), true
+	case "Mutation.runJob":
+		if e.ComplexityRoot.Mutation.RunJob == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_runJob_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RunJob(childComplexity, args["input"].(RunJobInput)), true
 	case "Mutation.scaleApp":
 		if e.ComplexityRoot.Mutation.ScaleApp == nil {
 			break
@@ -7177,6 +8130,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.SetConsoleHost(childComplexity, args["input"].(SetConsoleHostInput)), true
+	case "Mutation.setSecret":
+		if e.ComplexityRoot.Mutation.SetSecret == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_setSecret_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.SetSecret(childComplexity, args["input"].(model.SetSecretInput)), true
 	case "Mutation.setVolumeBackupKey":
 		if e.ComplexityRoot.Mutation.SetVolumeBackupKey == nil {
 			break
@@ -7188,6 +8152,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.SetVolumeBackupKey(childComplexity, args["input"].(SetVolumeBackupKeyInput)), true
+	case "Mutation.silenceAlerts":
+		if e.ComplexityRoot.Mutation.SilenceAlerts == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_silenceAlerts_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.SilenceAlerts(childComplexity, args["input"].(model.SilenceAlertsInput)), true
 	case "Mutation.startApp":
 		if e.ComplexityRoot.Mutation.StartApp == nil {
 			break
@@ -7265,6 +8240,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.TerminateInstance(childComplexity, args["input"].(TerminateInstanceInput)), true
+	case "Mutation.testAlertTarget":
+		if e.ComplexityRoot.Mutation.TestAlertTarget == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_testAlertTarget_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.TestAlertTarget(childComplexity, args["input"].(TestAlertTargetInput)), true
 	case "Mutation.uncordonNode":
 		if e.ComplexityRoot.Mutation.UncordonNode == nil {
 			break
@@ -7298,6 +8284,43 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.VerifyVolumeBackup(childComplexity, args["input"].(VerifyVolumeBackupInput)), true
+
+	case "NamedSecret.gid":
+		if e.ComplexityRoot.NamedSecret.GID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.NamedSecret.GID(childComplexity), true
+	case "NamedSecret.id":
+		if e.ComplexityRoot.NamedSecret.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.NamedSecret.ID(childComplexity), true
+	case "NamedSecret.mode":
+		if e.ComplexityRoot.NamedSecret.Mode == nil {
+			break
+		}
+
+		return e.ComplexityRoot.NamedSecret.Mode(childComplexity), true
+	case "NamedSecret.name":
+		if e.ComplexityRoot.NamedSecret.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.NamedSecret.Name(childComplexity), true
+	case "NamedSecret.path":
+		if e.ComplexityRoot.NamedSecret.Path == nil {
+			break
+		}
+
+		return e.ComplexityRoot.NamedSecret.Path(childComplexity), true
+	case "NamedSecret.uid":
+		if e.ComplexityRoot.NamedSecret.UID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.NamedSecret.UID(childComplexity), true
 
 	case "Node.addr":
 		if e.ComplexityRoot.Node.Addr == nil {
@@ -7979,6 +9002,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.PlannedApp.Reason(childComplexity), true
 
+	case "PlannedJob.action":
+		if e.ComplexityRoot.PlannedJob.Action == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PlannedJob.Action(childComplexity), true
+	case "PlannedJob.name":
+		if e.ComplexityRoot.PlannedJob.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PlannedJob.Name(childComplexity), true
+	case "PlannedJob.nextTimes":
+		if e.ComplexityRoot.PlannedJob.NextTimes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PlannedJob.NextTimes(childComplexity), true
+	case "PlannedJob.timeZone":
+		if e.ComplexityRoot.PlannedJob.TimeZone == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PlannedJob.TimeZone(childComplexity), true
+
 	case "PlannedVolume.path":
 		if e.ComplexityRoot.PlannedVolume.Path == nil {
 			break
@@ -8427,6 +9475,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ProjectPlan.Closes(childComplexity), true
+	case "ProjectPlan.jobs":
+		if e.ComplexityRoot.ProjectPlan.Jobs == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ProjectPlan.Jobs(childComplexity), true
 	case "ProjectPlan.rollbackOf":
 		if e.ComplexityRoot.ProjectPlan.RollbackOf == nil {
 			break
@@ -8551,6 +9605,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.AccessKeys(childComplexity, args["first"].(*int), args["after"].(*string)), true
+	case "Query.alerting":
+		if e.ComplexityRoot.Query.Alerting == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Query.Alerting(childComplexity), true
 	case "Query.app":
 		if e.ComplexityRoot.Query.App == nil {
 			break
@@ -8640,6 +9700,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Difference(childComplexity, args["from"].(model.Moment), args["to"].(*model.Moment), args["first"].(*int), args["after"].(*string)), true
+	case "Query.encryption":
+		if e.ComplexityRoot.Query.Encryption == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Query.Encryption(childComplexity), true
 	case "Query.fillConflicts":
 		if e.ComplexityRoot.Query.FillConflicts == nil {
 			break
@@ -8752,6 +9818,28 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.Query.Instances(childComplexity, args["filter"].(*model.InstanceFilter), args["first"].(*int), args["after"].(*string)), true
 
+	case "Query.job":
+		if e.ComplexityRoot.Query.Job == nil {
+			break
+		}
+
+		args, err := ec.field_Query_job_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.Job(childComplexity, args["name"].(string)), true
+	case "Query.jobs":
+		if e.ComplexityRoot.Query.Jobs == nil {
+			break
+		}
+
+		args, err := ec.field_Query_jobs_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.Jobs(childComplexity, args["first"].(*int), args["after"].(*string)), true
 	case "Query.joinTokens":
 		if e.ComplexityRoot.Query.JoinTokens == nil {
 			break
@@ -8940,6 +10028,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.RegistryLogins(childComplexity), true
+	case "Query.secrets":
+		if e.ComplexityRoot.Query.Secrets == nil {
+			break
+		}
+
+		args, err := ec.field_Query_secrets_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.Secrets(childComplexity, args["first"].(*int), args["after"].(*string)), true
 	case "Query.serverInfo":
 		if e.ComplexityRoot.Query.ServerInfo == nil {
 			break
@@ -9833,6 +10932,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.Remedy.Title(childComplexity), true
 
+	case "RemoveAlertTargetPayload.discarded":
+		if e.ComplexityRoot.RemoveAlertTargetPayload.Discarded == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RemoveAlertTargetPayload.Discarded(childComplexity), true
+	case "RemoveAlertTargetPayload.revision":
+		if e.ComplexityRoot.RemoveAlertTargetPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RemoveAlertTargetPayload.Revision(childComplexity), true
+
 	case "RemoveAppPayload.app":
 		if e.ComplexityRoot.RemoveAppPayload.App == nil {
 			break
@@ -9878,6 +10990,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RemoveImagePayload.UsedBy(childComplexity), true
 
+	case "RemoveJobPayload.job":
+		if e.ComplexityRoot.RemoveJobPayload.Job == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RemoveJobPayload.Job(childComplexity), true
+	case "RemoveJobPayload.revision":
+		if e.ComplexityRoot.RemoveJobPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RemoveJobPayload.Revision(childComplexity), true
+
 	case "RemoveNodePayload.node":
 		if e.ComplexityRoot.RemoveNodePayload.Node == nil {
 			break
@@ -9903,6 +11028,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.RemoveProjectPayload.Revision(childComplexity), true
+
+	case "RemoveSecretPayload.revision":
+		if e.ComplexityRoot.RemoveSecretPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RemoveSecretPayload.Revision(childComplexity), true
+	case "RemoveSecretPayload.secret":
+		if e.ComplexityRoot.RemoveSecretPayload.Secret == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RemoveSecretPayload.Secret(childComplexity), true
 
 	case "RemoveServerPayload.revision":
 		if e.ComplexityRoot.RemoveServerPayload.Revision == nil {
@@ -10320,6 +11458,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RotateCertificateAuthorityPayload.Revision(childComplexity), true
 
+	case "RunJobPayload.revision":
+		if e.ComplexityRoot.RunJobPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RunJobPayload.Revision(childComplexity), true
+	case "RunJobPayload.run":
+		if e.ComplexityRoot.RunJobPayload.Run == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RunJobPayload.Run(childComplexity), true
+
 	case "Runtime.aliases":
 		if e.ComplexityRoot.Runtime.Aliases == nil {
 			break
@@ -10392,6 +11543,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Runtime.MountFiles(childComplexity), true
+	case "Runtime.namedSecrets":
+		if e.ComplexityRoot.Runtime.NamedSecrets == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.NamedSecrets(childComplexity), true
 	case "Runtime.networks":
 		if e.ComplexityRoot.Runtime.Networks == nil {
 			break
@@ -10422,6 +11579,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Runtime.ReadOnly(childComplexity), true
+	case "Runtime.secretEnv":
+		if e.ComplexityRoot.Runtime.SecretEnv == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.SecretEnv(childComplexity), true
 	case "Runtime.secrets":
 		if e.ComplexityRoot.Runtime.Secrets == nil {
 			break
@@ -10522,6 +11685,142 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.ScheduleVolumeBackupsPayload.Revision(childComplexity), true
 
+	case "Secret.name":
+		if e.ComplexityRoot.Secret.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Secret.Name(childComplexity), true
+	case "Secret.outdated":
+		if e.ComplexityRoot.Secret.Outdated == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Secret.Outdated(childComplexity), true
+	case "Secret.project":
+		if e.ComplexityRoot.Secret.Project == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Secret.Project(childComplexity), true
+	case "Secret.updatedAt":
+		if e.ComplexityRoot.Secret.UpdatedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Secret.UpdatedAt(childComplexity), true
+	case "Secret.updatedBy":
+		if e.ComplexityRoot.Secret.UpdatedBy == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Secret.UpdatedBy(childComplexity), true
+	case "Secret.users":
+		if e.ComplexityRoot.Secret.Users == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Secret.Users(childComplexity), true
+	case "Secret.version":
+		if e.ComplexityRoot.Secret.Version == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Secret.Version(childComplexity), true
+
+	case "SecretChange.actor":
+		if e.ComplexityRoot.SecretChange.Actor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretChange.Actor(childComplexity), true
+	case "SecretChange.at":
+		if e.ComplexityRoot.SecretChange.At == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretChange.At(childComplexity), true
+	case "SecretChange.cursor":
+		if e.ComplexityRoot.SecretChange.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretChange.Cursor(childComplexity), true
+	case "SecretChange.left":
+		if e.ComplexityRoot.SecretChange.Left == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretChange.Left(childComplexity), true
+	case "SecretChange.kind":
+		if e.ComplexityRoot.SecretChange.ObjectKind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretChange.ObjectKind(childComplexity), true
+	case "SecretChange.previousStatus":
+		if e.ComplexityRoot.SecretChange.PreviousStatus == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretChange.PreviousStatus(childComplexity), true
+	case "SecretChange.reason":
+		if e.ComplexityRoot.SecretChange.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretChange.Reason(childComplexity), true
+	case "SecretChange.revision":
+		if e.ComplexityRoot.SecretChange.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretChange.Revision(childComplexity), true
+	case "SecretChange.secret":
+		if e.ComplexityRoot.SecretChange.Secret == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretChange.Secret(childComplexity), true
+	case "SecretChange.type":
+		if e.ComplexityRoot.SecretChange.Type == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretChange.Type(childComplexity), true
+
+	case "SecretConnection.edges":
+		if e.ComplexityRoot.SecretConnection.Edges == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretConnection.Edges(childComplexity), true
+	case "SecretConnection.pageInfo":
+		if e.ComplexityRoot.SecretConnection.PageInfo == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretConnection.PageInfo(childComplexity), true
+	case "SecretConnection.totalCount":
+		if e.ComplexityRoot.SecretConnection.TotalCount == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretConnection.TotalCount(childComplexity), true
+
+	case "SecretEdge.cursor":
+		if e.ComplexityRoot.SecretEdge.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretEdge.Cursor(childComplexity), true
+	case "SecretEdge.node":
+		if e.ComplexityRoot.SecretEdge.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretEdge.Node(childComplexity), true
+
 	case "SecretMount.gid":
 		if e.ComplexityRoot.SecretMount.GID == nil {
 			break
@@ -10552,6 +11851,25 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.SecretMount.UID(childComplexity), true
+
+	case "SecretVariable.id":
+		if e.ComplexityRoot.SecretVariable.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretVariable.ID(childComplexity), true
+	case "SecretVariable.name":
+		if e.ComplexityRoot.SecretVariable.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretVariable.Name(childComplexity), true
+	case "SecretVariable.variable":
+		if e.ComplexityRoot.SecretVariable.Variable == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SecretVariable.Variable(childComplexity), true
 
 	case "Server.address":
 		if e.ComplexityRoot.Server.Address == nil {
@@ -11238,6 +12556,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.SetConsoleHostPayload.Revision(childComplexity), true
 
+	case "SetSecretPayload.apps":
+		if e.ComplexityRoot.SetSecretPayload.Apps == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SetSecretPayload.Apps(childComplexity), true
+	case "SetSecretPayload.changed":
+		if e.ComplexityRoot.SetSecretPayload.Changed == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SetSecretPayload.Changed(childComplexity), true
+	case "SetSecretPayload.revision":
+		if e.ComplexityRoot.SetSecretPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SetSecretPayload.Revision(childComplexity), true
+	case "SetSecretPayload.secret":
+		if e.ComplexityRoot.SetSecretPayload.Secret == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SetSecretPayload.Secret(childComplexity), true
+
 	case "SetVolumeBackupKeyPayload.key":
 		if e.ComplexityRoot.SetVolumeBackupKeyPayload.Key == nil {
 			break
@@ -11250,6 +12593,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.SetVolumeBackupKeyPayload.Revision(childComplexity), true
+
+	case "SilenceAlertsPayload.revision":
+		if e.ComplexityRoot.SilenceAlertsPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SilenceAlertsPayload.Revision(childComplexity), true
+	case "SilenceAlertsPayload.silence":
+		if e.ComplexityRoot.SilenceAlertsPayload.Silence == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SilenceAlertsPayload.Silence(childComplexity), true
 
 	case "StartAppPayload.app":
 		if e.ComplexityRoot.StartAppPayload.App == nil {
@@ -11586,6 +12942,28 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Subscription.InstanceLogs(childComplexity, args["id"].(string), args["after"].(*string), args["tail"].(*int), args["follow"].(*bool)), true
+	case "Subscription.jobChanges":
+		if e.ComplexityRoot.Subscription.JobChanges == nil {
+			break
+		}
+
+		args, err := ec.field_Subscription_jobChanges_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Subscription.JobChanges(childComplexity, args["since"].(*model.Cursor), args["initial"].(*bool)), true
+	case "Subscription.jobLogs":
+		if e.ComplexityRoot.Subscription.JobLogs == nil {
+			break
+		}
+
+		args, err := ec.field_Subscription_jobLogs_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Subscription.JobLogs(childComplexity, args["name"].(string), args["run"].(int), args["after"].(*string), args["tail"].(*int), args["follow"].(*bool)), true
 	case "Subscription.nodeChanges":
 		if e.ComplexityRoot.Subscription.NodeChanges == nil {
 			break
@@ -11663,6 +13041,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Subscription.Routes(childComplexity, args["uid"].(string), args["incarnation"].(int64)), true
+	case "Subscription.secretChanges":
+		if e.ComplexityRoot.Subscription.SecretChanges == nil {
+			break
+		}
+
+		args, err := ec.field_Subscription_secretChanges_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Subscription.SecretChanges(childComplexity, args["since"].(*model.Cursor), args["initial"].(*bool)), true
 	case "Subscription.serviceChanges":
 		if e.ComplexityRoot.Subscription.ServiceChanges == nil {
 			break
@@ -11824,6 +13213,13 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.TerminateInstancePayload.Revision(childComplexity), true
+
+	case "TestAlertTargetPayload.problem":
+		if e.ComplexityRoot.TestAlertTargetPayload.Problem == nil {
+			break
+		}
+
+		return e.ComplexityRoot.TestAlertTargetPayload.Problem(childComplexity), true
 
 	case "TimelineConnection.edges":
 		if e.ComplexityRoot.TimelineConnection.Edges == nil {
@@ -12677,6 +14073,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 	inputUnmarshalers := func() *graphql.InputUnmarshalerIndex {
 		return graphql.NewInputUnmarshalerIndex(
 			graphql.NewInputUnmarshaler("AcceptVolumeInput", ec.unmarshalInputAcceptVolumeInput),
+			graphql.NewInputUnmarshaler("AddAlertTargetInput", ec.unmarshalInputAddAlertTargetInput),
 			graphql.NewInputUnmarshaler("AddHostCertificateInput", ec.unmarshalInputAddHostCertificateInput),
 			graphql.NewInputUnmarshaler("AdoptInstanceInput", ec.unmarshalInputAdoptInstanceInput),
 			graphql.NewInputUnmarshaler("AllowProjectInput", ec.unmarshalInputAllowProjectInput),
@@ -12688,6 +14085,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("BackUpProjectInput", ec.unmarshalInputBackUpProjectInput),
 			graphql.NewInputUnmarshaler("BackUpVolumeInput", ec.unmarshalInputBackUpVolumeInput),
 			graphql.NewInputUnmarshaler("BindInput", ec.unmarshalInputBindInput),
+			graphql.NewInputUnmarshaler("CancelJobInput", ec.unmarshalInputCancelJobInput),
 			graphql.NewInputUnmarshaler("CancelProjectMoveInput", ec.unmarshalInputCancelProjectMoveInput),
 			graphql.NewInputUnmarshaler("CancelVolumeJobInput", ec.unmarshalInputCancelVolumeJobInput),
 			graphql.NewInputUnmarshaler("CheckInput", ec.unmarshalInputCheckInput),
@@ -12695,6 +14093,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("CloseProjectInput", ec.unmarshalInputCloseProjectInput),
 			graphql.NewInputUnmarshaler("CordonNodeInput", ec.unmarshalInputCordonNodeInput),
 			graphql.NewInputUnmarshaler("CreateAccessKeyInput", ec.unmarshalInputCreateAccessKeyInput),
+			graphql.NewInputUnmarshaler("CreateJobInput", ec.unmarshalInputCreateJobInput),
 			graphql.NewInputUnmarshaler("CreateJoinTokenInput", ec.unmarshalInputCreateJoinTokenInput),
 			graphql.NewInputUnmarshaler("CreateSignInInput", ec.unmarshalInputCreateSignInInput),
 			graphql.NewInputUnmarshaler("CreateVolumeInput", ec.unmarshalInputCreateVolumeInput),
@@ -12703,6 +14102,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("DeployServiceInput", ec.unmarshalInputDeployServiceInput),
 			graphql.NewInputUnmarshaler("DeregisterInput", ec.unmarshalInputDeregisterInput),
 			graphql.NewInputUnmarshaler("DrainNodeInput", ec.unmarshalInputDrainNodeInput),
+			graphql.NewInputUnmarshaler("EnableEncryptionInput", ec.unmarshalInputEnableEncryptionInput),
 			graphql.NewInputUnmarshaler("FileMountInput", ec.unmarshalInputFileMountInput),
 			graphql.NewInputUnmarshaler("FillCheckInput", ec.unmarshalInputFillCheckInput),
 			graphql.NewInputUnmarshaler("FillFileInput", ec.unmarshalInputFillFileInput),
@@ -12712,6 +14112,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("HostInput", ec.unmarshalInputHostInput),
 			graphql.NewInputUnmarshaler("InstanceFilter", ec.unmarshalInputInstanceFilter),
 			graphql.NewInputUnmarshaler("InstanceReportInput", ec.unmarshalInputInstanceReportInput),
+			graphql.NewInputUnmarshaler("JobInput", ec.unmarshalInputJobInput),
 			graphql.NewInputUnmarshaler("JoinNodeInput", ec.unmarshalInputJoinNodeInput),
 			graphql.NewInputUnmarshaler("KeyScopeInput", ec.unmarshalInputKeyScopeInput),
 			graphql.NewInputUnmarshaler("LabelInstanceInput", ec.unmarshalInputLabelInstanceInput),
@@ -12724,6 +14125,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("MachineUsageInput", ec.unmarshalInputMachineUsageInput),
 			graphql.NewInputUnmarshaler("Moment", ec.unmarshalInputMoment),
 			graphql.NewInputUnmarshaler("MoveProjectInput", ec.unmarshalInputMoveProjectInput),
+			graphql.NewInputUnmarshaler("NamedSecretInput", ec.unmarshalInputNamedSecretInput),
 			graphql.NewInputUnmarshaler("NodeConditionInput", ec.unmarshalInputNodeConditionInput),
 			graphql.NewInputUnmarshaler("NodeFilter", ec.unmarshalInputNodeFilter),
 			graphql.NewInputUnmarshaler("OpenProjectInput", ec.unmarshalInputOpenProjectInput),
@@ -12741,11 +14143,14 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("RegistrationFilter", ec.unmarshalInputRegistrationFilter),
 			graphql.NewInputUnmarshaler("RegistrationSpecInput", ec.unmarshalInputRegistrationSpecInput),
 			graphql.NewInputUnmarshaler("ReleaseBrakeInput", ec.unmarshalInputReleaseBrakeInput),
+			graphql.NewInputUnmarshaler("RemoveAlertTargetInput", ec.unmarshalInputRemoveAlertTargetInput),
 			graphql.NewInputUnmarshaler("RemoveAppInput", ec.unmarshalInputRemoveAppInput),
 			graphql.NewInputUnmarshaler("RemoveHostCertificateInput", ec.unmarshalInputRemoveHostCertificateInput),
 			graphql.NewInputUnmarshaler("RemoveImageInput", ec.unmarshalInputRemoveImageInput),
+			graphql.NewInputUnmarshaler("RemoveJobInput", ec.unmarshalInputRemoveJobInput),
 			graphql.NewInputUnmarshaler("RemoveNodeInput", ec.unmarshalInputRemoveNodeInput),
 			graphql.NewInputUnmarshaler("RemoveProjectInput", ec.unmarshalInputRemoveProjectInput),
+			graphql.NewInputUnmarshaler("RemoveSecretInput", ec.unmarshalInputRemoveSecretInput),
 			graphql.NewInputUnmarshaler("RemoveServerInput", ec.unmarshalInputRemoveServerInput),
 			graphql.NewInputUnmarshaler("RemoveServiceInput", ec.unmarshalInputRemoveServiceInput),
 			graphql.NewInputUnmarshaler("RemoveVolumeInput", ec.unmarshalInputRemoveVolumeInput),
@@ -12769,15 +14174,19 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("RollbackProjectInput", ec.unmarshalInputRollbackProjectInput),
 			graphql.NewInputUnmarshaler("RotateAccessKeyInput", ec.unmarshalInputRotateAccessKeyInput),
 			graphql.NewInputUnmarshaler("RotateCertificateAuthorityInput", ec.unmarshalInputRotateCertificateAuthorityInput),
+			graphql.NewInputUnmarshaler("RunJobInput", ec.unmarshalInputRunJobInput),
 			graphql.NewInputUnmarshaler("RuntimeInput", ec.unmarshalInputRuntimeInput),
 			graphql.NewInputUnmarshaler("ScaleAppInput", ec.unmarshalInputScaleAppInput),
 			graphql.NewInputUnmarshaler("ScanVolumeBackupsInput", ec.unmarshalInputScanVolumeBackupsInput),
 			graphql.NewInputUnmarshaler("ScheduleVolumeBackupsInput", ec.unmarshalInputScheduleVolumeBackupsInput),
 			graphql.NewInputUnmarshaler("SecretMountInput", ec.unmarshalInputSecretMountInput),
+			graphql.NewInputUnmarshaler("SecretVariableInput", ec.unmarshalInputSecretVariableInput),
 			graphql.NewInputUnmarshaler("ServiceFilter", ec.unmarshalInputServiceFilter),
 			graphql.NewInputUnmarshaler("ServiceReportInput", ec.unmarshalInputServiceReportInput),
 			graphql.NewInputUnmarshaler("SetConsoleHostInput", ec.unmarshalInputSetConsoleHostInput),
+			graphql.NewInputUnmarshaler("SetSecretInput", ec.unmarshalInputSetSecretInput),
 			graphql.NewInputUnmarshaler("SetVolumeBackupKeyInput", ec.unmarshalInputSetVolumeBackupKeyInput),
+			graphql.NewInputUnmarshaler("SilenceAlertsInput", ec.unmarshalInputSilenceAlertsInput),
 			graphql.NewInputUnmarshaler("StartAppInput", ec.unmarshalInputStartAppInput),
 			graphql.NewInputUnmarshaler("StartInstanceInput", ec.unmarshalInputStartInstanceInput),
 			graphql.NewInputUnmarshaler("StartServiceInput", ec.unmarshalInputStartServiceInput),
@@ -12785,6 +14194,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("StopInstanceInput", ec.unmarshalInputStopInstanceInput),
 			graphql.NewInputUnmarshaler("StopServiceInput", ec.unmarshalInputStopServiceInput),
 			graphql.NewInputUnmarshaler("TerminateInstanceInput", ec.unmarshalInputTerminateInstanceInput),
+			graphql.NewInputUnmarshaler("TestAlertTargetInput", ec.unmarshalInputTestAlertTargetInput),
 			graphql.NewInputUnmarshaler("TimelineFilter", ec.unmarshalInputTimelineFilter),
 			graphql.NewInputUnmarshaler("UncordonNodeInput", ec.unmarshalInputUncordonNodeInput),
 			graphql.NewInputUnmarshaler("UsageInput", ec.unmarshalInputUsageInput),
@@ -13044,6 +14454,20 @@ type Query {
     input: MoveProjectInput!
   ): ProjectMove @auth(requires: OPERATOR)
 
+  "Lists the jobs, sorted by project and name."
+  jobs(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): JobConnection @auth(requires: VIEWER)
+
+  "Returns a job. Null if it does not exist."
+  job(
+    "The job, as ` + "`" + `[PROJECT/]NAME` + "`" + `."
+    name: String!
+  ): Job @auth(requires: VIEWER)
+
   "Lists the hosts of all apps and of the console, sorted by name and path."
   hosts(
     "The maximum number of results, from 1 to 100; 20 by default."
@@ -13091,6 +14515,9 @@ type Query {
     "The input of ` + "`" + `removeProject` + "`" + `."
     input: RemoveProjectInput!
   ): ProjectPlan @auth(requires: OPERATOR)
+
+  "Returns the targets of alerts, the open alerts and the silences. A key that is limited to some nodes sees none."
+  alerting: Alerting @auth(requires: VIEWER)
 
   "Lists projects, sorted by name."
   projects(
@@ -13315,7 +14742,18 @@ type Query {
     input: FillCheckInput!
   ): [String!] @auth(requires: OPERATOR)
 
-  "For agents: returns the value of a secret that an instance on the node mounts."
+  "Lists the secrets without their values, sorted by project and name."
+  secrets(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): SecretConnection @auth(requires: VIEWER)
+
+  "Returns the state of encryption at rest."
+  encryption: Encryption @auth(requires: ADMIN)
+
+  "For agents: returns the value of a secret that an instance on the node uses. FORBIDDEN for an ADMIN key too."
   assignedSecret(
     "The uid of the node."
     uid: ID!
@@ -13576,6 +15014,30 @@ type Mutation {
     input: RemoveProjectInput!
   ): RemoveProjectPayload @auth(requires: OPERATOR)
 
+  "Adds a receiver of alerts or heartbeats, at most 16. CONFLICT: the name is taken, and ` + "`" + `replace` + "`" + ` is not set."
+  addAlertTarget(
+    "The target."
+    input: AddAlertTargetInput!
+  ): AddAlertTargetPayload @auth(requires: ADMIN)
+
+  "Removes a target and the messages that wait for it."
+  removeAlertTarget(
+    "The target."
+    input: RemoveAlertTargetInput!
+  ): RemoveAlertTargetPayload @auth(requires: ADMIN)
+
+  "Sends one test message to a target, and waits up to 8 seconds for its answer."
+  testAlertTarget(
+    "The target."
+    input: TestAlertTargetInput!
+  ): TestAlertTargetPayload @auth(requires: ADMIN)
+
+  "Holds back messages about new problems for some time. A problem that outlasts the silence is sent then."
+  silenceAlerts(
+    "The subject and the duration."
+    input: SilenceAlertsInput!
+  ): SilenceAlertsPayload @auth(requires: OPERATOR)
+
   "Lets every instance connect to a project again. It retains ` + "`" + `allowed` + "`" + `."
   openProject(
     "The project."
@@ -13832,6 +15294,51 @@ type Mutation {
     input: RemoveServerInput!
   ): RemoveServerPayload @auth(requires: ADMIN)
 
+  "Creates a secret or replaces its value, and rolls the value out to the apps that have another."
+  setSecret(
+    "The name and the value."
+    input: SetSecretInput!
+  ): SetSecretPayload @auth(requires: OPERATOR)
+
+  "Deletes a secret with all its values. CONFLICT: it is in use."
+  removeSecret(
+    "The secret."
+    input: RemoveSecretInput!
+  ): RemoveSecretPayload @auth(requires: OPERATOR)
+
+  """
+  Encrypts variables, registry passwords and private keys from now on, and erases their plain form from the database and
+  the replicated log of each server. It can be repeated, but not undone. CONFLICT: a server is away or too old.
+  """
+  enableEncryption(
+    "Whether to check only."
+    input: EnableEncryptionInput!
+  ): EnableEncryptionPayload @auth(requires: ADMIN)
+
+  "Creates a job. CONFLICT: it exists with other settings, and ` + "`" + `replace` + "`" + ` is not set."
+  createJob(
+    "The job."
+    input: CreateJobInput!
+  ): CreateJobPayload @auth(requires: OPERATOR)
+
+  "Runs a job now, and returns at once. CONFLICT: it runs already, and allows no overlap."
+  runJob(
+    "The job."
+    input: RunJobInput!
+  ): RunJobPayload @auth(requires: OPERATOR)
+
+  "Cancels the runs of a job that have not ended. Its schedule continues."
+  cancelJob(
+    "The job."
+    input: CancelJobInput!
+  ): CancelJobPayload @auth(requires: OPERATOR)
+
+  "Deletes a job with its history, and stops its runs."
+  removeJob(
+    "The job."
+    input: RemoveJobInput!
+  ): RemoveJobPayload @auth(requires: OPERATOR)
+
   "Creates an access key. Only this response contains its secret."
   createAccessKey(
     "The settings of the key."
@@ -14073,6 +15580,28 @@ type Subscription {
     incarnation: Int64!
   ): AgentRequest @auth(requires: NODE)
 
+  "Streams the changes of jobs and of their runs."
+  jobChanges(
+    "Resume after this cursor: first the changes since then, then new ones."
+    since: Cursor
+    "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
+    initial: Boolean = true
+  ): JobChange @auth(requires: VIEWER)
+
+  "Streams the output of all attempts of a run, also after its end. ` + "`" + `release` + "`" + ` of a line is the number of the run."
+  jobLogs(
+    "The job, as ` + "`" + `[PROJECT/]NAME` + "`" + `."
+    name: String!
+    "The number of the run."
+    run: Int!
+    "Resume after this position: the ` + "`" + `place` + "`" + ` of the last piece that was received."
+    after: String
+    "Start this many lines before the end. Absent: all retained lines."
+    tail: Int
+    "Continue with new lines, until the run has ended."
+    follow: Boolean = false
+  ): AppLogPiece @auth(requires: VIEWER)
+
   "Streams the settings of hosts, and their certificates."
   hostChanges(
     "Resume after this cursor: first the changes since then, then new ones."
@@ -14080,6 +15609,14 @@ type Subscription {
     "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
     initial: Boolean = true
   ): HostChange @auth(requires: VIEWER)
+
+  "Streams the changes of secrets, without their values."
+  secretChanges(
+    "Resume after this cursor: first the changes since then, then new ones."
+    since: Cursor
+    "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
+    initial: Boolean = true
+  ): SecretChange @auth(requires: VIEWER)
 
   "For agents: streams the routes and certificates of a node's ingress. First all of them, then what changes."
   routes(
@@ -15443,6 +16980,10 @@ type Runtime {
   mountFiles: [FileMount!]
   "The files that are mounted from memory."
   secrets: [SecretMount!]
+  "The secrets of the cluster that are mounted from memory."
+  namedSecrets: [NamedSecret!]
+  "The variables whose values are secrets of the cluster."
+  secretEnv: [SecretVariable!]
   "The files that are copied into volumes."
   volumeFills: [VolumeFill!]
   "Whether muster-init is process 1. If false, the program is. The default is true, except for images with s6-overlay."
@@ -15497,6 +17038,10 @@ input RuntimeInput {
   mountFiles: [FileMountInput!]
   "The files to mount from memory, at most 128."
   secrets: [SecretMountInput!]
+  "The secrets of the cluster to mount from memory; with ` + "`" + `secretEnv` + "`" + ` at most 128."
+  namedSecrets: [NamedSecretInput!]
+  "The variables whose values are secrets of the cluster."
+  secretEnv: [SecretVariableInput!]
   "The files to copy into volumes that the instance mounts, at most 128."
   volumeFills: [VolumeFillInput!]
   "Whether muster-init is process 1. If false, the program is. The default is true, except for images with s6-overlay."
@@ -15915,8 +17460,14 @@ enum ChangeKind {
   PROJECT
   "A version of a project. Not in ` + "`" + `healthChanges` + "`" + `."
   PROJECT_VERSION
+  "A ` + "`" + `Job` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
+  JOB
+  "A ` + "`" + `JobRun` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
+  JOB_RUN
   "The id of a value of a secret, without that value. Not in ` + "`" + `healthChanges` + "`" + `."
   SECRET_VALUE
+  "A secret, without its value. Not in ` + "`" + `healthChanges` + "`" + `."
+  SECRET
   "The address of a removed app, which rests before another app gets it. Not in ` + "`" + `healthChanges` + "`" + `."
   ADDRESS
   "A ` + "`" + `Host` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
@@ -15925,6 +17476,14 @@ enum ChangeKind {
   CERTIFICATE
   "The internal authority for hosts, or an ACME account. Not in ` + "`" + `healthChanges` + "`" + `."
   ISSUER
+  "An ` + "`" + `Alert` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
+  ALERT
+  "An ` + "`" + `AlertTarget` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
+  ALERT_TARGET
+  "A message that waits for an ` + "`" + `AlertTarget` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
+  ALERT_MESSAGE
+  "An ` + "`" + `AlertSilence` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
+  ALERT_SILENCE
 }
 
 "The type of an event in a subscription."
@@ -16128,6 +17687,8 @@ type App {
   rollout: Rollout!
   "How its volumes are backed up."
   backupPolicy: BackupPolicy!
+  "Whether and when its problems are sent as alerts."
+  alertSettings: AlertSettings!
   "The records of its volumes in their present state."
   volumeRecords: [VolumeRecord!]!
   "The retained releases in their present state, newest first: the last 10, and older ones in use."
@@ -16502,6 +18063,10 @@ input DeployAppInput {
   The time without progress after which a release fails, at most 48h; default 5m, plus the whole minutes of ` + "`" + `stableFor` + "`" + `.
   """
   deadline: Duration
+  "Whether its problems are sent as alerts; default true."
+  alerts: Boolean
+  "How long a problem of the app must last before it is sent, at most 24h; default ` + "`" + `after` + "`" + ` of each target."
+  alertAfter: Duration
   "The interval between backups of its volumes, at least 10s; default 0s, which is no schedule."
   backupEvery: Duration
   "The number of the newest backups to retain, from 1 to 100; default 24."
@@ -17009,6 +18574,8 @@ type ProjectPlan {
   closes: String!
   "The apps, each after its dependencies."
   apps: [PlannedApp!]!
+  "The applied jobs, sorted by name."
+  jobs: [PlannedJob!]!
   "The volumes of the apps that are removed."
   volumes: [LeftVolume!]!
   "The effects that may be unexpected, beside those in the plans of the apps."
@@ -17061,6 +18628,8 @@ input ApplyProjectInput {
   source: String = ""
   "From 1 to 256 apps."
   apps: [ProjectAppInput!]!
+  "They replace the applied jobs, except for those of apps that stay without being in ` + "`" + `apps` + "`" + `."
+  jobs: [JobInput!]
   "Whether to remove the apps of earlier versions that are neither in ` + "`" + `apps` + "`" + ` nor in ` + "`" + `keep` + "`" + `. Their volumes stay."
   prune: Boolean = false
   "The names of apps that stay as they are."
@@ -18284,6 +19853,8 @@ enum ConditionName {
   NO_INGRESS
   "The certificate authority of the cluster expires within a year."
   AUTHORITY_EXPIRING
+  "Deliveries to a target of alerts or heartbeats have failed for 15 minutes."
+  ALERTS_UNDELIVERED
 }
 
 "Whether a condition is active."
@@ -20353,7 +21924,7 @@ type SecretMount {
 input SecretMountInput {
   "The absolute path in the instance, such as ` + "`" + `/run/secrets/password` + "`" + `."
   path: String!
-  "The content, at most 500 KiB. Without it and ` + "`" + `id` + "`" + `, the file is empty."
+  "The content, at most 1 MiB. Without it and ` + "`" + `id` + "`" + `, the file is empty."
   value: Bytes
   "The id of a secret in a release of the same app, to keep its value."
   id: String = ""
@@ -20474,6 +22045,592 @@ type ReportPathsPayload {
   "False if a later report has arrived before."
   accepted: Boolean!
 }
+
+"A named value that apps mount or get as a variable. No field has the value."
+type Secret {
+  "Its project."
+  project: String!
+  "Its name, unique in the project."
+  name: String!
+  "The number of values that it has had."
+  version: Int!
+  "When it got its value."
+  updatedAt: Time!
+  "The name of the caller that set the value."
+  updatedBy: String!
+  "The names of the apps and the ids of the other services that use it now."
+  users: [String!]!
+  "The users that have an earlier value, such as during a rollout or after a failed one."
+  outdated: [String!]!
+}
+
+"A secret with its cursor."
+type SecretEdge {
+  "The position in the list."
+  cursor: String!
+  "The secret."
+  node: Secret!
+}
+
+"A page of secrets."
+type SecretConnection {
+  "The secrets of this page."
+  edges: [SecretEdge!]!
+  "Where the page is in the list."
+  pageInfo: PageInfo!
+  "The number of secrets on all pages."
+  totalCount: Int!
+}
+
+"An event of ` + "`" + `secretChanges` + "`" + `."
+type SecretChange {
+  "The type of the event."
+  type: EventType!
+  "The cursor with which to resume after this event; null on PRESENT."
+  cursor: Cursor
+  "The position in the change log."
+  revision: Int64!
+  "The time at which the change was committed. It never decreases from one change to the next."
+  at: Time!
+  "SECRET; null on SYNCED and PROGRESS."
+  kind: ChangeKind
+  "The reason for the change."
+  reason: String!
+  "The name of the caller or component that made the change."
+  actor: String!
+  "Empty: a secret has no status."
+  previousStatus: String!
+  "Whether the secret was deleted."
+  left: Boolean!
+  "The secret at this revision, with its present users; null on SYNCED and PROGRESS."
+  secret: Secret
+}
+
+"The input of ` + "`" + `setSecret` + "`" + `. Give either ` + "`" + `value` + "`" + ` or ` + "`" + `generate` + "`" + `."
+input SetSecretInput {
+  "The secret, as ` + "`" + `[PROJECT/]NAME` + "`" + `."
+  name: String!
+  "The value, from 1 byte to 1 MiB."
+  value: Bytes
+  "Whether the server chooses the value: 64 random hexadecimal digits."
+  generate: Boolean = false
+  "Whether an existing secret keeps its value."
+  ifMissing: Boolean = false
+}
+
+"The result of ` + "`" + `setSecret` + "`" + `."
+type SetSecretPayload {
+  "The secret."
+  secret: Secret
+  "Whether the value is new."
+  changed: Boolean!
+  "The names of the apps that got a new release."
+  apps: [String!]!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `removeSecret` + "`" + `."
+input RemoveSecretInput {
+  "The secret, as ` + "`" + `[PROJECT/]NAME` + "`" + `."
+  name: String!
+}
+
+"The result of ` + "`" + `removeSecret` + "`" + `."
+type RemoveSecretPayload {
+  "The secret."
+  secret: Secret
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"A secret of the cluster that is mounted as a read-only file in memory."
+type NamedSecret {
+  "The secret: ` + "`" + `NAME` + "`" + ` in the project of the app, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  name: String!
+  "The path in the instance; empty for ` + "`" + `/run/secrets/NAME` + "`" + `."
+  path: String!
+  "The random id of the value, which changes with it."
+  id: String!
+  "The owner; root by default."
+  uid: Int
+  "The group; root by default."
+  gid: Int
+  "The permissions, in octal; empty for ` + "`" + `0444` + "`" + `."
+  mode: String!
+}
+
+"A secret of the cluster to mount as a read-only file in memory."
+input NamedSecretInput {
+  "The secret: ` + "`" + `NAME` + "`" + ` in the project of the app, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  name: String!
+  "The path in the instance; empty for ` + "`" + `/run/secrets/NAME` + "`" + `."
+  path: String = ""
+  "Ignored: a deployment gets the present value."
+  id: String = ""
+  "The owner; root by default."
+  uid: Int
+  "The group; root by default."
+  gid: Int
+  "The permissions, in octal; empty for ` + "`" + `0444` + "`" + `."
+  mode: String = ""
+}
+
+"A variable whose value is a secret of the cluster."
+type SecretVariable {
+  "The name of the variable."
+  variable: String!
+  "The secret: ` + "`" + `NAME` + "`" + ` in the project of the app, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  name: String!
+  "The random id of the value, which changes with it."
+  id: String!
+}
+
+"A variable to set to a secret of up to 64 KiB, without its final line break."
+input SecretVariableInput {
+  "The name of the variable."
+  variable: String!
+  "The secret: ` + "`" + `NAME` + "`" + ` in the project of the app, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  name: String!
+  "Ignored: a deployment gets the present value."
+  id: String = ""
+}
+
+"What the servers store encrypted."
+enum EncryptionStatus {
+  "Only secrets."
+  SECRETS_ONLY
+  "As ON, but files may still have remains of plain values: repeat ` + "`" + `enableEncryption` + "`" + `."
+  INCOMPLETE
+  "Secrets, variables, registry passwords and private keys."
+  ON
+}
+
+"The state of encryption at rest."
+type Encryption {
+  "What is encrypted."
+  status: EncryptionStatus!
+  "When it was turned on."
+  since: Time
+  "The fingerprint of the key; empty while nothing is encrypted."
+  keyId: String!
+  "The path of the key on the leader."
+  keyFile: String!
+}
+
+"The input of ` + "`" + `enableEncryption` + "`" + `."
+input EnableEncryptionInput {
+  "Whether to only check the servers and look for copies."
+  plan: Boolean = false
+}
+
+"The result of ` + "`" + `enableEncryption` + "`" + `."
+type EnableEncryptionPayload {
+  "The state afterwards."
+  encryption: Encryption
+  "The earlier copies of the database that were found. They still have plain values."
+  copies: [String!]!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+# --- alerts -------------------------------------------------------------------
+
+"The state of the alerts of the cluster."
+type Alerting {
+  "The targets, sorted by name."
+  targets: [AlertTarget!]!
+  "The oldest 100 open alerts. A cluster without targets has none."
+  alerts: [Alert!]!
+  "The number of all open alerts."
+  alertCount: Int!
+  "The silences that have not ended, at most 100."
+  silences: [AlertSilence!]!
+}
+
+"A receiver of alerts or of heartbeats. No query returns its URL."
+type AlertTarget {
+  "The name of the target."
+  name: String!
+  "The scheme of its URL, such as ` + "`" + `https` + "`" + `, ` + "`" + `smtp` + "`" + ` or ` + "`" + `slack` + "`" + `."
+  service: String!
+  "How long a problem must last before it is sent."
+  after: Duration!
+  "The interval between heartbeats; 0s for a target that gets alerts."
+  heartbeatEvery: Duration!
+  "The number of messages that it has not accepted yet."
+  waiting: Int!
+  "The time of the last delivery since this server took over; null if there was none."
+  deliveredAt: Time
+  "Why the last attempt has failed; empty if it has not."
+  problem: String!
+}
+
+"The cause of one or more problems."
+type Alert {
+  "The id that its message and its all-clear share."
+  id: String!
+  "What has the problem, as ` + "`" + `KIND/NAME` + "`" + `, such as ` + "`" + `node/a` + "`" + ` or ` + "`" + `app/shop/web` + "`" + `."
+  subject: String!
+  "WARNING or CRITICAL."
+  severity: Severity!
+  "The summary of ` + "`" + `why` + "`" + `."
+  summary: String!
+  "When the problem was first seen."
+  since: Time!
+  "The names of the targets that have got its message, or for which it waits."
+  targets: [String!]!
+  "Whether a silence or a setting of the app covers it."
+  silenced: Boolean!
+  "Whether the problem has ended, and the all-clear is not due yet."
+  over: Boolean!
+}
+
+"A time in which no messages about new problems are sent."
+type AlertSilence {
+  "What it covers, as ` + "`" + `KIND/NAME` + "`" + `; empty for everything."
+  subject: String!
+  "When it ends."
+  until: Time!
+  "The note of its author."
+  reason: String!
+}
+
+"What an app says about its own alerts."
+type AlertSettings {
+  "Whether its problems are sent; null for the default, true."
+  alerts: Boolean
+  "How long a problem must last before it is sent; null for ` + "`" + `after` + "`" + ` of each target."
+  alertAfter: Duration
+}
+
+"The input of ` + "`" + `addAlertTarget` + "`" + `."
+input AddAlertTargetInput {
+  "The name: 1 to 48 letters, digits, hyphens and underscores."
+  name: String!
+  "An ` + "`" + `http` + "`" + ` or ` + "`" + `https` + "`" + ` URL, which gets signed JSON, or the URL of a mail, chat or push service."
+  url: String!
+  "How long a problem must last before it is sent, at most 24h; default 30s."
+  after: Duration
+  "If given, the ` + "`" + `http` + "`" + ` or ` + "`" + `https` + "`" + ` URL gets a GET request at this interval, from 1s to 24h, and no alerts."
+  heartbeatEvery: Duration
+  "Whether to change a target of that name. It retains its waiting messages, its signing key and omitted settings."
+  replace: Boolean = false
+}
+
+"The result of ` + "`" + `addAlertTarget` + "`" + `."
+type AddAlertTargetPayload {
+  "The target."
+  target: AlertTarget
+  "The new key with which JSON for this target is signed, or empty. It is returned only here."
+  signingKey: String!
+  "The revision of the change."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `removeAlertTarget` + "`" + `."
+input RemoveAlertTargetInput {
+  "The name of the target."
+  name: String!
+}
+
+"The result of ` + "`" + `removeAlertTarget` + "`" + `."
+type RemoveAlertTargetPayload {
+  "The number of waiting messages that were deleted."
+  discarded: Int!
+  "The revision of the change."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `testAlertTarget` + "`" + `."
+input TestAlertTargetInput {
+  "The name of the target."
+  name: String!
+}
+
+"The result of ` + "`" + `testAlertTarget` + "`" + `."
+type TestAlertTargetPayload {
+  "Why the target has not accepted the message; empty if it has."
+  problem: String!
+}
+
+"The input of ` + "`" + `silenceAlerts` + "`" + `."
+input SilenceAlertsInput {
+  "The name of an app, project, node or target, or ` + "`" + `KIND/NAME` + "`" + ` as in ` + "`" + `Alert.subject` + "`" + `; empty for everything."
+  subject: String = ""
+  "The length of the silence, at most 720h. With 0s, the silence of this subject ends."
+  duration: Duration!
+  "A note for others, at most 200 bytes."
+  reason: String = ""
+}
+
+"The result of ` + "`" + `silenceAlerts` + "`" + `."
+type SilenceAlertsPayload {
+  "The silence."
+  silence: AlertSilence
+  "The revision of the change."
+  revision: Int64!
+}
+
+"A command that runs on a schedule or on request, each time in a new instance."
+type Job {
+  "Its name, unique in the project."
+  name: String!
+  "Its project."
+  project: String!
+  "The app whose image, variables, secrets, volumes and networks a run gets."
+  app: String!
+  "The image of a job without an app."
+  image: String!
+  "The program and its arguments, without an entrypoint; empty for what the app or the image runs."
+  command: [String!]!
+  "The user of the command; empty for that of the app or the image."
+  user: String!
+  "The five fields of cron, a word such as ` + "`" + `@daily` + "`" + `, or ` + "`" + `@every 10m` + "`" + `; empty to run only on request."
+  schedule: String!
+  "The time zone of the schedule, such as ` + "`" + `Europe/Berlin` + "`" + `."
+  timeZone: String!
+  "The time after which an attempt is stopped and has failed."
+  timeLimit: Duration!
+  "How late a run may start before it is missed."
+  startWithin: Duration!
+  "The number of further attempts after a failure."
+  retries: Int!
+  "Whether a run may start while another has not ended."
+  overlap: Boolean!
+  "The limit in percent of one core; 0 for that of the app, or of a new app."
+  cpuLimit: Int!
+  "The limit of memory in MiB; 0 for that of the app, or of a new app."
+  memLimitMb: Int!
+  "The volumes of a job without an app."
+  volumes: [VolumeMount!]!
+  "The secrets that a job without an app finds in ` + "`" + `/run/secrets` + "`" + `."
+  secrets: [String!]!
+  "The names of secrets by the variables that a job without an app gets them in."
+  secretEnv: Map
+  "The names of its own variables."
+  envNames: [String!]!
+  "Whether it was applied with its project, and is removed with it."
+  applied: Boolean!
+  "The time of its creation."
+  createdAt: Time!
+  "The first time of the schedule that has no run yet; null without a schedule."
+  nextAt: Time
+  "The next three times of the schedule."
+  nextTimes: [Time!]!
+  "The number of its newest run."
+  runCount: Int!
+  "Its newest run at present; null before the first."
+  lastRun: JobRun
+  "Its last 50 runs at present and older ones that still matter, newest first."
+  runs: [JobRun!]!
+}
+
+"The settings of a job."
+input JobInput {
+  "Its name, unique in the project."
+  name: String!
+  "Its project. By default that of the app, or ` + "`" + `default` + "`" + `."
+  project: String = ""
+  "The app whose image, variables, secrets, volumes and networks a run gets. Give either this or ` + "`" + `image` + "`" + `."
+  app: String = ""
+  "The image of a job without an app."
+  image: String = ""
+  "The program and its arguments, without an entrypoint; empty for what the app or the image runs."
+  command: [String!]
+  "The user of the command; empty for that of the app or the image."
+  user: String = ""
+  "The five fields of cron, a word such as ` + "`" + `@daily` + "`" + `, or ` + "`" + `@every 10m` + "`" + `; empty to run only on request."
+  schedule: String = ""
+  "The time zone of the schedule, such as ` + "`" + `Europe/Berlin` + "`" + `. Default UTC."
+  timeZone: String = ""
+  "The time after which an attempt is stopped and has failed. Default 1h, at most 168h."
+  timeLimit: Duration
+  "How late a run may start before it is missed. Default 1h, at most 168h."
+  startWithin: Duration
+  "The number of further attempts after a failure. At most 10."
+  retries: Int = 0
+  "Whether a run may start while another has not ended."
+  overlap: Boolean = false
+  "The limit in percent of one core; 0 for that of the app, or of a new app."
+  cpuLimit: Int = 0
+  "The limit of memory in MiB; 0 for that of the app, or of a new app."
+  memLimitMb: Int = 0
+  "The volumes of a job without an app."
+  volumes: [VolumeMountInput!]
+  "The secrets that a job without an app finds in ` + "`" + `/run/secrets` + "`" + `."
+  secrets: [String!]
+  "The names of secrets by the variables that a job without an app gets them in."
+  secretEnv: Map
+  "Variables, beside those of the app or the image. No query returns their values."
+  env: Map
+}
+
+"One run of a job, with all its attempts."
+type JobRun {
+  "The job, as ` + "`" + `[PROJECT/]NAME` + "`" + `."
+  job: String!
+  "The number, from 1."
+  number: Int!
+  "Its status."
+  status: JobRunStatus!
+  "The reason for the status; may be empty."
+  statusReason: String!
+  "The name of the caller that requested it; empty for a scheduled run."
+  actor: String!
+  "The time of the schedule or of the request."
+  dueAt: Time!
+  "How many consecutive times of the schedule it stands for. Only a MISSED run has more than 1."
+  times: Int!
+  "The number of attempts that were launched."
+  attempts: Int!
+  "When the first attempt was launched."
+  startedAt: Time
+  "When it got its final status; null until then."
+  endedAt: Time
+  "When the next attempt is due; null if none is."
+  retryAt: Time
+  "The service of the last attempt; empty before the first."
+  serviceId: ID!
+  "The node of the last attempt; empty before the first."
+  nodeId: ID!
+  "The exit status of the last attempt, if its command has ended by itself."
+  exitCode: Int
+}
+
+"The status of a run."
+enum JobRunStatus {
+  "It waits for a node, its volumes, an earlier run or its next attempt."
+  WAITING
+  "An attempt was launched."
+  RUNNING
+  "The command has ended with status 0."
+  SUCCEEDED
+  "Its last attempt has failed. This is a problem until a later run succeeds."
+  FAILED
+  "It could not start in time. This is a problem until a later run succeeds."
+  MISSED
+  "Its app was stopped on purpose."
+  SKIPPED
+  "It was ended on request."
+  CANCELLED
+}
+
+"A job with its cursor."
+type JobEdge {
+  "The cursor with which to continue after this job."
+  cursor: String!
+  "The job."
+  node: Job!
+}
+
+"A page of jobs."
+type JobConnection {
+  "The jobs of this page."
+  edges: [JobEdge!]!
+  "How to continue."
+  pageInfo: PageInfo!
+  "The number of all jobs."
+  totalCount: Int!
+}
+
+"The part of a ` + "`" + `ProjectPlan` + "`" + ` for one job."
+type PlannedJob {
+  "Its name, unique in the project."
+  name: String!
+  "CREATE, UPDATE, KEEP or REMOVE."
+  action: AppAction!
+  "The next three times of the schedule."
+  nextTimes: [Time!]!
+  "The time zone of the schedule."
+  timeZone: String!
+}
+
+"An event of ` + "`" + `jobChanges` + "`" + `."
+type JobChange {
+  "The type of the event."
+  type: EventType!
+  "The cursor with which to resume after this event; null on PRESENT."
+  cursor: Cursor
+  "The position in the change log."
+  revision: Int64!
+  "The time at which the change was committed. It never decreases from one change to the next."
+  at: Time!
+  "JOB or JOB_RUN; null on SYNCED and PROGRESS."
+  kind: ChangeKind
+  "The reason for the change."
+  reason: String!
+  "The name of the caller or component that made the change."
+  actor: String!
+  "Empty: see ` + "`" + `run.status` + "`" + `."
+  previousStatus: String!
+  "Whether the object was deleted."
+  left: Boolean!
+  "The job at this revision; null for other kinds."
+  job: Job
+  "The run at this revision; null for other kinds."
+  run: JobRun
+}
+
+"The input of ` + "`" + `createJob` + "`" + `."
+input CreateJobInput {
+  "All its settings."
+  job: JobInput!
+  "Whether an existing job gets these settings. It keeps its history."
+  replace: Boolean! = false
+}
+
+"The result of ` + "`" + `createJob` + "`" + `."
+type CreateJobPayload {
+  "The job."
+  job: Job
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `runJob` + "`" + `."
+input RunJobInput {
+  "The job, as ` + "`" + `[PROJECT/]NAME` + "`" + `."
+  name: String!
+  "An idempotency key of at most 128 bytes: within 24 hours, a repeated request returns the same run."
+  requestId: String! = ""
+}
+
+"The result of ` + "`" + `runJob` + "`" + `."
+type RunJobPayload {
+  "The run."
+  run: JobRun
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `cancelJob` + "`" + `."
+input CancelJobInput {
+  "The job, as ` + "`" + `[PROJECT/]NAME` + "`" + `."
+  name: String!
+}
+
+"The result of ` + "`" + `cancelJob` + "`" + `."
+type CancelJobPayload {
+  "The runs that were cancelled."
+  runs: [JobRun!]!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `removeJob` + "`" + `."
+input RemoveJobInput {
+  "The job, as ` + "`" + `[PROJECT/]NAME` + "`" + `."
+  name: String!
+}
+
+"The result of ` + "`" + `removeJob` + "`" + `."
+type RemoveJobPayload {
+  "The job."
+  job: Job
+  "The revision at which the change was committed."
+  revision: Int64!
+}
 `, BuiltIn: false},
 }
 var parsedSchema = sync.OnceValue(func() *ast.Schema { return gqlparser.MustLoadSchema(sources...) })
@@ -20548,6 +22705,18 @@ func (ec *executionContext) childFields_AccessKeyEdge(ctx context.Context, field
 	return nil, fmt.Errorf("no field named %q was found under type AccessKeyEdge", field.Name)
 }
 
+func (ec *executionContext) childFields_AddAlertTargetPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "target":
+		return ec.fieldContext_AddAlertTargetPayload_target(ctx, field)
+	case "signingKey":
+		return ec.fieldContext_AddAlertTargetPayload_signingKey(ctx, field)
+	case "revision":
+		return ec.fieldContext_AddAlertTargetPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AddAlertTargetPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_AddHostCertificatePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "certificate":
@@ -20586,6 +22755,84 @@ func (ec *executionContext) childFields_AgentRequest(ctx context.Context, field 
 		return ec.fieldContext_AgentRequest_fill(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type AgentRequest", field.Name)
+}
+
+func (ec *executionContext) childFields_Alert(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "id":
+		return ec.fieldContext_Alert_id(ctx, field)
+	case "subject":
+		return ec.fieldContext_Alert_subject(ctx, field)
+	case "severity":
+		return ec.fieldContext_Alert_severity(ctx, field)
+	case "summary":
+		return ec.fieldContext_Alert_summary(ctx, field)
+	case "since":
+		return ec.fieldContext_Alert_since(ctx, field)
+	case "targets":
+		return ec.fieldContext_Alert_targets(ctx, field)
+	case "silenced":
+		return ec.fieldContext_Alert_silenced(ctx, field)
+	case "over":
+		return ec.fieldContext_Alert_over(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Alert", field.Name)
+}
+
+func (ec *executionContext) childFields_AlertSettings(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "alerts":
+		return ec.fieldContext_AlertSettings_alerts(ctx, field)
+	case "alertAfter":
+		return ec.fieldContext_AlertSettings_alertAfter(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AlertSettings", field.Name)
+}
+
+func (ec *executionContext) childFields_AlertSilence(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "subject":
+		return ec.fieldContext_AlertSilence_subject(ctx, field)
+	case "until":
+		return ec.fieldContext_AlertSilence_until(ctx, field)
+	case "reason":
+		return ec.fieldContext_AlertSilence_reason(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AlertSilence", field.Name)
+}
+
+func (ec *executionContext) childFields_AlertTarget(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_AlertTarget_name(ctx, field)
+	case "service":
+		return ec.fieldContext_AlertTarget_service(ctx, field)
+	case "after":
+		return ec.fieldContext_AlertTarget_after(ctx, field)
+	case "heartbeatEvery":
+		return ec.fieldContext_AlertTarget_heartbeatEvery(ctx, field)
+	case "waiting":
+		return ec.fieldContext_AlertTarget_waiting(ctx, field)
+	case "deliveredAt":
+		return ec.fieldContext_AlertTarget_deliveredAt(ctx, field)
+	case "problem":
+		return ec.fieldContext_AlertTarget_problem(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AlertTarget", field.Name)
+}
+
+func (ec *executionContext) childFields_Alerting(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "targets":
+		return ec.fieldContext_Alerting_targets(ctx, field)
+	case "alerts":
+		return ec.fieldContext_Alerting_alerts(ctx, field)
+	case "alertCount":
+		return ec.fieldContext_Alerting_alertCount(ctx, field)
+	case "silences":
+		return ec.fieldContext_Alerting_silences(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Alerting", field.Name)
 }
 
 func (ec *executionContext) childFields_AllowProjectPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -20652,6 +22899,8 @@ func (ec *executionContext) childFields_App(ctx context.Context, field graphql.C
 		return ec.fieldContext_App_rollout(ctx, field)
 	case "backupPolicy":
 		return ec.fieldContext_App_backupPolicy(ctx, field)
+	case "alertSettings":
+		return ec.fieldContext_App_alertSettings(ctx, field)
 	case "volumeRecords":
 		return ec.fieldContext_App_volumeRecords(ctx, field)
 	case "releases":
@@ -21024,6 +23273,16 @@ func (ec *executionContext) childFields_Brake(ctx context.Context, field graphql
 	return nil, fmt.Errorf("no field named %q was found under type Brake", field.Name)
 }
 
+func (ec *executionContext) childFields_CancelJobPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "runs":
+		return ec.fieldContext_CancelJobPayload_runs(ctx, field)
+	case "revision":
+		return ec.fieldContext_CancelJobPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type CancelJobPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_CancelProjectMovePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "move":
@@ -21286,6 +23545,16 @@ func (ec *executionContext) childFields_CreateAccessKeyPayload(ctx context.Conte
 	return nil, fmt.Errorf("no field named %q was found under type CreateAccessKeyPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_CreateJobPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "job":
+		return ec.fieldContext_CreateJobPayload_job(ctx, field)
+	case "revision":
+		return ec.fieldContext_CreateJobPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type CreateJobPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_CreateJoinTokenPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "joinToken":
@@ -21458,6 +23727,32 @@ func (ec *executionContext) childFields_DrainNodePayload(ctx context.Context, fi
 		return ec.fieldContext_DrainNodePayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type DrainNodePayload", field.Name)
+}
+
+func (ec *executionContext) childFields_EnableEncryptionPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "encryption":
+		return ec.fieldContext_EnableEncryptionPayload_encryption(ctx, field)
+	case "copies":
+		return ec.fieldContext_EnableEncryptionPayload_copies(ctx, field)
+	case "revision":
+		return ec.fieldContext_EnableEncryptionPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type EnableEncryptionPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_Encryption(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "status":
+		return ec.fieldContext_Encryption_status(ctx, field)
+	case "since":
+		return ec.fieldContext_Encryption_since(ctx, field)
+	case "keyId":
+		return ec.fieldContext_Encryption_keyId(ctx, field)
+	case "keyFile":
+		return ec.fieldContext_Encryption_keyFile(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Encryption", field.Name)
 }
 
 func (ec *executionContext) childFields_Evidence(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -22074,6 +24369,146 @@ func (ec *executionContext) childFields_InstanceTypeInfo(ctx context.Context, fi
 	return nil, fmt.Errorf("no field named %q was found under type InstanceTypeInfo", field.Name)
 }
 
+func (ec *executionContext) childFields_Job(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_Job_name(ctx, field)
+	case "project":
+		return ec.fieldContext_Job_project(ctx, field)
+	case "app":
+		return ec.fieldContext_Job_app(ctx, field)
+	case "image":
+		return ec.fieldContext_Job_image(ctx, field)
+	case "command":
+		return ec.fieldContext_Job_command(ctx, field)
+	case "user":
+		return ec.fieldContext_Job_user(ctx, field)
+	case "schedule":
+		return ec.fieldContext_Job_schedule(ctx, field)
+	case "timeZone":
+		return ec.fieldContext_Job_timeZone(ctx, field)
+	case "timeLimit":
+		return ec.fieldContext_Job_timeLimit(ctx, field)
+	case "startWithin":
+		return ec.fieldContext_Job_startWithin(ctx, field)
+	case "retries":
+		return ec.fieldContext_Job_retries(ctx, field)
+	case "overlap":
+		return ec.fieldContext_Job_overlap(ctx, field)
+	case "cpuLimit":
+		return ec.fieldContext_Job_cpuLimit(ctx, field)
+	case "memLimitMb":
+		return ec.fieldContext_Job_memLimitMb(ctx, field)
+	case "volumes":
+		return ec.fieldContext_Job_volumes(ctx, field)
+	case "secrets":
+		return ec.fieldContext_Job_secrets(ctx, field)
+	case "secretEnv":
+		return ec.fieldContext_Job_secretEnv(ctx, field)
+	case "envNames":
+		return ec.fieldContext_Job_envNames(ctx, field)
+	case "applied":
+		return ec.fieldContext_Job_applied(ctx, field)
+	case "createdAt":
+		return ec.fieldContext_Job_createdAt(ctx, field)
+	case "nextAt":
+		return ec.fieldContext_Job_nextAt(ctx, field)
+	case "nextTimes":
+		return ec.fieldContext_Job_nextTimes(ctx, field)
+	case "runCount":
+		return ec.fieldContext_Job_runCount(ctx, field)
+	case "lastRun":
+		return ec.fieldContext_Job_lastRun(ctx, field)
+	case "runs":
+		return ec.fieldContext_Job_runs(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Job", field.Name)
+}
+
+func (ec *executionContext) childFields_JobChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "type":
+		return ec.fieldContext_JobChange_type(ctx, field)
+	case "cursor":
+		return ec.fieldContext_JobChange_cursor(ctx, field)
+	case "revision":
+		return ec.fieldContext_JobChange_revision(ctx, field)
+	case "at":
+		return ec.fieldContext_JobChange_at(ctx, field)
+	case "kind":
+		return ec.fieldContext_JobChange_kind(ctx, field)
+	case "reason":
+		return ec.fieldContext_JobChange_reason(ctx, field)
+	case "actor":
+		return ec.fieldContext_JobChange_actor(ctx, field)
+	case "previousStatus":
+		return ec.fieldContext_JobChange_previousStatus(ctx, field)
+	case "left":
+		return ec.fieldContext_JobChange_left(ctx, field)
+	case "job":
+		return ec.fieldContext_JobChange_job(ctx, field)
+	case "run":
+		return ec.fieldContext_JobChange_run(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type JobChange", field.Name)
+}
+
+func (ec *executionContext) childFields_JobConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "edges":
+		return ec.fieldContext_JobConnection_edges(ctx, field)
+	case "pageInfo":
+		return ec.fieldContext_JobConnection_pageInfo(ctx, field)
+	case "totalCount":
+		return ec.fieldContext_JobConnection_totalCount(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type JobConnection", field.Name)
+}
+
+func (ec *executionContext) childFields_JobEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "cursor":
+		return ec.fieldContext_JobEdge_cursor(ctx, field)
+	case "node":
+		return ec.fieldContext_JobEdge_node(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type JobEdge", field.Name)
+}
+
+func (ec *executionContext) childFields_JobRun(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "job":
+		return ec.fieldContext_JobRun_job(ctx, field)
+	case "number":
+		return ec.fieldContext_JobRun_number(ctx, field)
+	case "status":
+		return ec.fieldContext_JobRun_status(ctx, field)
+	case "statusReason":
+		return ec.fieldContext_JobRun_statusReason(ctx, field)
+	case "actor":
+		return ec.fieldContext_JobRun_actor(ctx, field)
+	case "dueAt":
+		return ec.fieldContext_JobRun_dueAt(ctx, field)
+	case "times":
+		return ec.fieldContext_JobRun_times(ctx, field)
+	case "attempts":
+		return ec.fieldContext_JobRun_attempts(ctx, field)
+	case "startedAt":
+		return ec.fieldContext_JobRun_startedAt(ctx, field)
+	case "endedAt":
+		return ec.fieldContext_JobRun_endedAt(ctx, field)
+	case "retryAt":
+		return ec.fieldContext_JobRun_retryAt(ctx, field)
+	case "serviceId":
+		return ec.fieldContext_JobRun_serviceId(ctx, field)
+	case "nodeId":
+		return ec.fieldContext_JobRun_nodeId(ctx, field)
+	case "exitCode":
+		return ec.fieldContext_JobRun_exitCode(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type JobRun", field.Name)
+}
+
 func (ec *executionContext) childFields_JobVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "name":
@@ -22384,6 +24819,24 @@ func (ec *executionContext) childFields_MovedVolume(ctx context.Context, field g
 		return ec.fieldContext_MovedVolume_keptAs(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type MovedVolume", field.Name)
+}
+
+func (ec *executionContext) childFields_NamedSecret(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_NamedSecret_name(ctx, field)
+	case "path":
+		return ec.fieldContext_NamedSecret_path(ctx, field)
+	case "id":
+		return ec.fieldContext_NamedSecret_id(ctx, field)
+	case "uid":
+		return ec.fieldContext_NamedSecret_uid(ctx, field)
+	case "gid":
+		return ec.fieldContext_NamedSecret_gid(ctx, field)
+	case "mode":
+		return ec.fieldContext_NamedSecret_mode(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type NamedSecret", field.Name)
 }
 
 func (ec *executionContext) childFields_Node(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -22700,6 +25153,20 @@ func (ec *executionContext) childFields_PlannedApp(ctx context.Context, field gr
 	return nil, fmt.Errorf("no field named %q was found under type PlannedApp", field.Name)
 }
 
+func (ec *executionContext) childFields_PlannedJob(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_PlannedJob_name(ctx, field)
+	case "action":
+		return ec.fieldContext_PlannedJob_action(ctx, field)
+	case "nextTimes":
+		return ec.fieldContext_PlannedJob_nextTimes(ctx, field)
+	case "timeZone":
+		return ec.fieldContext_PlannedJob_timeZone(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type PlannedJob", field.Name)
+}
+
 func (ec *executionContext) childFields_PlannedVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "replica":
@@ -22914,6 +25381,8 @@ func (ec *executionContext) childFields_ProjectPlan(ctx context.Context, field g
 		return ec.fieldContext_ProjectPlan_closes(ctx, field)
 	case "apps":
 		return ec.fieldContext_ProjectPlan_apps(ctx, field)
+	case "jobs":
+		return ec.fieldContext_ProjectPlan_jobs(ctx, field)
 	case "volumes":
 		return ec.fieldContext_ProjectPlan_volumes(ctx, field)
 	case "warnings":
@@ -23310,6 +25779,16 @@ func (ec *executionContext) childFields_Remedy(ctx context.Context, field graphq
 	return nil, fmt.Errorf("no field named %q was found under type Remedy", field.Name)
 }
 
+func (ec *executionContext) childFields_RemoveAlertTargetPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "discarded":
+		return ec.fieldContext_RemoveAlertTargetPayload_discarded(ctx, field)
+	case "revision":
+		return ec.fieldContext_RemoveAlertTargetPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RemoveAlertTargetPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_RemoveAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "app":
@@ -23342,6 +25821,16 @@ func (ec *executionContext) childFields_RemoveImagePayload(ctx context.Context, 
 	return nil, fmt.Errorf("no field named %q was found under type RemoveImagePayload", field.Name)
 }
 
+func (ec *executionContext) childFields_RemoveJobPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "job":
+		return ec.fieldContext_RemoveJobPayload_job(ctx, field)
+	case "revision":
+		return ec.fieldContext_RemoveJobPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RemoveJobPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_RemoveNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "node":
@@ -23360,6 +25849,16 @@ func (ec *executionContext) childFields_RemoveProjectPayload(ctx context.Context
 		return ec.fieldContext_RemoveProjectPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type RemoveProjectPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_RemoveSecretPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "secret":
+		return ec.fieldContext_RemoveSecretPayload_secret(ctx, field)
+	case "revision":
+		return ec.fieldContext_RemoveSecretPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RemoveSecretPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_RemoveServerPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -23648,6 +26147,16 @@ func (ec *executionContext) childFields_RotateCertificateAuthorityPayload(ctx co
 	return nil, fmt.Errorf("no field named %q was found under type RotateCertificateAuthorityPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_RunJobPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "run":
+		return ec.fieldContext_RunJobPayload_run(ctx, field)
+	case "revision":
+		return ec.fieldContext_RunJobPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RunJobPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_Runtime(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "stopGrace":
@@ -23656,6 +26165,10 @@ func (ec *executionContext) childFields_Runtime(ctx context.Context, field graph
 		return ec.fieldContext_Runtime_mountFiles(ctx, field)
 	case "secrets":
 		return ec.fieldContext_Runtime_secrets(ctx, field)
+	case "namedSecrets":
+		return ec.fieldContext_Runtime_namedSecrets(ctx, field)
+	case "secretEnv":
+		return ec.fieldContext_Runtime_secretEnv(ctx, field)
 	case "volumeFills":
 		return ec.fieldContext_Runtime_volumeFills(ctx, field)
 	case "init":
@@ -23738,6 +26251,74 @@ func (ec *executionContext) childFields_ScheduleVolumeBackupsPayload(ctx context
 	return nil, fmt.Errorf("no field named %q was found under type ScheduleVolumeBackupsPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_Secret(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "project":
+		return ec.fieldContext_Secret_project(ctx, field)
+	case "name":
+		return ec.fieldContext_Secret_name(ctx, field)
+	case "version":
+		return ec.fieldContext_Secret_version(ctx, field)
+	case "updatedAt":
+		return ec.fieldContext_Secret_updatedAt(ctx, field)
+	case "updatedBy":
+		return ec.fieldContext_Secret_updatedBy(ctx, field)
+	case "users":
+		return ec.fieldContext_Secret_users(ctx, field)
+	case "outdated":
+		return ec.fieldContext_Secret_outdated(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Secret", field.Name)
+}
+
+func (ec *executionContext) childFields_SecretChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "type":
+		return ec.fieldContext_SecretChange_type(ctx, field)
+	case "cursor":
+		return ec.fieldContext_SecretChange_cursor(ctx, field)
+	case "revision":
+		return ec.fieldContext_SecretChange_revision(ctx, field)
+	case "at":
+		return ec.fieldContext_SecretChange_at(ctx, field)
+	case "kind":
+		return ec.fieldContext_SecretChange_kind(ctx, field)
+	case "reason":
+		return ec.fieldContext_SecretChange_reason(ctx, field)
+	case "actor":
+		return ec.fieldContext_SecretChange_actor(ctx, field)
+	case "previousStatus":
+		return ec.fieldContext_SecretChange_previousStatus(ctx, field)
+	case "left":
+		return ec.fieldContext_SecretChange_left(ctx, field)
+	case "secret":
+		return ec.fieldContext_SecretChange_secret(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type SecretChange", field.Name)
+}
+
+func (ec *executionContext) childFields_SecretConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "edges":
+		return ec.fieldContext_SecretConnection_edges(ctx, field)
+	case "pageInfo":
+		return ec.fieldContext_SecretConnection_pageInfo(ctx, field)
+	case "totalCount":
+		return ec.fieldContext_SecretConnection_totalCount(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type SecretConnection", field.Name)
+}
+
+func (ec *executionContext) childFields_SecretEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "cursor":
+		return ec.fieldContext_SecretEdge_cursor(ctx, field)
+	case "node":
+		return ec.fieldContext_SecretEdge_node(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type SecretEdge", field.Name)
+}
+
 func (ec *executionContext) childFields_SecretMount(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "path":
@@ -23752,6 +26333,18 @@ func (ec *executionContext) childFields_SecretMount(ctx context.Context, field g
 		return ec.fieldContext_SecretMount_mode(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type SecretMount", field.Name)
+}
+
+func (ec *executionContext) childFields_SecretVariable(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "variable":
+		return ec.fieldContext_SecretVariable_variable(ctx, field)
+	case "name":
+		return ec.fieldContext_SecretVariable_name(ctx, field)
+	case "id":
+		return ec.fieldContext_SecretVariable_id(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type SecretVariable", field.Name)
 }
 
 func (ec *executionContext) childFields_Server(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -24028,6 +26621,20 @@ func (ec *executionContext) childFields_SetConsoleHostPayload(ctx context.Contex
 	return nil, fmt.Errorf("no field named %q was found under type SetConsoleHostPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_SetSecretPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "secret":
+		return ec.fieldContext_SetSecretPayload_secret(ctx, field)
+	case "changed":
+		return ec.fieldContext_SetSecretPayload_changed(ctx, field)
+	case "apps":
+		return ec.fieldContext_SetSecretPayload_apps(ctx, field)
+	case "revision":
+		return ec.fieldContext_SetSecretPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type SetSecretPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_SetVolumeBackupKeyPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "key":
@@ -24036,6 +26643,16 @@ func (ec *executionContext) childFields_SetVolumeBackupKeyPayload(ctx context.Co
 		return ec.fieldContext_SetVolumeBackupKeyPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type SetVolumeBackupKeyPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_SilenceAlertsPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "silence":
+		return ec.fieldContext_SilenceAlertsPayload_silence(ctx, field)
+	case "revision":
+		return ec.fieldContext_SilenceAlertsPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type SilenceAlertsPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_StartAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -24196,6 +26813,14 @@ func (ec *executionContext) childFields_TerminateInstancePayload(ctx context.Con
 		return ec.fieldContext_TerminateInstancePayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type TerminateInstancePayload", field.Name)
+}
+
+func (ec *executionContext) childFields_TestAlertTargetPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "problem":
+		return ec.fieldContext_TestAlertTargetPayload_problem(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type TestAlertTargetPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_TimelineConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -24806,6 +27431,20 @@ func (ec *executionContext) field_Mutation_acceptVolume_args(ctx context.Context
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_addAlertTarget_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.AddAlertTargetInput, error) {
+			return ec.unmarshalNAddAlertTargetInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAddAlertTargetInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_addHostCertificate_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -24904,6 +27543,20 @@ func (ec *executionContext) field_Mutation_backUpVolume_args(ctx context.Context
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_cancelJob_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (CancelJobInput, error) {
+			return ec.unmarshalNCancelJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelJobInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_cancelProjectMove_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -24966,6 +27619,20 @@ func (ec *executionContext) field_Mutation_createAccessKey_args(ctx context.Cont
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (model.CreateAccessKeyInput, error) {
 			return ec.unmarshalNCreateAccessKeyInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCreateAccessKeyInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_createJob_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (CreateJobInput, error) {
+			return ec.unmarshalNCreateJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCreateJobInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -25064,6 +27731,20 @@ func (ec *executionContext) field_Mutation_drainNode_args(ctx context.Context, r
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (model.DrainNodeInput, error) {
 			return ec.unmarshalNDrainNodeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐDrainNodeInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_enableEncryption_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (EnableEncryptionInput, error) {
+			return ec.unmarshalNEnableEncryptionInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐEnableEncryptionInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -25352,6 +28033,20 @@ func (ec *executionContext) field_Mutation_releaseBrake_args(ctx context.Context
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_removeAlertTarget_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (RemoveAlertTargetInput, error) {
+			return ec.unmarshalNRemoveAlertTargetInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveAlertTargetInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_removeApp_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -25394,6 +28089,20 @@ func (ec *executionContext) field_Mutation_removeImage_args(ctx context.Context,
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_removeJob_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (RemoveJobInput, error) {
+			return ec.unmarshalNRemoveJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveJobInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_removeNode_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -25414,6 +28123,20 @@ func (ec *executionContext) field_Mutation_removeProject_args(ctx context.Contex
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (model.RemoveProjectInput, error) {
 			return ec.unmarshalNRemoveProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRemoveProjectInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_removeSecret_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (RemoveSecretInput, error) {
+			return ec.unmarshalNRemoveSecretInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveSecretInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -25716,6 +28439,20 @@ func (ec *executionContext) field_Mutation_rotateCertificateAuthority_args(ctx c
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_runJob_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (RunJobInput, error) {
+			return ec.unmarshalNRunJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRunJobInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_scaleApp_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -25772,12 +28509,40 @@ func (ec *executionContext) field_Mutation_setConsoleHost_args(ctx context.Conte
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_setSecret_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.SetSecretInput, error) {
+			return ec.unmarshalNSetSecretInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSetSecretInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_setVolumeBackupKey_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (SetVolumeBackupKeyInput, error) {
 			return ec.unmarshalNSetVolumeBackupKeyInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSetVolumeBackupKeyInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_silenceAlerts_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (model.SilenceAlertsInput, error) {
+			return ec.unmarshalNSilenceAlertsInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSilenceAlertsInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -25876,6 +28641,20 @@ func (ec *executionContext) field_Mutation_terminateInstance_args(ctx context.Co
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (TerminateInstanceInput, error) {
 			return ec.unmarshalNTerminateInstanceInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐTerminateInstanceInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_testAlertTarget_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (TestAlertTargetInput, error) {
+			return ec.unmarshalNTestAlertTargetInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐTestAlertTargetInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -26358,6 +29137,42 @@ func (ec *executionContext) field_Query_instances_args(ctx context.Context, rawA
 	return args, nil
 }
 
+func (ec *executionContext) field_Query_job_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "name",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNString2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["name"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_jobs_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg1
+	return args, nil
+}
+
 func (ec *executionContext) field_Query_node_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -26683,6 +29498,28 @@ func (ec *executionContext) field_Query_registrations_args(ctx context.Context, 
 		return nil, err
 	}
 	args["preferred"] = arg4
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_secrets_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg1
 	return args, nil
 }
 
@@ -27490,6 +30327,74 @@ func (ec *executionContext) field_Subscription_instanceLogs_args(ctx context.Con
 	return args, nil
 }
 
+func (ec *executionContext) field_Subscription_jobChanges_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "since",
+		func(ctx context.Context, v any) (*model.Cursor, error) {
+			return ec.unmarshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["since"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "initial",
+		func(ctx context.Context, v any) (*bool, error) {
+			return ec.unmarshalOBoolean2ᚖbool(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["initial"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_Subscription_jobLogs_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "name",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNString2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["name"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "run",
+		func(ctx context.Context, v any) (int, error) {
+			return ec.unmarshalNInt2int(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["run"] = arg1
+	arg2, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg2
+	arg3, err := graphql.ProcessArgField(ctx, rawArgs, "tail",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["tail"] = arg3
+	arg4, err := graphql.ProcessArgField(ctx, rawArgs, "follow",
+		func(ctx context.Context, v any) (*bool, error) {
+			return ec.unmarshalOBoolean2ᚖbool(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["follow"] = arg4
+	return args, nil
+}
+
 func (ec *executionContext) field_Subscription_nodeChanges_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -27657,6 +30562,28 @@ func (ec *executionContext) field_Subscription_routes_args(ctx context.Context, 
 		return nil, err
 	}
 	args["incarnation"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_Subscription_secretChanges_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "since",
+		func(ctx context.Context, v any) (*model.Cursor, error) {
+			return ec.unmarshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["since"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "initial",
+		func(ctx context.Context, v any) (*bool, error) {
+			return ec.unmarshalOBoolean2ᚖbool(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["initial"] = arg1
 	return args, nil
 }
 
@@ -28401,6 +31328,87 @@ func (ec *executionContext) fieldContext_AccessKeyEdge_node(_ context.Context, f
 	return fc, nil
 }
 
+func (ec *executionContext) _AddAlertTargetPayload_target(ctx context.Context, field graphql.CollectedField, obj *model.AddAlertTargetPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AddAlertTargetPayload_target(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Target, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AlertTarget) graphql.Marshaler {
+			return ec.marshalOAlertTarget2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertTarget(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_AddAlertTargetPayload_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AddAlertTargetPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AlertTarget(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AddAlertTargetPayload_signingKey(ctx context.Context, field graphql.CollectedField, obj *model.AddAlertTargetPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AddAlertTargetPayload_signingKey(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.SigningKey, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AddAlertTargetPayload_signingKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AddAlertTargetPayload", field, false, false, "String")
+}
+
+func (ec *executionContext) _AddAlertTargetPayload_revision(ctx context.Context, field graphql.CollectedField, obj *model.AddAlertTargetPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AddAlertTargetPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AddAlertTargetPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AddAlertTargetPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _AddHostCertificatePayload_certificate(ctx context.Context, field graphql.CollectedField, obj *AddHostCertificatePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -28732,6 +31740,609 @@ func (ec *executionContext) fieldContext_AgentRequest_fill(_ context.Context, fi
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_FillCheck(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Alert_id(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Alert_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Alert_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Alert", field, false, false, "String")
+}
+
+func (ec *executionContext) _Alert_subject(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Alert_subject(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Subject, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Alert_subject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Alert", field, false, false, "String")
+}
+
+func (ec *executionContext) _Alert_severity(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Alert_severity(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Severity, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.Severity) graphql.Marshaler {
+			return ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSeverity(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Alert_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Alert", field, false, false, "Severity")
+}
+
+func (ec *executionContext) _Alert_summary(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Alert_summary(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Summary, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Alert_summary(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Alert", field, false, false, "String")
+}
+
+func (ec *executionContext) _Alert_since(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Alert_since(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Since, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Alert_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Alert", field, false, false, "Time")
+}
+
+func (ec *executionContext) _Alert_targets(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Alert_targets(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Targets, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Alert_targets(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Alert", field, false, false, "String")
+}
+
+func (ec *executionContext) _Alert_silenced(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Alert_silenced(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Silenced, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Alert_silenced(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Alert", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Alert_over(ctx context.Context, field graphql.CollectedField, obj *model.Alert) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Alert_over(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Over, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Alert_over(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Alert", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _AlertSettings_alerts(ctx context.Context, field graphql.CollectedField, obj *model.AlertSettings) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AlertSettings_alerts(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Alerts, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *bool) graphql.Marshaler {
+			return ec.marshalOBoolean2ᚖbool(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_AlertSettings_alerts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AlertSettings", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _AlertSettings_alertAfter(ctx context.Context, field graphql.CollectedField, obj *model.AlertSettings) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AlertSettings_alertAfter(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AlertAfter, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Duration) graphql.Marshaler {
+			return ec.marshalODuration2ᚖtimeᚐDuration(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_AlertSettings_alertAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AlertSettings", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _AlertSilence_subject(ctx context.Context, field graphql.CollectedField, obj *model.AlertSilence) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AlertSilence_subject(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Subject, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AlertSilence_subject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AlertSilence", field, false, false, "String")
+}
+
+func (ec *executionContext) _AlertSilence_until(ctx context.Context, field graphql.CollectedField, obj *model.AlertSilence) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AlertSilence_until(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Until, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AlertSilence_until(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AlertSilence", field, false, false, "Time")
+}
+
+func (ec *executionContext) _AlertSilence_reason(ctx context.Context, field graphql.CollectedField, obj *model.AlertSilence) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AlertSilence_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AlertSilence_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AlertSilence", field, false, false, "String")
+}
+
+func (ec *executionContext) _AlertTarget_name(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AlertTarget_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AlertTarget_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "String")
+}
+
+func (ec *executionContext) _AlertTarget_service(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AlertTarget_service(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Service, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AlertTarget_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "String")
+}
+
+func (ec *executionContext) _AlertTarget_after(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AlertTarget_after(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.After, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AlertTarget_after(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _AlertTarget_heartbeatEvery(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AlertTarget_heartbeatEvery(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.HeartbeatEvery, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AlertTarget_heartbeatEvery(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _AlertTarget_waiting(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AlertTarget_waiting(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Waiting, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AlertTarget_waiting(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "Int")
+}
+
+func (ec *executionContext) _AlertTarget_deliveredAt(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AlertTarget_deliveredAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.DeliveredAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_AlertTarget_deliveredAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "Time")
+}
+
+func (ec *executionContext) _AlertTarget_problem(ctx context.Context, field graphql.CollectedField, obj *model.AlertTarget) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AlertTarget_problem(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Problem, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AlertTarget_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AlertTarget", field, false, false, "String")
+}
+
+func (ec *executionContext) _Alerting_targets(ctx context.Context, field graphql.CollectedField, obj *model.Alerting) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Alerting_targets(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Targets, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.AlertTarget) graphql.Marshaler {
+			return ec.marshalNAlertTarget2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertTargetᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Alerting_targets(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Alerting",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AlertTarget(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Alerting_alerts(ctx context.Context, field graphql.CollectedField, obj *model.Alerting) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Alerting_alerts(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Alerts, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.Alert) graphql.Marshaler {
+			return ec.marshalNAlert2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Alerting_alerts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Alerting",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Alert(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Alerting_alertCount(ctx context.Context, field graphql.CollectedField, obj *model.Alerting) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Alerting_alertCount(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AlertCount, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Alerting_alertCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Alerting", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Alerting_silences(ctx context.Context, field graphql.CollectedField, obj *model.Alerting) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Alerting_silences(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Silences, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.AlertSilence) graphql.Marshaler {
+			return ec.marshalNAlertSilence2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSilenceᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Alerting_silences(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Alerting",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AlertSilence(ctx, field)
 		},
 	}
 	return fc, nil
@@ -29368,6 +32979,39 @@ func (ec *executionContext) fieldContext_App_backupPolicy(_ context.Context, fie
 		IsResolver: true,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_BackupPolicy(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _App_alertSettings(ctx context.Context, field graphql.CollectedField, obj *model.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_alertSettings(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AlertSettings, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.AlertSettings) graphql.Marshaler {
+			return ec.marshalNAlertSettings2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSettings(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_alertSettings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "App",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AlertSettings(ctx, field)
 		},
 	}
 	return fc, nil
@@ -32619,6 +36263,63 @@ func (ec *executionContext) fieldContext_Brake_releasesAt(_ context.Context, fie
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "Time")
 }
 
+func (ec *executionContext) _CancelJobPayload_runs(ctx context.Context, field graphql.CollectedField, obj *CancelJobPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_CancelJobPayload_runs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Runs, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.JobRun) graphql.Marshaler {
+			return ec.marshalNJobRun2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRunᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_CancelJobPayload_runs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "CancelJobPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_JobRun(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _CancelJobPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CancelJobPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_CancelJobPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_CancelJobPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("CancelJobPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _CancelProjectMovePayload_move(ctx context.Context, field graphql.CollectedField, obj *CancelProjectMovePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -34890,6 +38591,63 @@ func (ec *executionContext) fieldContext_CreateAccessKeyPayload_revision(_ conte
 	return graphql.NewScalarFieldContext("CreateAccessKeyPayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _CreateJobPayload_job(ctx context.Context, field graphql.CollectedField, obj *CreateJobPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_CreateJobPayload_job(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Job, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Job) graphql.Marshaler {
+			return ec.marshalOJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_CreateJobPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "CreateJobPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Job(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _CreateJobPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CreateJobPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_CreateJobPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_CreateJobPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("CreateJobPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _CreateJoinTokenPayload_joinToken(ctx context.Context, field graphql.CollectedField, obj *CreateJoinTokenPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -36121,6 +39879,183 @@ func (ec *executionContext) _DrainNodePayload_revision(ctx context.Context, fiel
 
 func (ec *executionContext) fieldContext_DrainNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DrainNodePayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _EnableEncryptionPayload_encryption(ctx context.Context, field graphql.CollectedField, obj *model.EnableEncryptionPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_EnableEncryptionPayload_encryption(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Encryption, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Encryption) graphql.Marshaler {
+			return ec.marshalOEncryption2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEncryption(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_EnableEncryptionPayload_encryption(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "EnableEncryptionPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Encryption(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _EnableEncryptionPayload_copies(ctx context.Context, field graphql.CollectedField, obj *model.EnableEncryptionPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_EnableEncryptionPayload_copies(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Copies, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_EnableEncryptionPayload_copies(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("EnableEncryptionPayload", field, false, false, "String")
+}
+
+func (ec *executionContext) _EnableEncryptionPayload_revision(ctx context.Context, field graphql.CollectedField, obj *model.EnableEncryptionPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_EnableEncryptionPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_EnableEncryptionPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("EnableEncryptionPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _Encryption_status(ctx context.Context, field graphql.CollectedField, obj *model.Encryption) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Encryption_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.EncryptionStatus) graphql.Marshaler {
+			return ec.marshalNEncryptionStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEncryptionStatus(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Encryption_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Encryption", field, false, false, "EncryptionStatus")
+}
+
+func (ec *executionContext) _Encryption_since(ctx context.Context, field graphql.CollectedField, obj *model.Encryption) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Encryption_since(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Since, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Encryption_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Encryption", field, false, false, "Time")
+}
+
+func (ec *executionContext) _Encryption_keyId(ctx context.Context, field graphql.CollectedField, obj *model.Encryption) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Encryption_keyId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.KeyID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Encryption_keyId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Encryption", field, false, false, "String")
+}
+
+func (ec *executionContext) _Encryption_keyFile(ctx context.Context, field graphql.CollectedField, obj *model.Encryption) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Encryption_keyFile(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.KeyFile, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Encryption_keyFile(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Encryption", field, false, false, "String")
 }
 
 func (ec *executionContext) _Evidence_reason(ctx context.Context, field graphql.CollectedField, obj *model.Evidence) (ret graphql.Marshaler) {
@@ -41544,6 +45479,1398 @@ func (ec *executionContext) fieldContext_InstanceTypeInfo_memLimitMb(_ context.C
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "Int")
 }
 
+func (ec *executionContext) _Job_name(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
+}
+
+func (ec *executionContext) _Job_project(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_project(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Project, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
+}
+
+func (ec *executionContext) _Job_app(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
+}
+
+func (ec *executionContext) _Job_image(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_image(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Image, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
+}
+
+func (ec *executionContext) _Job_command(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_command(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Command, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
+}
+
+func (ec *executionContext) _Job_user(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_user(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.User, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
+}
+
+func (ec *executionContext) _Job_schedule(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_schedule(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Schedule, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_schedule(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
+}
+
+func (ec *executionContext) _Job_timeZone(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_timeZone(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TimeZone, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_timeZone(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
+}
+
+func (ec *executionContext) _Job_timeLimit(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_timeLimit(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TimeLimit, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_timeLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _Job_startWithin(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_startWithin(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StartWithin, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_startWithin(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _Job_retries(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_retries(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Retries, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_retries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Job_overlap(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_overlap(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Overlap, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_overlap(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Job_cpuLimit(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_cpuLimit(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CPULimit, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Job_memLimitMb(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_memLimitMb(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.MemLimitMB, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Job_volumes(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.VolumeMount) graphql.Marshaler {
+			return ec.marshalNVolumeMount2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeMountᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Job",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeMount(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Job_secrets(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_secrets(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Secrets, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_secrets(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
+}
+
+func (ec *executionContext) _Job_secretEnv(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_secretEnv(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.SecretEnv, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.Map) graphql.Marshaler {
+			return ec.marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_secretEnv(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "Map")
+}
+
+func (ec *executionContext) _Job_envNames(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_envNames(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.EnvNames, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "String")
+}
+
+func (ec *executionContext) _Job_applied(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_applied(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Applied, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_applied(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Job_createdAt(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_createdAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CreatedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "Time")
+}
+
+func (ec *executionContext) _Job_nextAt(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_nextAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.NextAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_nextAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "Time")
+}
+
+func (ec *executionContext) _Job_nextTimes(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_nextTimes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.NextTimes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []time.Time) graphql.Marshaler {
+			return ec.marshalNTime2ᚕtimeᚐTimeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_nextTimes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "Time")
+}
+
+func (ec *executionContext) _Job_runCount(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_runCount(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.RunCount, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_runCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Job", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Job_lastRun(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_lastRun(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.LastRun, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.JobRun) graphql.Marshaler {
+			return ec.marshalOJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_lastRun(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Job",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_JobRun(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Job_runs(ctx context.Context, field graphql.CollectedField, obj *model.Job) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Job_runs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Job().Runs(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.JobRun) graphql.Marshaler {
+			return ec.marshalNJobRun2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRunᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Job_runs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Job",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_JobRun(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _JobChange_type(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobChange_type(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Type, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.EventType) graphql.Marshaler {
+			return ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobChange", field, false, false, "EventType")
+}
+
+func (ec *executionContext) _JobChange_cursor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobChange_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Cursor) graphql.Marshaler {
+			return ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobChange", field, true, false, "Cursor")
+}
+
+func (ec *executionContext) _JobChange_revision(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobChange_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobChange", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _JobChange_at(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobChange_at(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.At, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobChange", field, false, false, "Time")
+}
+
+func (ec *executionContext) _JobChange_kind(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobChange_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ObjectKind(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ChangeKind) graphql.Marshaler {
+			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobChange", field, true, false, "ChangeKind")
+}
+
+func (ec *executionContext) _JobChange_reason(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobChange_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _JobChange_actor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobChange_actor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Actor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _JobChange_previousStatus(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobChange_previousStatus(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PreviousStatus, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _JobChange_left(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobChange_left(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Left, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobChange", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _JobChange_job(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobChange_job(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.JobChange().Job(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Job) graphql.Marshaler {
+			return ec.marshalOJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobChange_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "JobChange",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Job(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _JobChange_run(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobChange_run(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.JobChange().Run(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.JobRun) graphql.Marshaler {
+			return ec.marshalOJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobChange_run(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "JobChange",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_JobRun(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _JobConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.JobConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobConnection_edges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Edges, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.JobEdge) graphql.Marshaler {
+			return ec.marshalNJobEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobEdgeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "JobConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_JobEdge(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _JobConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.JobConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobConnection_pageInfo(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PageInfo, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
+			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "JobConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PageInfo(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _JobConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.JobConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobConnection_totalCount(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TotalCount, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobConnection", field, false, false, "Int")
+}
+
+func (ec *executionContext) _JobEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.JobEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobEdge_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobEdge", field, false, false, "String")
+}
+
+func (ec *executionContext) _JobEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.JobEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobEdge_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Job) graphql.Marshaler {
+			return ec.marshalNJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "JobEdge",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Job(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _JobRun_job(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_job(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Job, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "String")
+}
+
+func (ec *executionContext) _JobRun_number(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_number(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Number, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Int")
+}
+
+func (ec *executionContext) _JobRun_status(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.JobRunStatus) graphql.Marshaler {
+			return ec.marshalNJobRunStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRunStatus(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "JobRunStatus")
+}
+
+func (ec *executionContext) _JobRun_statusReason(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_statusReason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StatusReason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "String")
+}
+
+func (ec *executionContext) _JobRun_actor(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_actor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Actor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "String")
+}
+
+func (ec *executionContext) _JobRun_dueAt(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_dueAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.DueAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_dueAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Time")
+}
+
+func (ec *executionContext) _JobRun_times(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_times(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Times, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_times(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Int")
+}
+
+func (ec *executionContext) _JobRun_attempts(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_attempts(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Attempts, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_attempts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Int")
+}
+
+func (ec *executionContext) _JobRun_startedAt(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_startedAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StartedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Time")
+}
+
+func (ec *executionContext) _JobRun_endedAt(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_endedAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.EndedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Time")
+}
+
+func (ec *executionContext) _JobRun_retryAt(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_retryAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.RetryAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_retryAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Time")
+}
+
+func (ec *executionContext) _JobRun_serviceId(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_serviceId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ServiceID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.ServiceID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_serviceId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "ID")
+}
+
+func (ec *executionContext) _JobRun_nodeId(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_nodeId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.NodeID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "ID")
+}
+
+func (ec *executionContext) _JobRun_exitCode(ctx context.Context, field graphql.CollectedField, obj *model.JobRun) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobRun_exitCode(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ExitCode, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
+			return ec.marshalOInt2ᚖint(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobRun_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobRun", field, false, false, "Int")
+}
+
 func (ec *executionContext) _JobVolume_name(ctx context.Context, field graphql.CollectedField, obj *model.JobVolume) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -45801,6 +51128,258 @@ func (ec *executionContext) fieldContext_Mutation_removeProject(ctx context.Cont
 	return fc, nil
 }
 
+func (ec *executionContext) _Mutation_addAlertTarget(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_addAlertTarget(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().AddAlertTarget(ctx, fc.Args["input"].(model.AddAlertTargetInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
+				if err != nil {
+					var zeroVal *model.AddAlertTargetPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.AddAlertTargetPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AddAlertTargetPayload) graphql.Marshaler {
+			return ec.marshalOAddAlertTargetPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAddAlertTargetPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_addAlertTarget(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AddAlertTargetPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_addAlertTarget_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_removeAlertTarget(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_removeAlertTarget(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RemoveAlertTarget(ctx, fc.Args["input"].(RemoveAlertTargetInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
+				if err != nil {
+					var zeroVal *RemoveAlertTargetPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RemoveAlertTargetPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RemoveAlertTargetPayload) graphql.Marshaler {
+			return ec.marshalORemoveAlertTargetPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveAlertTargetPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_removeAlertTarget(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RemoveAlertTargetPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_removeAlertTarget_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_testAlertTarget(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_testAlertTarget(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().TestAlertTarget(ctx, fc.Args["input"].(TestAlertTargetInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
+				if err != nil {
+					var zeroVal *TestAlertTargetPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *TestAlertTargetPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *TestAlertTargetPayload) graphql.Marshaler {
+			return ec.marshalOTestAlertTargetPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐTestAlertTargetPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_testAlertTarget(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_TestAlertTargetPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_testAlertTarget_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_silenceAlerts(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_silenceAlerts(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().SilenceAlerts(ctx, fc.Args["input"].(model.SilenceAlertsInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *SilenceAlertsPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *SilenceAlertsPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *SilenceAlertsPayload) graphql.Marshaler {
+			return ec.marshalOSilenceAlertsPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSilenceAlertsPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_silenceAlerts(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_SilenceAlertsPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_silenceAlerts_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Mutation_openProject(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -48132,6 +53711,447 @@ func (ec *executionContext) fieldContext_Mutation_removeServer(ctx context.Conte
 	return fc, nil
 }
 
+func (ec *executionContext) _Mutation_setSecret(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_setSecret(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().SetSecret(ctx, fc.Args["input"].(model.SetSecretInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *model.SetSecretPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.SetSecretPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.SetSecretPayload) graphql.Marshaler {
+			return ec.marshalOSetSecretPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSetSecretPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_setSecret(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_SetSecretPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_setSecret_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_removeSecret(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_removeSecret(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RemoveSecret(ctx, fc.Args["input"].(RemoveSecretInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RemoveSecretPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RemoveSecretPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RemoveSecretPayload) graphql.Marshaler {
+			return ec.marshalORemoveSecretPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveSecretPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_removeSecret(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RemoveSecretPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_removeSecret_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_enableEncryption(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_enableEncryption(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().EnableEncryption(ctx, fc.Args["input"].(EnableEncryptionInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
+				if err != nil {
+					var zeroVal *model.EnableEncryptionPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.EnableEncryptionPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.EnableEncryptionPayload) graphql.Marshaler {
+			return ec.marshalOEnableEncryptionPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEnableEncryptionPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_enableEncryption(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_EnableEncryptionPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_enableEncryption_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_createJob(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_createJob(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().CreateJob(ctx, fc.Args["input"].(CreateJobInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *CreateJobPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *CreateJobPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *CreateJobPayload) graphql.Marshaler {
+			return ec.marshalOCreateJobPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCreateJobPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_createJob(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_CreateJobPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_createJob_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_runJob(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_runJob(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RunJob(ctx, fc.Args["input"].(RunJobInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RunJobPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RunJobPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RunJobPayload) graphql.Marshaler {
+			return ec.marshalORunJobPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRunJobPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_runJob(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RunJobPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_runJob_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_cancelJob(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_cancelJob(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().CancelJob(ctx, fc.Args["input"].(CancelJobInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *CancelJobPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *CancelJobPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *CancelJobPayload) graphql.Marshaler {
+			return ec.marshalOCancelJobPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelJobPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_cancelJob(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_CancelJobPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_cancelJob_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_removeJob(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_removeJob(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RemoveJob(ctx, fc.Args["input"].(RemoveJobInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RemoveJobPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RemoveJobPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RemoveJobPayload) graphql.Marshaler {
+			return ec.marshalORemoveJobPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveJobPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_removeJob(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RemoveJobPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_removeJob_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Mutation_createAccessKey(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -48886,6 +54906,150 @@ func (ec *executionContext) fieldContext_Mutation_answerAgentRequest(ctx context
 		return fc, err
 	}
 	return fc, nil
+}
+
+func (ec *executionContext) _NamedSecret_name(ctx context.Context, field graphql.CollectedField, obj *model.NamedSecret) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_NamedSecret_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_NamedSecret_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("NamedSecret", field, false, false, "String")
+}
+
+func (ec *executionContext) _NamedSecret_path(ctx context.Context, field graphql.CollectedField, obj *model.NamedSecret) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_NamedSecret_path(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Path, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_NamedSecret_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("NamedSecret", field, false, false, "String")
+}
+
+func (ec *executionContext) _NamedSecret_id(ctx context.Context, field graphql.CollectedField, obj *model.NamedSecret) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_NamedSecret_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_NamedSecret_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("NamedSecret", field, false, false, "String")
+}
+
+func (ec *executionContext) _NamedSecret_uid(ctx context.Context, field graphql.CollectedField, obj *model.NamedSecret) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_NamedSecret_uid(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.UID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
+			return ec.marshalOInt2ᚖint(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_NamedSecret_uid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("NamedSecret", field, false, false, "Int")
+}
+
+func (ec *executionContext) _NamedSecret_gid(ctx context.Context, field graphql.CollectedField, obj *model.NamedSecret) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_NamedSecret_gid(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.GID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
+			return ec.marshalOInt2ᚖint(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_NamedSecret_gid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("NamedSecret", field, false, false, "Int")
+}
+
+func (ec *executionContext) _NamedSecret_mode(ctx context.Context, field graphql.CollectedField, obj *model.NamedSecret) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_NamedSecret_mode(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Mode, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_NamedSecret_mode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("NamedSecret", field, false, false, "String")
 }
 
 func (ec *executionContext) _Node_id(ctx context.Context, field graphql.CollectedField, obj *model.Node) (ret graphql.Marshaler) {
@@ -51762,6 +57926,102 @@ func (ec *executionContext) fieldContext_PlannedApp_plan(_ context.Context, fiel
 	return fc, nil
 }
 
+func (ec *executionContext) _PlannedJob_name(ctx context.Context, field graphql.CollectedField, obj *model.PlannedJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PlannedJob_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PlannedJob_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PlannedJob", field, false, false, "String")
+}
+
+func (ec *executionContext) _PlannedJob_action(ctx context.Context, field graphql.CollectedField, obj *model.PlannedJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PlannedJob_action(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Action, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.AppAction) graphql.Marshaler {
+			return ec.marshalNAppAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppAction(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PlannedJob_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PlannedJob", field, false, false, "AppAction")
+}
+
+func (ec *executionContext) _PlannedJob_nextTimes(ctx context.Context, field graphql.CollectedField, obj *model.PlannedJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PlannedJob_nextTimes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.NextTimes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []time.Time) graphql.Marshaler {
+			return ec.marshalNTime2ᚕtimeᚐTimeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PlannedJob_nextTimes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PlannedJob", field, false, false, "Time")
+}
+
+func (ec *executionContext) _PlannedJob_timeZone(ctx context.Context, field graphql.CollectedField, obj *model.PlannedJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PlannedJob_timeZone(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TimeZone, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PlannedJob_timeZone(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PlannedJob", field, false, false, "String")
+}
+
 func (ec *executionContext) _PlannedVolume_replica(ctx context.Context, field graphql.CollectedField, obj *model.PlannedVolume) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -53703,6 +59963,39 @@ func (ec *executionContext) fieldContext_ProjectPlan_apps(_ context.Context, fie
 	return fc, nil
 }
 
+func (ec *executionContext) _ProjectPlan_jobs(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ProjectPlan_jobs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Jobs, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.PlannedJob) graphql.Marshaler {
+			return ec.marshalNPlannedJob2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedJobᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ProjectPlan_jobs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ProjectPlan",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PlannedJob(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _ProjectPlan_volumes(ctx context.Context, field graphql.CollectedField, obj *model.ProjectPlan) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -54978,6 +61271,132 @@ func (ec *executionContext) fieldContext_Query_planProjectMove(ctx context.Conte
 	return fc, nil
 }
 
+func (ec *executionContext) _Query_jobs(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_jobs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Jobs(ctx, fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.JobConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.JobConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.JobConnection) graphql.Marshaler {
+			return ec.marshalOJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_jobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_JobConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_jobs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_job(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_job(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Job(ctx, fc.Args["name"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.Job
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Job
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Job) graphql.Marshaler {
+			return ec.marshalOJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_job(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Job(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_job_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Query_hosts(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -55403,6 +61822,57 @@ func (ec *executionContext) fieldContext_Query_planProjectRemoval(ctx context.Co
 	if fc.Args, err = ec.field_Query_planProjectRemoval_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_alerting(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_alerting(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Query().Alerting(ctx)
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.Alerting
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Alerting
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Alerting) graphql.Marshaler {
+			return ec.marshalOAlerting2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlerting(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_alerting(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Alerting(ctx, field)
+		},
 	}
 	return fc, nil
 }
@@ -57146,6 +63616,120 @@ func (ec *executionContext) fieldContext_Query_fillConflicts(ctx context.Context
 	if fc.Args, err = ec.field_Query_fillConflicts_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_secrets(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_secrets(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Secrets(ctx, fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.SecretConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.SecretConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.SecretConnection) graphql.Marshaler {
+			return ec.marshalOSecretConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_secrets(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_SecretConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_secrets_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_encryption(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_encryption(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Query().Encryption(ctx)
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
+				if err != nil {
+					var zeroVal *model.Encryption
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Encryption
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Encryption) graphql.Marshaler {
+			return ec.marshalOEncryption2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEncryption(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_encryption(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Encryption(ctx, field)
+		},
 	}
 	return fc, nil
 }
@@ -60591,6 +67175,54 @@ func (ec *executionContext) fieldContext_Remedy_object(_ context.Context, field 
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "ID")
 }
 
+func (ec *executionContext) _RemoveAlertTargetPayload_discarded(ctx context.Context, field graphql.CollectedField, obj *RemoveAlertTargetPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RemoveAlertTargetPayload_discarded(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Discarded, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RemoveAlertTargetPayload_discarded(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RemoveAlertTargetPayload", field, false, false, "Int")
+}
+
+func (ec *executionContext) _RemoveAlertTargetPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveAlertTargetPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RemoveAlertTargetPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RemoveAlertTargetPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RemoveAlertTargetPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _RemoveAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *RemoveAppPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -60786,6 +67418,63 @@ func (ec *executionContext) fieldContext_RemoveImagePayload_revision(_ context.C
 	return graphql.NewScalarFieldContext("RemoveImagePayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _RemoveJobPayload_job(ctx context.Context, field graphql.CollectedField, obj *RemoveJobPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RemoveJobPayload_job(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Job, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Job) graphql.Marshaler {
+			return ec.marshalOJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RemoveJobPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RemoveJobPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Job(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RemoveJobPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveJobPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RemoveJobPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RemoveJobPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RemoveJobPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _RemoveNodePayload_node(ctx context.Context, field graphql.CollectedField, obj *RemoveNodePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -60898,6 +67587,63 @@ func (ec *executionContext) _RemoveProjectPayload_revision(ctx context.Context, 
 
 func (ec *executionContext) fieldContext_RemoveProjectPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveProjectPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _RemoveSecretPayload_secret(ctx context.Context, field graphql.CollectedField, obj *RemoveSecretPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RemoveSecretPayload_secret(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Secret, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Secret) graphql.Marshaler {
+			return ec.marshalOSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RemoveSecretPayload_secret(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RemoveSecretPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Secret(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RemoveSecretPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveSecretPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RemoveSecretPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RemoveSecretPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RemoveSecretPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _RemoveServerPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveServerPayload) (ret graphql.Marshaler) {
@@ -62649,6 +69395,63 @@ func (ec *executionContext) fieldContext_RotateCertificateAuthorityPayload_revis
 	return graphql.NewScalarFieldContext("RotateCertificateAuthorityPayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _RunJobPayload_run(ctx context.Context, field graphql.CollectedField, obj *RunJobPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RunJobPayload_run(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Run, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.JobRun) graphql.Marshaler {
+			return ec.marshalOJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RunJobPayload_run(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RunJobPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_JobRun(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RunJobPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RunJobPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RunJobPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RunJobPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RunJobPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _Runtime_stopGrace(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -62734,6 +69537,72 @@ func (ec *executionContext) fieldContext_Runtime_secrets(_ context.Context, fiel
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_SecretMount(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Runtime_namedSecrets(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_namedSecrets(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.NamedSecrets, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.NamedSecret) graphql.Marshaler {
+			return ec.marshalONamedSecret2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNamedSecretᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_namedSecrets(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Runtime",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_NamedSecret(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Runtime_secretEnv(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_secretEnv(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.SecretEnv, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.SecretVariable) graphql.Marshaler {
+			return ec.marshalOSecretVariable2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretVariableᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_secretEnv(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Runtime",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_SecretVariable(ctx, field)
 		},
 	}
 	return fc, nil
@@ -63522,6 +70391,570 @@ func (ec *executionContext) fieldContext_ScheduleVolumeBackupsPayload_revision(_
 	return graphql.NewScalarFieldContext("ScheduleVolumeBackupsPayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _Secret_project(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Secret_project(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Project, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Secret_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Secret", field, false, false, "String")
+}
+
+func (ec *executionContext) _Secret_name(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Secret_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Secret_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Secret", field, false, false, "String")
+}
+
+func (ec *executionContext) _Secret_version(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Secret_version(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Version, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Secret_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Secret", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Secret_updatedAt(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Secret_updatedAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.UpdatedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Secret_updatedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Secret", field, false, false, "Time")
+}
+
+func (ec *executionContext) _Secret_updatedBy(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Secret_updatedBy(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.UpdatedBy, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Secret_updatedBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Secret", field, false, false, "String")
+}
+
+func (ec *executionContext) _Secret_users(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Secret_users(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Users, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Secret_users(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Secret", field, false, false, "String")
+}
+
+func (ec *executionContext) _Secret_outdated(ctx context.Context, field graphql.CollectedField, obj *model.Secret) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Secret_outdated(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Outdated, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Secret_outdated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Secret", field, false, false, "String")
+}
+
+func (ec *executionContext) _SecretChange_type(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretChange_type(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Type, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.EventType) graphql.Marshaler {
+			return ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEventType(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "EventType")
+}
+
+func (ec *executionContext) _SecretChange_cursor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretChange_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Cursor) graphql.Marshaler {
+			return ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCursor(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretChange", field, true, false, "Cursor")
+}
+
+func (ec *executionContext) _SecretChange_revision(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretChange_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _SecretChange_at(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretChange_at(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.At, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "Time")
+}
+
+func (ec *executionContext) _SecretChange_kind(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretChange_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ObjectKind(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ChangeKind) graphql.Marshaler {
+			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeKind(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretChange", field, true, false, "ChangeKind")
+}
+
+func (ec *executionContext) _SecretChange_reason(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretChange_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _SecretChange_actor(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretChange_actor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Actor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _SecretChange_previousStatus(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretChange_previousStatus(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PreviousStatus, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _SecretChange_left(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretChange_left(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Left, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretChange", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _SecretChange_secret(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretChange_secret(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.SecretChange().Secret(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Secret) graphql.Marshaler {
+			return ec.marshalOSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretChange_secret(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "SecretChange",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Secret(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _SecretConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.SecretConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretConnection_edges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Edges, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.SecretEdge) graphql.Marshaler {
+			return ec.marshalNSecretEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretEdgeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "SecretConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_SecretEdge(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _SecretConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *model.SecretConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretConnection_pageInfo(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PageInfo, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.PageInfo) graphql.Marshaler {
+			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPageInfo(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "SecretConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PageInfo(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _SecretConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *model.SecretConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretConnection_totalCount(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TotalCount, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretConnection", field, false, false, "Int")
+}
+
+func (ec *executionContext) _SecretEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *model.SecretEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretEdge_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretEdge", field, false, false, "String")
+}
+
+func (ec *executionContext) _SecretEdge_node(ctx context.Context, field graphql.CollectedField, obj *model.SecretEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretEdge_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Secret) graphql.Marshaler {
+			return ec.marshalNSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "SecretEdge",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Secret(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _SecretMount_path(ctx context.Context, field graphql.CollectedField, obj *model.SecretMount) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -63640,6 +71073,78 @@ func (ec *executionContext) _SecretMount_mode(ctx context.Context, field graphql
 
 func (ec *executionContext) fieldContext_SecretMount_mode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("SecretMount", field, false, false, "String")
+}
+
+func (ec *executionContext) _SecretVariable_variable(ctx context.Context, field graphql.CollectedField, obj *model.SecretVariable) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretVariable_variable(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Variable, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretVariable_variable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretVariable", field, false, false, "String")
+}
+
+func (ec *executionContext) _SecretVariable_name(ctx context.Context, field graphql.CollectedField, obj *model.SecretVariable) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretVariable_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretVariable_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretVariable", field, false, false, "String")
+}
+
+func (ec *executionContext) _SecretVariable_id(ctx context.Context, field graphql.CollectedField, obj *model.SecretVariable) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SecretVariable_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SecretVariable_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SecretVariable", field, false, false, "String")
 }
 
 func (ec *executionContext) _Server_name(ctx context.Context, field graphql.CollectedField, obj *model.Server) (ret graphql.Marshaler) {
@@ -66564,6 +74069,111 @@ func (ec *executionContext) fieldContext_SetConsoleHostPayload_revision(_ contex
 	return graphql.NewScalarFieldContext("SetConsoleHostPayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _SetSecretPayload_secret(ctx context.Context, field graphql.CollectedField, obj *model.SetSecretPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SetSecretPayload_secret(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Secret, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Secret) graphql.Marshaler {
+			return ec.marshalOSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_SetSecretPayload_secret(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "SetSecretPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Secret(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _SetSecretPayload_changed(ctx context.Context, field graphql.CollectedField, obj *model.SetSecretPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SetSecretPayload_changed(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Changed, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SetSecretPayload_changed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SetSecretPayload", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _SetSecretPayload_apps(ctx context.Context, field graphql.CollectedField, obj *model.SetSecretPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SetSecretPayload_apps(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Apps, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SetSecretPayload_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SetSecretPayload", field, false, false, "String")
+}
+
+func (ec *executionContext) _SetSecretPayload_revision(ctx context.Context, field graphql.CollectedField, obj *model.SetSecretPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SetSecretPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SetSecretPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SetSecretPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _SetVolumeBackupKeyPayload_key(ctx context.Context, field graphql.CollectedField, obj *SetVolumeBackupKeyPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -66610,6 +74220,63 @@ func (ec *executionContext) _SetVolumeBackupKeyPayload_revision(ctx context.Cont
 
 func (ec *executionContext) fieldContext_SetVolumeBackupKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("SetVolumeBackupKeyPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _SilenceAlertsPayload_silence(ctx context.Context, field graphql.CollectedField, obj *SilenceAlertsPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SilenceAlertsPayload_silence(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Silence, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AlertSilence) graphql.Marshaler {
+			return ec.marshalOAlertSilence2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSilence(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_SilenceAlertsPayload_silence(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "SilenceAlertsPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AlertSilence(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _SilenceAlertsPayload_revision(ctx context.Context, field graphql.CollectedField, obj *SilenceAlertsPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SilenceAlertsPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SilenceAlertsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SilenceAlertsPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _StartAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *StartAppPayload) (ret graphql.Marshaler) {
@@ -68517,6 +76184,132 @@ func (ec *executionContext) fieldContext_Subscription_agentRequests(ctx context.
 	return fc, nil
 }
 
+func (ec *executionContext) _Subscription_jobChanges(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_jobChanges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().JobChanges(ctx, fc.Args["since"].(*model.Cursor), fc.Args["initial"].(*bool))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.Event
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Event
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Event) graphql.Marshaler {
+			return ec.marshalOJobChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEvent(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_jobChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_JobChange(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_jobChanges_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Subscription_jobLogs(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_jobLogs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().JobLogs(ctx, fc.Args["name"].(string), fc.Args["run"].(int), fc.Args["after"].(*string), fc.Args["tail"].(*int), fc.Args["follow"].(*bool))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.AppLogPiece
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.AppLogPiece
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AppLogPiece) graphql.Marshaler {
+			return ec.marshalOAppLogPiece2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppLogPiece(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_jobLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AppLogPiece(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_jobLogs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Subscription_hostChanges(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
 	return graphql.ResolveFieldStream(
 		ctx,
@@ -68574,6 +76367,69 @@ func (ec *executionContext) fieldContext_Subscription_hostChanges(ctx context.Co
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Subscription_hostChanges_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Subscription_secretChanges(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_secretChanges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().SecretChanges(ctx, fc.Args["since"].(*model.Cursor), fc.Args["initial"].(*bool))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.Event
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Event
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Event) graphql.Marshaler {
+			return ec.marshalOSecretChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEvent(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_secretChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_SecretChange(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_secretChanges_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -69280,6 +77136,30 @@ func (ec *executionContext) _TerminateInstancePayload_revision(ctx context.Conte
 
 func (ec *executionContext) fieldContext_TerminateInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TerminateInstancePayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _TestAlertTargetPayload_problem(ctx context.Context, field graphql.CollectedField, obj *TestAlertTargetPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_TestAlertTargetPayload_problem(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Problem, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_TestAlertTargetPayload_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("TestAlertTargetPayload", field, false, false, "String")
 }
 
 func (ec *executionContext) _TimelineConnection_edges(ctx context.Context, field graphql.CollectedField, obj *model.TimelineConnection) (ret graphql.Marshaler) {
@@ -73990,6 +81870,80 @@ func UnmarshalAcceptVolumeInput(ctx context.Context, raw any) (model.AcceptVolum
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputAddAlertTargetInput(ctx context.Context, obj any) (model.AddAlertTargetInput, error) {
+	var it model.AddAlertTargetInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["replace"]; !present {
+		asMap["replace"] = false
+	}
+
+	fieldsInOrder := [...]string{"name", "url", "after", "heartbeatEvery", "replace"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "url":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("url"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.URL = data
+		case "after":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("after"))
+			data, err := ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.After = data
+		case "heartbeatEvery":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("heartbeatEvery"))
+			data, err := ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.HeartbeatEvery = data
+		case "replace":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("replace"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Replace = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalAddAlertTargetInput unmarshals raw into the AddAlertTargetInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalAddAlertTargetInput(ctx context.Context, raw any) (model.AddAlertTargetInput, error) {
+	var out model.AddAlertTargetInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "AddAlertTargetInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputAddHostCertificateInput(ctx context.Context, obj any) (AddHostCertificateInput, error) {
 	var it AddHostCertificateInput
 	if obj == nil {
@@ -74426,7 +82380,7 @@ func (ec *executionContext) unmarshalInputApplyProjectInput(ctx context.Context,
 		asMap["requestId"] = ""
 	}
 
-	fieldsInOrder := [...]string{"name", "source", "apps", "prune", "keep", "externalVolumes", "binds", "notes", "baseVersion", "takeOver", "close", "requestId"}
+	fieldsInOrder := [...]string{"name", "source", "apps", "jobs", "prune", "keep", "externalVolumes", "binds", "notes", "baseVersion", "takeOver", "close", "requestId"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -74454,6 +82408,13 @@ func (ec *executionContext) unmarshalInputApplyProjectInput(ctx context.Context,
 				return it, err
 			}
 			it.Apps = data
+		case "jobs":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("jobs"))
+			data, err := ec.unmarshalOJobInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobInputᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Jobs = data
 		case "prune":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("prune"))
 			data, err := ec.unmarshalOBoolean2bool(ctx, v)
@@ -74745,6 +82706,48 @@ func (ec *executionContext) unmarshalInputBindInput(ctx context.Context, obj any
 func UnmarshalBindInput(ctx context.Context, raw any) (model.Bind, error) {
 	var out model.Bind
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "BindInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputCancelJobInput(ctx context.Context, obj any) (CancelJobInput, error) {
+	var it CancelJobInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalCancelJobInput unmarshals raw into the CancelJobInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalCancelJobInput(ctx context.Context, raw any) (CancelJobInput, error) {
+	var out CancelJobInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "CancelJobInput", raw, &out)
 	return out, err
 }
 
@@ -75258,6 +83261,59 @@ func UnmarshalCreateAccessKeyInput(ctx context.Context, raw any) (model.CreateAc
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputCreateJobInput(ctx context.Context, obj any) (CreateJobInput, error) {
+	var it CreateJobInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["replace"]; !present {
+		asMap["replace"] = false
+	}
+
+	fieldsInOrder := [...]string{"job", "replace"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "job":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("job"))
+			data, err := ec.unmarshalNJobInput2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobInput(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Job = data
+		case "replace":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("replace"))
+			data, err := ec.unmarshalNBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Replace = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalCreateJobInput unmarshals raw into the CreateJobInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalCreateJobInput(ctx context.Context, raw any) (CreateJobInput, error) {
+	var out CreateJobInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "CreateJobInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputCreateJoinTokenInput(ctx context.Context, obj any) (model.CreateJoinTokenInput, error) {
 	var it model.CreateJoinTokenInput
 	if obj == nil {
@@ -75514,7 +83570,7 @@ func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, ob
 		asMap["requestId"] = ""
 	}
 
-	fieldsInOrder := [...]string{"name", "project", "replicas", "image", "type", "cpuLimit", "memLimitMb", "cpuReservation", "memReservationMb", "diskLimitMb", "volumes", "labels", "capabilities", "nodeId", "nodeSelector", "deployUrl", "sha256", "entrypoint", "command", "user", "dir", "stopSignal", "port", "publish", "checks", "skipImageCheck", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "beforeDeploy", "exclusive", "onePerNode", "surge", "unavailable", "deadline", "backupEvery", "backupKeep", "backupKeepDays", "backupPause", "beforeBackup", "afterBackup", "verifyEvery", "env", "removeEnv", "hosts", "removeHosts", "reset", "replace", "requestId", "temporaryVolumes", "acknowledge", "runtime"}
+	fieldsInOrder := [...]string{"name", "project", "replicas", "image", "type", "cpuLimit", "memLimitMb", "cpuReservation", "memReservationMb", "diskLimitMb", "volumes", "labels", "capabilities", "nodeId", "nodeSelector", "deployUrl", "sha256", "entrypoint", "command", "user", "dir", "stopSignal", "port", "publish", "checks", "skipImageCheck", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "beforeDeploy", "exclusive", "onePerNode", "surge", "unavailable", "deadline", "alerts", "alertAfter", "backupEvery", "backupKeep", "backupKeepDays", "backupPause", "beforeBackup", "afterBackup", "verifyEvery", "env", "removeEnv", "hosts", "removeHosts", "reset", "replace", "requestId", "temporaryVolumes", "acknowledge", "runtime"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -75780,6 +83836,20 @@ func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, ob
 				return it, err
 			}
 			it.Deadline = data
+		case "alerts":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("alerts"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Alerts = data
+		case "alertAfter":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("alertAfter"))
+			data, err := ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.AlertAfter = data
 		case "backupEvery":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("backupEvery"))
 			data, err := ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
@@ -76351,6 +84421,52 @@ func (ec *executionContext) unmarshalInputDrainNodeInput(ctx context.Context, ob
 func UnmarshalDrainNodeInput(ctx context.Context, raw any) (model.DrainNodeInput, error) {
 	var out model.DrainNodeInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "DrainNodeInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputEnableEncryptionInput(ctx context.Context, obj any) (EnableEncryptionInput, error) {
+	var it EnableEncryptionInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["plan"]; !present {
+		asMap["plan"] = false
+	}
+
+	fieldsInOrder := [...]string{"plan"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "plan":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("plan"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Plan = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalEnableEncryptionInput unmarshals raw into the EnableEncryptionInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalEnableEncryptionInput(ctx context.Context, raw any) (EnableEncryptionInput, error) {
+	var out EnableEncryptionInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "EnableEncryptionInput", raw, &out)
 	return out, err
 }
 
@@ -77106,6 +85222,198 @@ func (ec *executionContext) unmarshalInputInstanceReportInput(ctx context.Contex
 func UnmarshalInstanceReportInput(ctx context.Context, raw any) (model.InstanceReportInput, error) {
 	var out model.InstanceReportInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "InstanceReportInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputJobInput(ctx context.Context, obj any) (model.JobInput, error) {
+	var it model.JobInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["project"]; !present {
+		asMap["project"] = ""
+	}
+	if _, present := asMap["app"]; !present {
+		asMap["app"] = ""
+	}
+	if _, present := asMap["image"]; !present {
+		asMap["image"] = ""
+	}
+	if _, present := asMap["user"]; !present {
+		asMap["user"] = ""
+	}
+	if _, present := asMap["schedule"]; !present {
+		asMap["schedule"] = ""
+	}
+	if _, present := asMap["timeZone"]; !present {
+		asMap["timeZone"] = ""
+	}
+	if _, present := asMap["retries"]; !present {
+		asMap["retries"] = 0
+	}
+	if _, present := asMap["overlap"]; !present {
+		asMap["overlap"] = false
+	}
+	if _, present := asMap["cpuLimit"]; !present {
+		asMap["cpuLimit"] = 0
+	}
+	if _, present := asMap["memLimitMb"]; !present {
+		asMap["memLimitMb"] = 0
+	}
+
+	fieldsInOrder := [...]string{"name", "project", "app", "image", "command", "user", "schedule", "timeZone", "timeLimit", "startWithin", "retries", "overlap", "cpuLimit", "memLimitMb", "volumes", "secrets", "secretEnv", "env"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "project":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("project"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Project = data
+		case "app":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("app"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.App = data
+		case "image":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("image"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Image = data
+		case "command":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("command"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Command = data
+		case "user":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("user"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.User = data
+		case "schedule":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("schedule"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Schedule = data
+		case "timeZone":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("timeZone"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.TimeZone = data
+		case "timeLimit":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("timeLimit"))
+			data, err := ec.unmarshalODuration2timeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.TimeLimit = data
+		case "startWithin":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("startWithin"))
+			data, err := ec.unmarshalODuration2timeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.StartWithin = data
+		case "retries":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("retries"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Retries = data
+		case "overlap":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("overlap"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Overlap = data
+		case "cpuLimit":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("cpuLimit"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.CPULimit = data
+		case "memLimitMb":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("memLimitMb"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.MemLimitMB = data
+		case "volumes":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volumes"))
+			data, err := ec.unmarshalOVolumeMountInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeMountᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Volumes = data
+		case "secrets":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("secrets"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Secrets = data
+		case "secretEnv":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("secretEnv"))
+			data, err := ec.unmarshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.SecretEnv = data
+		case "env":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("env"))
+			data, err := ec.unmarshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMap(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Env = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalJobInput unmarshals raw into the JobInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalJobInput(ctx context.Context, raw any) (model.JobInput, error) {
+	var out model.JobInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "JobInput", raw, &out)
 	return out, err
 }
 
@@ -77962,6 +86270,93 @@ func (ec *executionContext) unmarshalInputMoveProjectInput(ctx context.Context, 
 func UnmarshalMoveProjectInput(ctx context.Context, raw any) (model.MoveProjectInput, error) {
 	var out model.MoveProjectInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "MoveProjectInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputNamedSecretInput(ctx context.Context, obj any) (model.NamedSecret, error) {
+	var it model.NamedSecret
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["path"]; !present {
+		asMap["path"] = ""
+	}
+	if _, present := asMap["id"]; !present {
+		asMap["id"] = ""
+	}
+	if _, present := asMap["mode"]; !present {
+		asMap["mode"] = ""
+	}
+
+	fieldsInOrder := [...]string{"name", "path", "id", "uid", "gid", "mode"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "path":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("path"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Path = data
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		case "uid":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("uid"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.UID = data
+		case "gid":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("gid"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.GID = data
+		case "mode":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("mode"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Mode = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalNamedSecretInput unmarshals raw into the NamedSecretInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalNamedSecretInput(ctx context.Context, raw any) (model.NamedSecret, error) {
+	var out model.NamedSecret
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "NamedSecretInput", raw, &out)
 	return out, err
 }
 
@@ -79313,6 +87708,48 @@ func UnmarshalReleaseBrakeInput(ctx context.Context, raw any) (ReleaseBrakeInput
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputRemoveAlertTargetInput(ctx context.Context, obj any) (RemoveAlertTargetInput, error) {
+	var it RemoveAlertTargetInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRemoveAlertTargetInput unmarshals raw into the RemoveAlertTargetInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRemoveAlertTargetInput(ctx context.Context, raw any) (RemoveAlertTargetInput, error) {
+	var out RemoveAlertTargetInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RemoveAlertTargetInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputRemoveAppInput(ctx context.Context, obj any) (RemoveAppInput, error) {
 	var it RemoveAppInput
 	if obj == nil {
@@ -79439,6 +87876,48 @@ func UnmarshalRemoveImageInput(ctx context.Context, raw any) (RemoveImageInput, 
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputRemoveJobInput(ctx context.Context, obj any) (RemoveJobInput, error) {
+	var it RemoveJobInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRemoveJobInput unmarshals raw into the RemoveJobInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRemoveJobInput(ctx context.Context, raw any) (RemoveJobInput, error) {
+	var out RemoveJobInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RemoveJobInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputRemoveNodeInput(ctx context.Context, obj any) (RemoveNodeInput, error) {
 	var it RemoveNodeInput
 	if obj == nil {
@@ -79548,6 +88027,48 @@ func (ec *executionContext) unmarshalInputRemoveProjectInput(ctx context.Context
 func UnmarshalRemoveProjectInput(ctx context.Context, raw any) (model.RemoveProjectInput, error) {
 	var out model.RemoveProjectInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "RemoveProjectInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputRemoveSecretInput(ctx context.Context, obj any) (RemoveSecretInput, error) {
+	var it RemoveSecretInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRemoveSecretInput unmarshals raw into the RemoveSecretInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRemoveSecretInput(ctx context.Context, raw any) (RemoveSecretInput, error) {
+	var out RemoveSecretInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RemoveSecretInput", raw, &out)
 	return out, err
 }
 
@@ -80863,6 +89384,59 @@ func UnmarshalRotateCertificateAuthorityInput(ctx context.Context, raw any) (Rot
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputRunJobInput(ctx context.Context, obj any) (RunJobInput, error) {
+	var it RunJobInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["requestId"]; !present {
+		asMap["requestId"] = ""
+	}
+
+	fieldsInOrder := [...]string{"name", "requestId"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "requestId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("requestId"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.RequestID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRunJobInput unmarshals raw into the RunJobInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRunJobInput(ctx context.Context, raw any) (RunJobInput, error) {
+	var out RunJobInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RunJobInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj any) (model.Runtime, error) {
 	var it model.Runtime
 	if obj == nil {
@@ -80874,7 +89448,7 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"stopGrace", "mountFiles", "secrets", "volumeFills", "init", "readOnly", "tmpfs", "shmSizeMb", "devices", "capDrop", "noNewPrivileges", "groupAdd", "pidsLimit", "ulimits", "sysctls", "tty", "hostname", "extraHosts", "dns", "dnsSearch", "dnsOptions", "aliases", "networks", "internal", "ports"}
+	fieldsInOrder := [...]string{"stopGrace", "mountFiles", "secrets", "namedSecrets", "secretEnv", "volumeFills", "init", "readOnly", "tmpfs", "shmSizeMb", "devices", "capDrop", "noNewPrivileges", "groupAdd", "pidsLimit", "ulimits", "sysctls", "tty", "hostname", "extraHosts", "dns", "dnsSearch", "dnsOptions", "aliases", "networks", "internal", "ports"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -80902,6 +89476,20 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 				return it, err
 			}
 			it.Secrets = data
+		case "namedSecrets":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("namedSecrets"))
+			data, err := ec.unmarshalONamedSecretInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNamedSecretᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.NamedSecrets = data
+		case "secretEnv":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("secretEnv"))
+			data, err := ec.unmarshalOSecretVariableInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretVariableᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.SecretEnv = data
 		case "volumeFills":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volumeFills"))
 			data, err := ec.unmarshalOVolumeFillInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐVolumeFillᚄ(ctx, v)
@@ -81297,6 +89885,66 @@ func UnmarshalSecretMountInput(ctx context.Context, raw any) (model.SecretMount,
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputSecretVariableInput(ctx context.Context, obj any) (model.SecretVariable, error) {
+	var it model.SecretVariable
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["id"]; !present {
+		asMap["id"] = ""
+	}
+
+	fieldsInOrder := [...]string{"variable", "name", "id"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "variable":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("variable"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Variable = data
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalSecretVariableInput unmarshals raw into the SecretVariableInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalSecretVariableInput(ctx context.Context, raw any) (model.SecretVariable, error) {
+	var out model.SecretVariable
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "SecretVariableInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputServiceFilter(ctx context.Context, obj any) (model.ServiceFilter, error) {
 	var it model.ServiceFilter
 	if obj == nil {
@@ -81561,6 +90209,76 @@ func UnmarshalSetConsoleHostInput(ctx context.Context, raw any) (SetConsoleHostI
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputSetSecretInput(ctx context.Context, obj any) (model.SetSecretInput, error) {
+	var it model.SetSecretInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["generate"]; !present {
+		asMap["generate"] = false
+	}
+	if _, present := asMap["ifMissing"]; !present {
+		asMap["ifMissing"] = false
+	}
+
+	fieldsInOrder := [...]string{"name", "value", "generate", "ifMissing"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "value":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("value"))
+			data, err := ec.unmarshalOBytes2ᚕbyte(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Value = data
+		case "generate":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("generate"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Generate = data
+		case "ifMissing":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("ifMissing"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.IfMissing = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalSetSecretInput unmarshals raw into the SetSecretInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalSetSecretInput(ctx context.Context, raw any) (model.SetSecretInput, error) {
+	var out model.SetSecretInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "SetSecretInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputSetVolumeBackupKeyInput(ctx context.Context, obj any) (SetVolumeBackupKeyInput, error) {
 	var it SetVolumeBackupKeyInput
 	if obj == nil {
@@ -81607,6 +90325,69 @@ func (ec *executionContext) unmarshalInputSetVolumeBackupKeyInput(ctx context.Co
 func UnmarshalSetVolumeBackupKeyInput(ctx context.Context, raw any) (SetVolumeBackupKeyInput, error) {
 	var out SetVolumeBackupKeyInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "SetVolumeBackupKeyInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputSilenceAlertsInput(ctx context.Context, obj any) (model.SilenceAlertsInput, error) {
+	var it model.SilenceAlertsInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["subject"]; !present {
+		asMap["subject"] = ""
+	}
+	if _, present := asMap["reason"]; !present {
+		asMap["reason"] = ""
+	}
+
+	fieldsInOrder := [...]string{"subject", "duration", "reason"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "subject":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("subject"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Subject = data
+		case "duration":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("duration"))
+			data, err := ec.unmarshalNDuration2timeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Duration = data
+		case "reason":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("reason"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Reason = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalSilenceAlertsInput unmarshals raw into the SilenceAlertsInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalSilenceAlertsInput(ctx context.Context, raw any) (model.SilenceAlertsInput, error) {
+	var out model.SilenceAlertsInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "SilenceAlertsInput", raw, &out)
 	return out, err
 }
 
@@ -81901,6 +90682,48 @@ func (ec *executionContext) unmarshalInputTerminateInstanceInput(ctx context.Con
 func UnmarshalTerminateInstanceInput(ctx context.Context, raw any) (TerminateInstanceInput, error) {
 	var out TerminateInstanceInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "TerminateInstanceInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputTestAlertTargetInput(ctx context.Context, obj any) (TestAlertTargetInput, error) {
+	var it TestAlertTargetInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalTestAlertTargetInput unmarshals raw into the TestAlertTargetInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalTestAlertTargetInput(ctx context.Context, raw any) (TestAlertTargetInput, error) {
+	var out TestAlertTargetInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "TestAlertTargetInput", raw, &out)
 	return out, err
 }
 
@@ -82860,6 +91683,49 @@ func (ec *executionContext) _AccessKeyEdge(ctx context.Context, sel ast.Selectio
 	return out
 }
 
+var addAlertTargetPayloadImplementors = []string{"AddAlertTargetPayload"}
+
+func (ec *executionContext) _AddAlertTargetPayload(ctx context.Context, sel ast.SelectionSet, obj *model.AddAlertTargetPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, addAlertTargetPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AddAlertTargetPayload")
+		case "target":
+			out.Values[i] = ec._AddAlertTargetPayload_target(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "signingKey":
+			out.Values[i] = ec._AddAlertTargetPayload_signingKey(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._AddAlertTargetPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var addHostCertificatePayloadImplementors = []string{"AddHostCertificatePayload"}
 
 func (ec *executionContext) _AddHostCertificatePayload(ctx context.Context, sel ast.SelectionSet, obj *AddHostCertificatePayload) graphql.Marshaler {
@@ -82980,6 +91846,266 @@ func (ec *executionContext) _AgentRequest(ctx context.Context, sel ast.Selection
 		case "fill":
 			out.Values[i] = ec._AgentRequest_fill(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var alertImplementors = []string{"Alert"}
+
+func (ec *executionContext) _Alert(ctx context.Context, sel ast.SelectionSet, obj *model.Alert) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, alertImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Alert")
+		case "id":
+			out.Values[i] = ec._Alert_id(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "subject":
+			out.Values[i] = ec._Alert_subject(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "severity":
+			out.Values[i] = ec._Alert_severity(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "summary":
+			out.Values[i] = ec._Alert_summary(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "since":
+			out.Values[i] = ec._Alert_since(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "targets":
+			out.Values[i] = ec._Alert_targets(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "silenced":
+			out.Values[i] = ec._Alert_silenced(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "over":
+			out.Values[i] = ec._Alert_over(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var alertSettingsImplementors = []string{"AlertSettings"}
+
+func (ec *executionContext) _AlertSettings(ctx context.Context, sel ast.SelectionSet, obj *model.AlertSettings) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, alertSettingsImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AlertSettings")
+		case "alerts":
+			out.Values[i] = ec._AlertSettings_alerts(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "alertAfter":
+			out.Values[i] = ec._AlertSettings_alertAfter(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var alertSilenceImplementors = []string{"AlertSilence"}
+
+func (ec *executionContext) _AlertSilence(ctx context.Context, sel ast.SelectionSet, obj *model.AlertSilence) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, alertSilenceImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AlertSilence")
+		case "subject":
+			out.Values[i] = ec._AlertSilence_subject(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "until":
+			out.Values[i] = ec._AlertSilence_until(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "reason":
+			out.Values[i] = ec._AlertSilence_reason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var alertTargetImplementors = []string{"AlertTarget"}
+
+func (ec *executionContext) _AlertTarget(ctx context.Context, sel ast.SelectionSet, obj *model.AlertTarget) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, alertTargetImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AlertTarget")
+		case "name":
+			out.Values[i] = ec._AlertTarget_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "service":
+			out.Values[i] = ec._AlertTarget_service(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "after":
+			out.Values[i] = ec._AlertTarget_after(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "heartbeatEvery":
+			out.Values[i] = ec._AlertTarget_heartbeatEvery(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "waiting":
+			out.Values[i] = ec._AlertTarget_waiting(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "deliveredAt":
+			out.Values[i] = ec._AlertTarget_deliveredAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "problem":
+			out.Values[i] = ec._AlertTarget_problem(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var alertingImplementors = []string{"Alerting"}
+
+func (ec *executionContext) _Alerting(ctx context.Context, sel ast.SelectionSet, obj *model.Alerting) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, alertingImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Alerting")
+		case "targets":
+			out.Values[i] = ec._Alerting_targets(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "alerts":
+			out.Values[i] = ec._Alerting_alerts(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "alertCount":
+			out.Values[i] = ec._Alerting_alertCount(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "silences":
+			out.Values[i] = ec._Alerting_silences(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
 		default:
@@ -83194,6 +92320,11 @@ func (ec *executionContext) _App(ctx context.Context, sel ast.SelectionSet, obj 
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._App_backupPolicy(ctx, field, obj)
 				})
+		case "alertSettings":
+			out.Values[i] = ec._App_alertSettings(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
 		case "volumeRecords":
 			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
 				true, true,
@@ -84397,6 +93528,44 @@ func (ec *executionContext) _Brake(ctx context.Context, sel ast.SelectionSet, ob
 	return out
 }
 
+var cancelJobPayloadImplementors = []string{"CancelJobPayload"}
+
+func (ec *executionContext) _CancelJobPayload(ctx context.Context, sel ast.SelectionSet, obj *CancelJobPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, cancelJobPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("CancelJobPayload")
+		case "runs":
+			out.Values[i] = ec._CancelJobPayload_runs(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._CancelJobPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var cancelProjectMovePayloadImplementors = []string{"CancelProjectMovePayload"}
 
 func (ec *executionContext) _CancelProjectMovePayload(ctx context.Context, sel ast.SelectionSet, obj *CancelProjectMovePayload) graphql.Marshaler {
@@ -85248,6 +94417,44 @@ func (ec *executionContext) _CreateAccessKeyPayload(ctx context.Context, sel ast
 	return out
 }
 
+var createJobPayloadImplementors = []string{"CreateJobPayload"}
+
+func (ec *executionContext) _CreateJobPayload(ctx context.Context, sel ast.SelectionSet, obj *CreateJobPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, createJobPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("CreateJobPayload")
+		case "job":
+			out.Values[i] = ec._CreateJobPayload_job(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._CreateJobPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var createJoinTokenPayloadImplementors = []string{"CreateJoinTokenPayload"}
 
 func (ec *executionContext) _CreateJoinTokenPayload(ctx context.Context, sel ast.SelectionSet, obj *CreateJoinTokenPayload) graphql.Marshaler {
@@ -85845,6 +95052,97 @@ func (ec *executionContext) _DrainNodePayload(ctx context.Context, sel ast.Selec
 			}
 		case "revision":
 			out.Values[i] = ec._DrainNodePayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var enableEncryptionPayloadImplementors = []string{"EnableEncryptionPayload"}
+
+func (ec *executionContext) _EnableEncryptionPayload(ctx context.Context, sel ast.SelectionSet, obj *model.EnableEncryptionPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, enableEncryptionPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("EnableEncryptionPayload")
+		case "encryption":
+			out.Values[i] = ec._EnableEncryptionPayload_encryption(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "copies":
+			out.Values[i] = ec._EnableEncryptionPayload_copies(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._EnableEncryptionPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var encryptionImplementors = []string{"Encryption"}
+
+func (ec *executionContext) _Encryption(ctx context.Context, sel ast.SelectionSet, obj *model.Encryption) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, encryptionImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Encryption")
+		case "status":
+			out.Values[i] = ec._Encryption_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "since":
+			out.Values[i] = ec._Encryption_since(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "keyId":
+			out.Values[i] = ec._Encryption_keyId(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "keyFile":
+			out.Values[i] = ec._Encryption_keyFile(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -87826,6 +97124,424 @@ func (ec *executionContext) _InstanceTypeInfo(ctx context.Context, sel ast.Selec
 	return out
 }
 
+var jobImplementors = []string{"Job"}
+
+func (ec *executionContext) _Job(ctx context.Context, sel ast.SelectionSet, obj *model.Job) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, jobImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Job")
+		case "name":
+			out.Values[i] = ec._Job_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "project":
+			out.Values[i] = ec._Job_project(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "app":
+			out.Values[i] = ec._Job_app(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "image":
+			out.Values[i] = ec._Job_image(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "command":
+			out.Values[i] = ec._Job_command(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "user":
+			out.Values[i] = ec._Job_user(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "schedule":
+			out.Values[i] = ec._Job_schedule(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "timeZone":
+			out.Values[i] = ec._Job_timeZone(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "timeLimit":
+			out.Values[i] = ec._Job_timeLimit(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "startWithin":
+			out.Values[i] = ec._Job_startWithin(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "retries":
+			out.Values[i] = ec._Job_retries(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "overlap":
+			out.Values[i] = ec._Job_overlap(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "cpuLimit":
+			out.Values[i] = ec._Job_cpuLimit(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "memLimitMb":
+			out.Values[i] = ec._Job_memLimitMb(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "volumes":
+			out.Values[i] = ec._Job_volumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "secrets":
+			out.Values[i] = ec._Job_secrets(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "secretEnv":
+			out.Values[i] = ec._Job_secretEnv(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "envNames":
+			out.Values[i] = ec._Job_envNames(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "applied":
+			out.Values[i] = ec._Job_applied(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "createdAt":
+			out.Values[i] = ec._Job_createdAt(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "nextAt":
+			out.Values[i] = ec._Job_nextAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "nextTimes":
+			out.Values[i] = ec._Job_nextTimes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "runCount":
+			out.Values[i] = ec._Job_runCount(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "lastRun":
+			out.Values[i] = ec._Job_lastRun(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "runs":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Job_runs(ctx, field, obj)
+				})
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var jobChangeImplementors = []string{"JobChange"}
+
+func (ec *executionContext) _JobChange(ctx context.Context, sel ast.SelectionSet, obj *model.Event) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, jobChangeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("JobChange")
+		case "type":
+			out.Values[i] = ec._JobChange_type(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "cursor":
+			out.Values[i] = ec._JobChange_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "revision":
+			out.Values[i] = ec._JobChange_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "at":
+			out.Values[i] = ec._JobChange_at(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "kind":
+			out.Values[i] = ec._JobChange_kind(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "reason":
+			out.Values[i] = ec._JobChange_reason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "actor":
+			out.Values[i] = ec._JobChange_actor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "previousStatus":
+			out.Values[i] = ec._JobChange_previousStatus(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "left":
+			out.Values[i] = ec._JobChange_left(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "job":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._JobChange_job(ctx, field, obj)
+				})
+		case "run":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._JobChange_run(ctx, field, obj)
+				})
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var jobConnectionImplementors = []string{"JobConnection"}
+
+func (ec *executionContext) _JobConnection(ctx context.Context, sel ast.SelectionSet, obj *model.JobConnection) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, jobConnectionImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("JobConnection")
+		case "edges":
+			out.Values[i] = ec._JobConnection_edges(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "pageInfo":
+			out.Values[i] = ec._JobConnection_pageInfo(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "totalCount":
+			out.Values[i] = ec._JobConnection_totalCount(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var jobEdgeImplementors = []string{"JobEdge"}
+
+func (ec *executionContext) _JobEdge(ctx context.Context, sel ast.SelectionSet, obj *model.JobEdge) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, jobEdgeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("JobEdge")
+		case "cursor":
+			out.Values[i] = ec._JobEdge_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._JobEdge_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var jobRunImplementors = []string{"JobRun"}
+
+func (ec *executionContext) _JobRun(ctx context.Context, sel ast.SelectionSet, obj *model.JobRun) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, jobRunImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("JobRun")
+		case "job":
+			out.Values[i] = ec._JobRun_job(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "number":
+			out.Values[i] = ec._JobRun_number(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "status":
+			out.Values[i] = ec._JobRun_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "statusReason":
+			out.Values[i] = ec._JobRun_statusReason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "actor":
+			out.Values[i] = ec._JobRun_actor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "dueAt":
+			out.Values[i] = ec._JobRun_dueAt(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "times":
+			out.Values[i] = ec._JobRun_times(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "attempts":
+			out.Values[i] = ec._JobRun_attempts(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "startedAt":
+			out.Values[i] = ec._JobRun_startedAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "endedAt":
+			out.Values[i] = ec._JobRun_endedAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "retryAt":
+			out.Values[i] = ec._JobRun_retryAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "serviceId":
+			out.Values[i] = ec._JobRun_serviceId(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "nodeId":
+			out.Values[i] = ec._JobRun_nodeId(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "exitCode":
+			out.Values[i] = ec._JobRun_exitCode(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var jobVolumeImplementors = []string{"JobVolume"}
 
 func (ec *executionContext) _JobVolume(ctx context.Context, sel ast.SelectionSet, obj *model.JobVolume) graphql.Marshaler {
@@ -89136,6 +98852,34 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "addAlertTarget":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_addAlertTarget(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "removeAlertTarget":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_removeAlertTarget(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "testAlertTarget":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_testAlertTarget(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "silenceAlerts":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_silenceAlerts(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		case "openProject":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_openProject(ctx, field)
@@ -89395,6 +99139,55 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "setSecret":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_setSecret(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "removeSecret":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_removeSecret(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "enableEncryption":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_enableEncryption(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "createJob":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_createJob(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "runJob":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_runJob(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "cancelJob":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_cancelJob(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "removeJob":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_removeJob(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		case "createAccessKey":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_createAccessKey(ctx, field)
@@ -89477,6 +99270,64 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 				return ec._Mutation_answerAgentRequest(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var namedSecretImplementors = []string{"NamedSecret"}
+
+func (ec *executionContext) _NamedSecret(ctx context.Context, sel ast.SelectionSet, obj *model.NamedSecret) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, namedSecretImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("NamedSecret")
+		case "name":
+			out.Values[i] = ec._NamedSecret_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "path":
+			out.Values[i] = ec._NamedSecret_path(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "id":
+			out.Values[i] = ec._NamedSecret_id(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "uid":
+			out.Values[i] = ec._NamedSecret_uid(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "gid":
+			out.Values[i] = ec._NamedSecret_gid(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "mode":
+			out.Values[i] = ec._NamedSecret_mode(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
 		default:
@@ -90500,6 +100351,54 @@ func (ec *executionContext) _PlannedApp(ctx context.Context, sel ast.SelectionSe
 	return out
 }
 
+var plannedJobImplementors = []string{"PlannedJob"}
+
+func (ec *executionContext) _PlannedJob(ctx context.Context, sel ast.SelectionSet, obj *model.PlannedJob) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, plannedJobImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("PlannedJob")
+		case "name":
+			out.Values[i] = ec._PlannedJob_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "action":
+			out.Values[i] = ec._PlannedJob_action(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "nextTimes":
+			out.Values[i] = ec._PlannedJob_nextTimes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "timeZone":
+			out.Values[i] = ec._PlannedJob_timeZone(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var plannedVolumeImplementors = []string{"PlannedVolume"}
 
 func (ec *executionContext) _PlannedVolume(ctx context.Context, sel ast.SelectionSet, obj *model.PlannedVolume) graphql.Marshaler {
@@ -91177,6 +101076,11 @@ func (ec *executionContext) _ProjectPlan(ctx context.Context, sel ast.SelectionS
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "jobs":
+			out.Values[i] = ec._ProjectPlan_jobs(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		case "volumes":
 			out.Values[i] = ec._ProjectPlan_volumes(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
@@ -91484,6 +101388,18 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_planProjectMove(ctx, field)
 				})
+		case "jobs":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_jobs(ctx, field)
+				})
+		case "job":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_job(ctx, field)
+				})
 		case "hosts":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
 				true, false,
@@ -91525,6 +101441,12 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				true, false,
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_planProjectRemoval(ctx, field)
+				})
+		case "alerting":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_alerting(ctx, field)
 				})
 		case "projects":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
@@ -91699,6 +101621,18 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				true, false,
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_fillConflicts(ctx, field)
+				})
+		case "secrets":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_secrets(ctx, field)
+				})
+		case "encryption":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_encryption(ctx, field)
 				})
 		case "assignedSecret":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
@@ -92810,6 +102744,44 @@ func (ec *executionContext) _Remedy(ctx context.Context, sel ast.SelectionSet, o
 	return out
 }
 
+var removeAlertTargetPayloadImplementors = []string{"RemoveAlertTargetPayload"}
+
+func (ec *executionContext) _RemoveAlertTargetPayload(ctx context.Context, sel ast.SelectionSet, obj *RemoveAlertTargetPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, removeAlertTargetPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RemoveAlertTargetPayload")
+		case "discarded":
+			out.Values[i] = ec._RemoveAlertTargetPayload_discarded(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RemoveAlertTargetPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var removeAppPayloadImplementors = []string{"RemoveAppPayload"}
 
 func (ec *executionContext) _RemoveAppPayload(ctx context.Context, sel ast.SelectionSet, obj *RemoveAppPayload) graphql.Marshaler {
@@ -92929,6 +102901,44 @@ func (ec *executionContext) _RemoveImagePayload(ctx context.Context, sel ast.Sel
 	return out
 }
 
+var removeJobPayloadImplementors = []string{"RemoveJobPayload"}
+
+func (ec *executionContext) _RemoveJobPayload(ctx context.Context, sel ast.SelectionSet, obj *RemoveJobPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, removeJobPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RemoveJobPayload")
+		case "job":
+			out.Values[i] = ec._RemoveJobPayload_job(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RemoveJobPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var removeNodePayloadImplementors = []string{"RemoveNodePayload"}
 
 func (ec *executionContext) _RemoveNodePayload(ctx context.Context, sel ast.SelectionSet, obj *RemoveNodePayload) graphql.Marshaler {
@@ -92985,6 +102995,44 @@ func (ec *executionContext) _RemoveProjectPayload(ctx context.Context, sel ast.S
 			}
 		case "revision":
 			out.Values[i] = ec._RemoveProjectPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var removeSecretPayloadImplementors = []string{"RemoveSecretPayload"}
+
+func (ec *executionContext) _RemoveSecretPayload(ctx context.Context, sel ast.SelectionSet, obj *RemoveSecretPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, removeSecretPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RemoveSecretPayload")
+		case "secret":
+			out.Values[i] = ec._RemoveSecretPayload_secret(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RemoveSecretPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -94058,6 +104106,44 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload(ctx context.Conte
 	return out
 }
 
+var runJobPayloadImplementors = []string{"RunJobPayload"}
+
+func (ec *executionContext) _RunJobPayload(ctx context.Context, sel ast.SelectionSet, obj *RunJobPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, runJobPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RunJobPayload")
+		case "run":
+			out.Values[i] = ec._RunJobPayload_run(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RunJobPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var runtimeImplementors = []string{"Runtime"}
 
 func (ec *executionContext) _Runtime(ctx context.Context, sel ast.SelectionSet, obj *model.Runtime) graphql.Marshaler {
@@ -94081,6 +104167,16 @@ func (ec *executionContext) _Runtime(ctx context.Context, sel ast.SelectionSet, 
 			}
 		case "secrets":
 			out.Values[i] = ec._Runtime_secrets(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "namedSecrets":
+			out.Values[i] = ec._Runtime_namedSecrets(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "secretEnv":
+			out.Values[i] = ec._Runtime_secretEnv(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
@@ -94335,6 +104431,229 @@ func (ec *executionContext) _ScheduleVolumeBackupsPayload(ctx context.Context, s
 	return out
 }
 
+var secretImplementors = []string{"Secret"}
+
+func (ec *executionContext) _Secret(ctx context.Context, sel ast.SelectionSet, obj *model.Secret) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, secretImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Secret")
+		case "project":
+			out.Values[i] = ec._Secret_project(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "name":
+			out.Values[i] = ec._Secret_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "version":
+			out.Values[i] = ec._Secret_version(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "updatedAt":
+			out.Values[i] = ec._Secret_updatedAt(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "updatedBy":
+			out.Values[i] = ec._Secret_updatedBy(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "users":
+			out.Values[i] = ec._Secret_users(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "outdated":
+			out.Values[i] = ec._Secret_outdated(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var secretChangeImplementors = []string{"SecretChange"}
+
+func (ec *executionContext) _SecretChange(ctx context.Context, sel ast.SelectionSet, obj *model.Event) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, secretChangeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("SecretChange")
+		case "type":
+			out.Values[i] = ec._SecretChange_type(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "cursor":
+			out.Values[i] = ec._SecretChange_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "revision":
+			out.Values[i] = ec._SecretChange_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "at":
+			out.Values[i] = ec._SecretChange_at(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "kind":
+			out.Values[i] = ec._SecretChange_kind(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "reason":
+			out.Values[i] = ec._SecretChange_reason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "actor":
+			out.Values[i] = ec._SecretChange_actor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "previousStatus":
+			out.Values[i] = ec._SecretChange_previousStatus(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "left":
+			out.Values[i] = ec._SecretChange_left(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "secret":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._SecretChange_secret(ctx, field, obj)
+				})
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var secretConnectionImplementors = []string{"SecretConnection"}
+
+func (ec *executionContext) _SecretConnection(ctx context.Context, sel ast.SelectionSet, obj *model.SecretConnection) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, secretConnectionImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("SecretConnection")
+		case "edges":
+			out.Values[i] = ec._SecretConnection_edges(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "pageInfo":
+			out.Values[i] = ec._SecretConnection_pageInfo(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "totalCount":
+			out.Values[i] = ec._SecretConnection_totalCount(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var secretEdgeImplementors = []string{"SecretEdge"}
+
+func (ec *executionContext) _SecretEdge(ctx context.Context, sel ast.SelectionSet, obj *model.SecretEdge) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, secretEdgeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("SecretEdge")
+		case "cursor":
+			out.Values[i] = ec._SecretEdge_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._SecretEdge_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var secretMountImplementors = []string{"SecretMount"}
 
 func (ec *executionContext) _SecretMount(ctx context.Context, sel ast.SelectionSet, obj *model.SecretMount) graphql.Marshaler {
@@ -94368,6 +104687,49 @@ func (ec *executionContext) _SecretMount(ctx context.Context, sel ast.SelectionS
 			}
 		case "mode":
 			out.Values[i] = ec._SecretMount_mode(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var secretVariableImplementors = []string{"SecretVariable"}
+
+func (ec *executionContext) _SecretVariable(ctx context.Context, sel ast.SelectionSet, obj *model.SecretVariable) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, secretVariableImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("SecretVariable")
+		case "variable":
+			out.Values[i] = ec._SecretVariable_variable(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "name":
+			out.Values[i] = ec._SecretVariable_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "id":
+			out.Values[i] = ec._SecretVariable_id(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -95187,6 +105549,54 @@ func (ec *executionContext) _SetConsoleHostPayload(ctx context.Context, sel ast.
 	return out
 }
 
+var setSecretPayloadImplementors = []string{"SetSecretPayload"}
+
+func (ec *executionContext) _SetSecretPayload(ctx context.Context, sel ast.SelectionSet, obj *model.SetSecretPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, setSecretPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("SetSecretPayload")
+		case "secret":
+			out.Values[i] = ec._SetSecretPayload_secret(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "changed":
+			out.Values[i] = ec._SetSecretPayload_changed(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "apps":
+			out.Values[i] = ec._SetSecretPayload_apps(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._SetSecretPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var setVolumeBackupKeyPayloadImplementors = []string{"SetVolumeBackupKeyPayload"}
 
 func (ec *executionContext) _SetVolumeBackupKeyPayload(ctx context.Context, sel ast.SelectionSet, obj *SetVolumeBackupKeyPayload) graphql.Marshaler {
@@ -95205,6 +105615,44 @@ func (ec *executionContext) _SetVolumeBackupKeyPayload(ctx context.Context, sel 
 			}
 		case "revision":
 			out.Values[i] = ec._SetVolumeBackupKeyPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var silenceAlertsPayloadImplementors = []string{"SilenceAlertsPayload"}
+
+func (ec *executionContext) _SilenceAlertsPayload(ctx context.Context, sel ast.SelectionSet, obj *SilenceAlertsPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, silenceAlertsPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("SilenceAlertsPayload")
+		case "silence":
+			out.Values[i] = ec._SilenceAlertsPayload_silence(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._SilenceAlertsPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -95648,8 +106096,14 @@ func (ec *executionContext) _Subscription(ctx context.Context, sel ast.Selection
 		return ec._Subscription_usageHistory(ctx, fields[0])
 	case "agentRequests":
 		return ec._Subscription_agentRequests(ctx, fields[0])
+	case "jobChanges":
+		return ec._Subscription_jobChanges(ctx, fields[0])
+	case "jobLogs":
+		return ec._Subscription_jobLogs(ctx, fields[0])
 	case "hostChanges":
 		return ec._Subscription_hostChanges(ctx, fields[0])
+	case "secretChanges":
+		return ec._Subscription_secretChanges(ctx, fields[0])
 	case "routes":
 		return ec._Subscription_routes(ctx, fields[0])
 	case "pathPlans":
@@ -95802,6 +106256,39 @@ func (ec *executionContext) _TerminateInstancePayload(ctx context.Context, sel a
 			}
 		case "revision":
 			out.Values[i] = ec._TerminateInstancePayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var testAlertTargetPayloadImplementors = []string{"TestAlertTargetPayload"}
+
+func (ec *executionContext) _TestAlertTargetPayload(ctx context.Context, sel ast.SelectionSet, obj *TestAlertTargetPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, testAlertTargetPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("TestAlertTargetPayload")
+		case "problem":
+			out.Values[i] = ec._TestAlertTargetPayload_problem(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -97699,6 +108186,11 @@ func (ec *executionContext) marshalNAccessKeyEdge2ᚖgithubᚗcomᚋmusterᚑclo
 	return ec._AccessKeyEdge(ctx, sel, v)
 }
 
+func (ec *executionContext) unmarshalNAddAlertTargetInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAddAlertTargetInput(ctx context.Context, v any) (model.AddAlertTargetInput, error) {
+	res, err := ec.unmarshalInputAddAlertTargetInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNAddHostCertificateInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAddHostCertificateInput(ctx context.Context, v any) (AddHostCertificateInput, error) {
 	res, err := ec.unmarshalInputAddHostCertificateInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -97707,6 +108199,82 @@ func (ec *executionContext) unmarshalNAddHostCertificateInput2githubᚗcomᚋmus
 func (ec *executionContext) unmarshalNAdoptInstanceInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAdoptInstanceInput(ctx context.Context, v any) (AdoptInstanceInput, error) {
 	res, err := ec.unmarshalInputAdoptInstanceInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNAlert2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.Alert) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNAlert2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlert(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNAlert2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlert(ctx context.Context, sel ast.SelectionSet, v *model.Alert) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Alert!")
+		return graphql.Null
+	}
+	return ec._Alert(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNAlertSettings2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSettings(ctx context.Context, sel ast.SelectionSet, v model.AlertSettings) graphql.Marshaler {
+	return ec._AlertSettings(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNAlertSilence2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSilenceᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.AlertSilence) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNAlertSilence2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSilence(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNAlertSilence2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSilence(ctx context.Context, sel ast.SelectionSet, v *model.AlertSilence) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "AlertSilence!")
+		return graphql.Null
+	}
+	return ec._AlertSilence(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNAlertTarget2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertTargetᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.AlertTarget) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNAlertTarget2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertTarget(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNAlertTarget2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertTarget(ctx context.Context, sel ast.SelectionSet, v *model.AlertTarget) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "AlertTarget!")
+		return graphql.Null
+	}
+	return ec._AlertTarget(ctx, sel, v)
 }
 
 func (ec *executionContext) unmarshalNAllowProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAllowProjectInput(ctx context.Context, v any) (model.AllowProjectInput, error) {
@@ -97974,6 +108542,11 @@ func (ec *executionContext) marshalNBytes2ᚕbyte(ctx context.Context, sel ast.S
 		graphql.AddInvalidNullFromMarshaler(ctx, "Bytes!")
 	}
 	return res
+}
+
+func (ec *executionContext) unmarshalNCancelJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelJobInput(ctx context.Context, v any) (CancelJobInput, error) {
+	res, err := ec.unmarshalInputCancelJobInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) unmarshalNCancelProjectMoveInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelProjectMoveInput(ctx context.Context, v any) (CancelProjectMoveInput, error) {
@@ -98249,6 +108822,11 @@ func (ec *executionContext) unmarshalNCreateAccessKeyInput2githubᚗcomᚋmuster
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNCreateJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCreateJobInput(ctx context.Context, v any) (CreateJobInput, error) {
+	res, err := ec.unmarshalInputCreateJobInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNCreateJoinTokenInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCreateJoinTokenInput(ctx context.Context, v any) (model.CreateJoinTokenInput, error) {
 	res, err := ec.unmarshalInputCreateJoinTokenInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -98448,6 +109026,26 @@ func (ec *executionContext) marshalNDuration2ᚖtimeᚐDuration(ctx context.Cont
 	res := scalar.MarshalDuration(*v)
 	if res == graphql.Null {
 		graphql.AddInvalidNullFromMarshaler(ctx, "Duration!")
+	}
+	return res
+}
+
+func (ec *executionContext) unmarshalNEnableEncryptionInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐEnableEncryptionInput(ctx context.Context, v any) (EnableEncryptionInput, error) {
+	res, err := ec.unmarshalInputEnableEncryptionInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNEncryptionStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEncryptionStatus(ctx context.Context, v any) (model.EncryptionStatus, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.EncryptionStatus(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNEncryptionStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEncryptionStatus(ctx context.Context, sel ast.SelectionSet, v model.EncryptionStatus) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "EncryptionStatus!")
 	}
 	return res
 }
@@ -99263,6 +109861,87 @@ func (ec *executionContext) marshalNInt642ᚕint64ᚄ(ctx context.Context, sel a
 	return ret
 }
 
+func (ec *executionContext) marshalNJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx context.Context, sel ast.SelectionSet, v *model.Job) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Job!")
+		return graphql.Null
+	}
+	return ec._Job(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNJobEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.JobEdge) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNJobEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobEdge(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNJobEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobEdge(ctx context.Context, sel ast.SelectionSet, v *model.JobEdge) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "JobEdge!")
+		return graphql.Null
+	}
+	return ec._JobEdge(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobInput(ctx context.Context, v any) (model.JobInput, error) {
+	res, err := ec.unmarshalInputJobInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNJobInput2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobInput(ctx context.Context, v any) (*model.JobInput, error) {
+	res, err := ec.unmarshalInputJobInput(ctx, v)
+	return &res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNJobRun2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRunᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.JobRun) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun(ctx context.Context, sel ast.SelectionSet, v *model.JobRun) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "JobRun!")
+		return graphql.Null
+	}
+	return ec._JobRun(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNJobRunStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRunStatus(ctx context.Context, v any) (model.JobRunStatus, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := model.JobRunStatus(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNJobRunStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRunStatus(ctx context.Context, sel ast.SelectionSet, v model.JobRunStatus) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "JobRunStatus!")
+	}
+	return res
+}
+
 func (ec *executionContext) marshalNJobVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobVolume(ctx context.Context, sel ast.SelectionSet, v model.JobVolume) graphql.Marshaler {
 	return ec._JobVolume(ctx, sel, &v)
 }
@@ -99588,6 +110267,15 @@ func (ec *executionContext) marshalNMovedVolume2ᚕgithubᚗcomᚋmusterᚑcloud
 	return ret
 }
 
+func (ec *executionContext) marshalNNamedSecret2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNamedSecret(ctx context.Context, sel ast.SelectionSet, v model.NamedSecret) graphql.Marshaler {
+	return ec._NamedSecret(ctx, sel, &v)
+}
+
+func (ec *executionContext) unmarshalNNamedSecretInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNamedSecret(ctx context.Context, v any) (model.NamedSecret, error) {
+	res, err := ec.unmarshalInputNamedSecretInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) marshalNNode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNode(ctx context.Context, sel ast.SelectionSet, v *model.Node) graphql.Marshaler {
 	if v == nil {
 		graphql.AddInvalidNullError(ctx, "Node!")
@@ -99815,6 +110503,26 @@ func (ec *executionContext) marshalNPlannedApp2ᚕgithubᚗcomᚋmusterᚑcloud�
 		fc := graphql.GetFieldContext(ctx)
 		fc.Result = &v[i]
 		return ec.marshalNPlannedApp2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedApp(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNPlannedJob2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedJob(ctx context.Context, sel ast.SelectionSet, v model.PlannedJob) graphql.Marshaler {
+	return ec._PlannedJob(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNPlannedJob2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedJobᚄ(ctx context.Context, sel ast.SelectionSet, v []model.PlannedJob) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNPlannedJob2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPlannedJob(ctx, sel, v[i])
 	})
 
 	for _, e := range ret {
@@ -100211,6 +110919,11 @@ func (ec *executionContext) marshalNRemedy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmu
 	return ec._Remedy(ctx, sel, v)
 }
 
+func (ec *executionContext) unmarshalNRemoveAlertTargetInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveAlertTargetInput(ctx context.Context, v any) (RemoveAlertTargetInput, error) {
+	res, err := ec.unmarshalInputRemoveAlertTargetInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNRemoveAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveAppInput(ctx context.Context, v any) (RemoveAppInput, error) {
 	res, err := ec.unmarshalInputRemoveAppInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -100226,6 +110939,11 @@ func (ec *executionContext) unmarshalNRemoveImageInput2githubᚗcomᚋmusterᚑc
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNRemoveJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveJobInput(ctx context.Context, v any) (RemoveJobInput, error) {
+	res, err := ec.unmarshalInputRemoveJobInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNRemoveNodeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveNodeInput(ctx context.Context, v any) (RemoveNodeInput, error) {
 	res, err := ec.unmarshalInputRemoveNodeInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -100233,6 +110951,11 @@ func (ec *executionContext) unmarshalNRemoveNodeInput2githubᚗcomᚋmusterᚑcl
 
 func (ec *executionContext) unmarshalNRemoveProjectInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRemoveProjectInput(ctx context.Context, v any) (model.RemoveProjectInput, error) {
 	res, err := ec.unmarshalInputRemoveProjectInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNRemoveSecretInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveSecretInput(ctx context.Context, v any) (RemoveSecretInput, error) {
+	res, err := ec.unmarshalInputRemoveSecretInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
@@ -100404,6 +111127,11 @@ func (ec *executionContext) unmarshalNRotateCertificateAuthorityInput2githubᚗc
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNRunJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRunJobInput(ctx context.Context, v any) (RunJobInput, error) {
+	res, err := ec.unmarshalInputRunJobInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) marshalNRuntime2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRuntime(ctx context.Context, sel ast.SelectionSet, v model.Runtime) graphql.Marshaler {
 	return ec._Runtime(ctx, sel, &v)
 }
@@ -100423,12 +111151,53 @@ func (ec *executionContext) unmarshalNScheduleVolumeBackupsInput2githubᚗcomᚋ
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) marshalNSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret(ctx context.Context, sel ast.SelectionSet, v *model.Secret) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Secret!")
+		return graphql.Null
+	}
+	return ec._Secret(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNSecretEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.SecretEdge) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNSecretEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretEdge(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNSecretEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretEdge(ctx context.Context, sel ast.SelectionSet, v *model.SecretEdge) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "SecretEdge!")
+		return graphql.Null
+	}
+	return ec._SecretEdge(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalNSecretMount2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMount(ctx context.Context, sel ast.SelectionSet, v model.SecretMount) graphql.Marshaler {
 	return ec._SecretMount(ctx, sel, &v)
 }
 
 func (ec *executionContext) unmarshalNSecretMountInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMount(ctx context.Context, v any) (model.SecretMount, error) {
 	res, err := ec.unmarshalInputSecretMountInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNSecretVariable2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretVariable(ctx context.Context, sel ast.SelectionSet, v model.SecretVariable) graphql.Marshaler {
+	return ec._SecretVariable(ctx, sel, &v)
+}
+
+func (ec *executionContext) unmarshalNSecretVariableInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretVariable(ctx context.Context, v any) (model.SecretVariable, error) {
+	res, err := ec.unmarshalInputSecretVariableInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
@@ -100582,6 +111351,11 @@ func (ec *executionContext) unmarshalNSetConsoleHostInput2githubᚗcomᚋmuster�
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNSetSecretInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSetSecretInput(ctx context.Context, v any) (model.SetSecretInput, error) {
+	res, err := ec.unmarshalInputSetSecretInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNSetVolumeBackupKeyInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSetVolumeBackupKeyInput(ctx context.Context, v any) (SetVolumeBackupKeyInput, error) {
 	res, err := ec.unmarshalInputSetVolumeBackupKeyInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -100600,6 +111374,11 @@ func (ec *executionContext) marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmus
 		graphql.AddInvalidNullFromMarshaler(ctx, "Severity!")
 	}
 	return res
+}
+
+func (ec *executionContext) unmarshalNSilenceAlertsInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSilenceAlertsInput(ctx context.Context, v any) (model.SilenceAlertsInput, error) {
+	res, err := ec.unmarshalInputSilenceAlertsInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) unmarshalNStartAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartAppInput(ctx context.Context, v any) (StartAppInput, error) {
@@ -100728,6 +111507,11 @@ func (ec *executionContext) unmarshalNTerminateInstanceInput2githubᚗcomᚋmust
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNTestAlertTargetInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐTestAlertTargetInput(ctx context.Context, v any) (TestAlertTargetInput, error) {
+	res, err := ec.unmarshalInputTestAlertTargetInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNTime2timeᚐTime(ctx context.Context, v any) (time.Time, error) {
 	res, err := scalar.UnmarshalTime(v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -100740,6 +111524,35 @@ func (ec *executionContext) marshalNTime2timeᚐTime(ctx context.Context, sel as
 		graphql.AddInvalidNullFromMarshaler(ctx, "Time!")
 	}
 	return res
+}
+
+func (ec *executionContext) unmarshalNTime2ᚕtimeᚐTimeᚄ(ctx context.Context, v any) ([]time.Time, error) {
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]time.Time, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNTime2timeᚐTime(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
+func (ec *executionContext) marshalNTime2ᚕtimeᚐTimeᚄ(ctx context.Context, sel ast.SelectionSet, v []time.Time) graphql.Marshaler {
+	ret := make(graphql.Array, len(v))
+	for i := range v {
+		ret[i] = ec.marshalNTime2timeᚐTime(ctx, sel, v[i])
+	}
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
 }
 
 func (ec *executionContext) marshalNTimelineEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐTimelineEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*model.TimelineEdge) graphql.Marshaler {
@@ -101425,6 +112238,13 @@ func (ec *executionContext) marshalOAccessKeyConnection2ᚖgithubᚗcomᚋmuster
 	return ec._AccessKeyConnection(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOAddAlertTargetPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAddAlertTargetPayload(ctx context.Context, sel ast.SelectionSet, v *model.AddAlertTargetPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._AddAlertTargetPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOAddHostCertificatePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAddHostCertificatePayload(ctx context.Context, sel ast.SelectionSet, v *AddHostCertificatePayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -101444,6 +112264,27 @@ func (ec *executionContext) marshalOAgentRequest2ᚖgithubᚗcomᚋmusterᚑclou
 		return graphql.Null
 	}
 	return ec._AgentRequest(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOAlertSilence2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertSilence(ctx context.Context, sel ast.SelectionSet, v *model.AlertSilence) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._AlertSilence(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOAlertTarget2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlertTarget(ctx context.Context, sel ast.SelectionSet, v *model.AlertTarget) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._AlertTarget(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOAlerting2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAlerting(ctx context.Context, sel ast.SelectionSet, v *model.Alerting) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Alerting(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOAllowProjectPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAllowProjectPayload(ctx context.Context, sel ast.SelectionSet, v *AllowProjectPayload) graphql.Marshaler {
@@ -101697,6 +112538,13 @@ func (ec *executionContext) marshalOBytes2ᚕbyte(ctx context.Context, sel ast.S
 	return res
 }
 
+func (ec *executionContext) marshalOCancelJobPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelJobPayload(ctx context.Context, sel ast.SelectionSet, v *CancelJobPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._CancelJobPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOCancelProjectMovePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelProjectMovePayload(ctx context.Context, sel ast.SelectionSet, v *CancelProjectMovePayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -101882,6 +112730,13 @@ func (ec *executionContext) marshalOCreateAccessKeyPayload2ᚖgithubᚗcomᚋmus
 	return ec._CreateAccessKeyPayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOCreateJobPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCreateJobPayload(ctx context.Context, sel ast.SelectionSet, v *CreateJobPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._CreateJobPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOCreateJoinTokenPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCreateJoinTokenPayload(ctx context.Context, sel ast.SelectionSet, v *CreateJoinTokenPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -102015,6 +112870,20 @@ func (ec *executionContext) marshalODuration2ᚖtimeᚐDuration(ctx context.Cont
 	_ = ctx
 	res := scalar.MarshalDuration(*v)
 	return res
+}
+
+func (ec *executionContext) marshalOEnableEncryptionPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEnableEncryptionPayload(ctx context.Context, sel ast.SelectionSet, v *model.EnableEncryptionPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._EnableEncryptionPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOEncryption2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEncryption(ctx context.Context, sel ast.SelectionSet, v *model.Encryption) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Encryption(ctx, sel, v)
 }
 
 func (ec *executionContext) unmarshalOErrorCode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCode(ctx context.Context, v any) (*model.Code, error) {
@@ -102540,6 +113409,51 @@ func (ec *executionContext) marshalOInt642ᚖint64(ctx context.Context, sel ast.
 	return res
 }
 
+func (ec *executionContext) marshalOJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJob(ctx context.Context, sel ast.SelectionSet, v *model.Job) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Job(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOJobChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEvent(ctx context.Context, sel ast.SelectionSet, v *model.Event) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._JobChange(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobConnection(ctx context.Context, sel ast.SelectionSet, v *model.JobConnection) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._JobConnection(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalOJobInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobInputᚄ(ctx context.Context, v any) ([]model.JobInput, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.JobInput, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobInput(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
+func (ec *executionContext) marshalOJobRun2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJobRun(ctx context.Context, sel ast.SelectionSet, v *model.JobRun) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._JobRun(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOJoinNodePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJoined(ctx context.Context, sel ast.SelectionSet, v *model.Joined) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -102721,6 +113635,42 @@ func (ec *executionContext) marshalOMoveProjectPayload2ᚖgithubᚗcomᚋmuster�
 		return graphql.Null
 	}
 	return ec._MoveProjectPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalONamedSecret2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNamedSecretᚄ(ctx context.Context, sel ast.SelectionSet, v []model.NamedSecret) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNNamedSecret2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNamedSecret(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalONamedSecretInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNamedSecretᚄ(ctx context.Context, v any) ([]model.NamedSecret, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.NamedSecret, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNNamedSecretInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNamedSecret(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
 }
 
 func (ec *executionContext) marshalONode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐNode(ctx context.Context, sel ast.SelectionSet, v *model.Node) graphql.Marshaler {
@@ -103161,6 +114111,13 @@ func (ec *executionContext) marshalOReleaseBrakePayload2ᚖgithubᚗcomᚋmuster
 	return ec._ReleaseBrakePayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalORemoveAlertTargetPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveAlertTargetPayload(ctx context.Context, sel ast.SelectionSet, v *RemoveAlertTargetPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RemoveAlertTargetPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalORemoveAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveAppPayload(ctx context.Context, sel ast.SelectionSet, v *RemoveAppPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -103182,6 +114139,13 @@ func (ec *executionContext) marshalORemoveImagePayload2ᚖgithubᚗcomᚋmuster�
 	return ec._RemoveImagePayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalORemoveJobPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveJobPayload(ctx context.Context, sel ast.SelectionSet, v *RemoveJobPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RemoveJobPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalORemoveNodePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveNodePayload(ctx context.Context, sel ast.SelectionSet, v *RemoveNodePayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -103194,6 +114158,13 @@ func (ec *executionContext) marshalORemoveProjectPayload2ᚖgithubᚗcomᚋmuste
 		return graphql.Null
 	}
 	return ec._RemoveProjectPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalORemoveSecretPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveSecretPayload(ctx context.Context, sel ast.SelectionSet, v *RemoveSecretPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RemoveSecretPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalORemoveServerPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveServerPayload(ctx context.Context, sel ast.SelectionSet, v *RemoveServerPayload) graphql.Marshaler {
@@ -103407,6 +114378,13 @@ func (ec *executionContext) marshalORotateCertificateAuthorityPayload2ᚖgithub�
 	return ec._RotateCertificateAuthorityPayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalORunJobPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRunJobPayload(ctx context.Context, sel ast.SelectionSet, v *RunJobPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RunJobPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalORuntimeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRuntime(ctx context.Context, v any) (model.Runtime, error) {
 	res, err := ec.unmarshalInputRuntimeInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -103431,6 +114409,27 @@ func (ec *executionContext) marshalOScheduleVolumeBackupsPayload2ᚖgithubᚗcom
 		return graphql.Null
 	}
 	return ec._ScheduleVolumeBackupsPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOSecret2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecret(ctx context.Context, sel ast.SelectionSet, v *model.Secret) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Secret(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOSecretChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐEvent(ctx context.Context, sel ast.SelectionSet, v *model.Event) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._SecretChange(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOSecretConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretConnection(ctx context.Context, sel ast.SelectionSet, v *model.SecretConnection) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._SecretConnection(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOSecretMount2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMountᚄ(ctx context.Context, sel ast.SelectionSet, v []model.SecretMount) graphql.Marshaler {
@@ -103462,6 +114461,42 @@ func (ec *executionContext) unmarshalOSecretMountInput2ᚕgithubᚗcomᚋmuster�
 	for i := range vSlice {
 		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
 		res[i], err = ec.unmarshalNSecretMountInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretMount(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
+func (ec *executionContext) marshalOSecretVariable2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretVariableᚄ(ctx context.Context, sel ast.SelectionSet, v []model.SecretVariable) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNSecretVariable2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretVariable(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalOSecretVariableInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretVariableᚄ(ctx context.Context, v any) ([]model.SecretVariable, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.SecretVariable, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNSecretVariableInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSecretVariable(ctx, vSlice[i])
 		if err != nil {
 			return nil, err
 		}
@@ -103620,11 +114655,25 @@ func (ec *executionContext) marshalOSetConsoleHostPayload2ᚖgithubᚗcomᚋmust
 	return ec._SetConsoleHostPayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOSetSecretPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐSetSecretPayload(ctx context.Context, sel ast.SelectionSet, v *model.SetSecretPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._SetSecretPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOSetVolumeBackupKeyPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSetVolumeBackupKeyPayload(ctx context.Context, sel ast.SelectionSet, v *SetVolumeBackupKeyPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
 	}
 	return ec._SetVolumeBackupKeyPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOSilenceAlertsPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSilenceAlertsPayload(ctx context.Context, sel ast.SelectionSet, v *SilenceAlertsPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._SilenceAlertsPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOStartAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartAppPayload(ctx context.Context, sel ast.SelectionSet, v *StartAppPayload) graphql.Marshaler {
@@ -103746,6 +114795,13 @@ func (ec *executionContext) marshalOTerminateInstancePayload2ᚖgithubᚗcomᚋm
 		return graphql.Null
 	}
 	return ec._TerminateInstancePayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOTestAlertTargetPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐTestAlertTargetPayload(ctx context.Context, sel ast.SelectionSet, v *TestAlertTargetPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._TestAlertTargetPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) unmarshalOTime2timeᚐTime(ctx context.Context, v any) (time.Time, error) {

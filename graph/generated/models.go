@@ -98,6 +98,20 @@ type BackUpVolumePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The input of `cancelJob`.
+type CancelJobInput struct {
+	// The job, as `[PROJECT/]NAME`.
+	Name string `json:"name"`
+}
+
+// The result of `cancelJob`.
+type CancelJobPayload struct {
+	// The runs that were cancelled.
+	Runs []*model.JobRun `json:"runs"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The input of `cancelProjectMove`.
 type CancelProjectMoveInput struct {
 	// The name of the project.
@@ -163,6 +177,22 @@ type CreateAccessKeyPayload struct {
 	// The full key with its secret, shown only once. Null if an earlier request with the same `requestId` created the key:
 	// rotate it to get a new secret.
 	Text *string `json:"text,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `createJob`.
+type CreateJobInput struct {
+	// All its settings.
+	Job *model.JobInput `json:"job"`
+	// Whether an existing job gets these settings. It keeps its history.
+	Replace bool `json:"replace"`
+}
+
+// The result of `createJob`.
+type CreateJobPayload struct {
+	// The job.
+	Job *model.Job `json:"job,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -242,6 +272,12 @@ type DrainNodePayload struct {
 	Node *model.Node `json:"node,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
+}
+
+// The input of `enableEncryption`.
+type EnableEncryptionInput struct {
+	// Whether to only check the servers and look for copies.
+	Plan *bool `json:"plan,omitempty"`
 }
 
 // The node to forget.
@@ -443,6 +479,20 @@ type ReleaseBrakePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The input of `removeAlertTarget`.
+type RemoveAlertTargetInput struct {
+	// The name of the target.
+	Name string `json:"name"`
+}
+
+// The result of `removeAlertTarget`.
+type RemoveAlertTargetPayload struct {
+	// The number of waiting messages that were deleted.
+	Discarded int `json:"discarded"`
+	// The revision of the change.
+	Revision int64 `json:"revision"`
+}
+
 // The input of `removeApp`.
 type RemoveAppInput struct {
 	// The id of the app, its name in the project `main`, or `PROJECT/NAME`.
@@ -487,6 +537,20 @@ type RemoveImagePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The input of `removeJob`.
+type RemoveJobInput struct {
+	// The job, as `[PROJECT/]NAME`.
+	Name string `json:"name"`
+}
+
+// The result of `removeJob`.
+type RemoveJobPayload struct {
+	// The job.
+	Job *model.Job `json:"job,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The node to remove.
 type RemoveNodeInput struct {
 	// The id or uid of the node.
@@ -508,6 +572,20 @@ type RemoveNodePayload struct {
 type RemoveProjectPayload struct {
 	// What the request has begun. For a repeated request it has only the versions.
 	Plan *model.ProjectPlan `json:"plan,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `removeSecret`.
+type RemoveSecretInput struct {
+	// The secret, as `[PROJECT/]NAME`.
+	Name string `json:"name"`
+}
+
+// The result of `removeSecret`.
+type RemoveSecretPayload struct {
+	// The secret.
+	Secret *model.Secret `json:"secret,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -753,6 +831,22 @@ type RotateCertificateAuthorityPayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The input of `runJob`.
+type RunJobInput struct {
+	// The job, as `[PROJECT/]NAME`.
+	Name string `json:"name"`
+	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request returns the same run.
+	RequestID string `json:"requestId"`
+}
+
+// The result of `runJob`.
+type RunJobPayload struct {
+	// The run.
+	Run *model.JobRun `json:"run,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The result of `scaleApp`.
 type ScaleAppPayload struct {
 	// The app.
@@ -824,6 +918,14 @@ type SetVolumeBackupKeyPayload struct {
 	// The key. Without it, nobody can read the backups: store it outside of the cluster.
 	Key *string `json:"key,omitempty"`
 	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `silenceAlerts`.
+type SilenceAlertsPayload struct {
+	// The silence.
+	Silence *model.AlertSilence `json:"silence,omitempty"`
+	// The revision of the change.
 	Revision int64 `json:"revision"`
 }
 
@@ -926,6 +1028,18 @@ type TerminateInstancePayload struct {
 	Instance *model.Instance `json:"instance,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
+}
+
+// The input of `testAlertTarget`.
+type TestAlertTargetInput struct {
+	// The name of the target.
+	Name string `json:"name"`
+}
+
+// The result of `testAlertTarget`.
+type TestAlertTargetPayload struct {
+	// Why the target has not accepted the message; empty if it has.
+	Problem string `json:"problem"`
 }
 
 // The node to uncordon.

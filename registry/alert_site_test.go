@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/internal/test/inbox"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/internal/notify"
 )
 
 // alerted is a farm of three nodes with the target hook. Its clock is simulated, and its receivers are real.

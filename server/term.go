@@ -58,7 +58,7 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 	rules.Probe = t.heard(newProbe(s.Addr(), s.authority))
 	deps := registry.Deps{
 		AlertSender: sender.Sender{},
-		Store: s.store, History: s.store, Hub: t.hub, Agents: s.agents, Logger: s.log, KeysChanged: t.expel,
+		Store:       s.store, History: s.store, Hub: t.hub, Agents: s.agents, Logger: s.log, KeysChanged: t.expel,
 		RolloutStep: o.RolloutStep, Backups: t.backups, Uploads: s.uploads, HasVolumeTarget: s.repositories != nil,
 		ImageSource: imageSource{s.images, t}, Logins: s.store, Feed: t.discovery, Servers: &t.members,
 		Files: &t.lostFiles, MountedFiles: mountedFiles{s}, ACME: s.acme, Keyless: o.Keyless,

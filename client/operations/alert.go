@@ -18,7 +18,9 @@ func UnmarshalAlertSettings(b []byte, o *model.AlertSettings) error { return unm
 func MarshalAddAlertTargetPayload(o *model.AddAlertTargetPayload) ([]byte, error) { return marshal(o) }
 
 // UnmarshalAddAlertTargetPayload reads an added target.
-func UnmarshalAddAlertTargetPayload(b []byte, o *model.AddAlertTargetPayload) error { return unmarshal(b, o) }
+func UnmarshalAddAlertTargetPayload(b []byte, o *model.AddAlertTargetPayload) error {
+	return unmarshal(b, o)
+}
 
 // MarshalAddAlertTargetInput writes a target to add.
 func MarshalAddAlertTargetInput(o *model.AddAlertTargetInput) ([]byte, error) { return marshal(o) }

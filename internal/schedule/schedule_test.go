@@ -43,11 +43,20 @@ func TestNext(t *testing.T) {
 
 func TestParse_Refuses(t *testing.T) {
 	for _, c := range [][3]string{
-		{"0 3 * *", "", "5 fields"}, {"0 0 3 * * *", "", "5 fields"}, {" ", "", "not valid"},
-		{"60 * * * *", "", "above maximum"}, {"*/0 * * * *", "", "positive"}, {"@reboot", "", "not valid"},
-		{"0 0 30 2 *", "", "never fires"}, {"0 0 31 4,6 *", "", "never fires"}, {", * * * *", "", "never fires"},
-		{"@every 1s", "", "at least 10s"}, {"@every", "", "at least 10s"}, {"TZ=UTC", "", "separately"},
-		{"@daily", "Berlin", "Europe/Berlin"}, {"@daily", "Local", "not known"},
+		{"0 3 * *", "", "5 fields"},
+		{"0 0 3 * * *", "", "5 fields"},
+		{" ", "", "not valid"},
+		{"60 * * * *", "", "above maximum"},
+		{"*/0 * * * *", "", "positive"},
+		{"@reboot", "", "not valid"},
+		{"0 0 30 2 *", "", "never fires"},
+		{"0 0 31 4,6 *", "", "never fires"},
+		{", * * * *", "", "never fires"},
+		{"@every 1s", "", "at least 10s"},
+		{"@every", "", "at least 10s"},
+		{"TZ=UTC", "", "separately"},
+		{"@daily", "Berlin", "Europe/Berlin"},
+		{"@daily", "Local", "not known"},
 	} {
 		_, err := schedule.Parse(c[0], c[1])
 		if model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), c[2]) {

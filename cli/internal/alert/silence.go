@@ -31,11 +31,11 @@ func silenceCommand(cli *kit.CLI) *cobra.Command {
 	var reason string
 	var end bool
 	c := &cobra.Command{
-		Use:     "silence [NAME]",
-		Short:   "Hold back alerts for some time",
-		Long:    silenceLong,
-		Example: silenceExample,
-		Args:    cobra.ArbitraryArgs,
+		Use:         "silence [NAME]",
+		Short:       "Hold back alerts for some time",
+		Long:        silenceLong,
+		Example:     silenceExample,
+		Args:        cobra.ArbitraryArgs,
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			in := model.SilenceAlertsInput{Subject: strings.Join(args, ""), Duration: duration, Reason: reason}

@@ -49,11 +49,11 @@ func addCommand(cli *kit.CLI) *cobra.Command {
 	var after, heartbeat time.Duration
 	var replace bool
 	c := &cobra.Command{
-		Use:     "add NAME URL",
-		Short:   "Add a target of alerts or heartbeats",
-		Long:    addLong,
-		Example: addExample,
-		Args:    kit.ExactArgs(2, "a name and a URL"),
+		Use:         "add NAME URL",
+		Short:       "Add a target of alerts or heartbeats",
+		Long:        addLong,
+		Example:     addExample,
+		Args:        kit.ExactArgs(2, "a name and a URL"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			in := model.AddAlertTargetInput{Name: args[0], URL: args[1], Replace: replace}
@@ -77,7 +77,7 @@ func addTarget(ctx context.Context, cli *kit.CLI, in model.AddAlertTargetInput) 
 		return exit.UsageError("the name comes first: muster alert add NAME URL")
 	}
 	if in.URL == "-" {
-		line, err := textfile.FirstLine(cli.In, maxLineBytes)
+		line, err := textfile.FirstLine(cli.Std.In, maxLineBytes)
 		if err != nil {
 			return exit.UsageError("read the URL from standard input: %w", err)
 		}
@@ -111,9 +111,9 @@ func withFlagName(err error) error {
 
 func testCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use:   "test TARGET",
-		Short: "Send a test message, and wait for the answer",
-		Args:  kit.ExactArgs(1, "the name of a target"),
+		Use:         "test TARGET",
+		Short:       "Send a test message, and wait for the answer",
+		Args:        kit.ExactArgs(1, "the name of a target"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := cli.Connect()
@@ -136,9 +136,9 @@ func testCommand(cli *kit.CLI) *cobra.Command {
 
 func removeCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use:   "remove TARGET",
-		Short: "Remove a target and the messages that wait for it",
-		Args:  kit.ExactArgs(1, "the name of a target"),
+		Use:         "remove TARGET",
+		Short:       "Remove a target and the messages that wait for it",
+		Args:        kit.ExactArgs(1, "the name of a target"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := cli.Connect()

@@ -39,7 +39,7 @@ func readAppFile(
 	}
 	maps.Copy(rules, map[string]yamlfile.Field{
 		"project": {Example: model.DefaultProject}, "replicas": {Example: "3"}, "deadline": {Example: "5m"},
-		"alertAfter": {Example: "5m"},
+		"alertAfter":  {Example: "5m"},
 		"backupEvery": {Example: "1h"}, "verifyEvery": {Example: "24h"}, "backupPause": {Example: "30s"},
 	})
 	if file, err = spec.DecodeFile(stdin, name, &content, rules); err != nil {

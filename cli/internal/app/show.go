@@ -81,13 +81,13 @@ func releaseText(o *client.App) string {
 
 // appDetails is an app with its releases and replicas.
 type appDetails struct {
-	App      *client.App        `json:"app"`
-	Releases []*client.Release  `json:"releases"`
-	Services []*client.Service  `json:"services"`
-	Backups  *client.AppBackups `json:"backups"`
-	Alerts model.AlertSettings `json:"alertSettings,omitzero"`
-	Hosts    []model.Host       `json:"hosts,omitempty"`
-	Requests model.RequestStats `json:"requests,omitzero"`
+	App      *client.App         `json:"app"`
+	Releases []*client.Release   `json:"releases"`
+	Services []*client.Service   `json:"services"`
+	Backups  *client.AppBackups  `json:"backups"`
+	Alerts   model.AlertSettings `json:"alertSettings,omitzero"`
+	Hosts    []model.Host        `json:"hosts,omitempty"`
+	Requests model.RequestStats  `json:"requests,omitzero"`
 }
 
 func readApp(ctx context.Context, api *client.Client, id model.AppID) (d appDetails, err error) {

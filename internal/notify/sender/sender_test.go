@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/test/inbox"
 	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/internal/notify/sender"
+	"github.com/muster-cloud/muster/internal/test/inbox"
 )
 
 const token = inbox.Token
@@ -144,11 +144,11 @@ func TestSend_LeavesATargetThatHangs(t *testing.T) {
 
 func TestCheck_RefusesWithoutRepeatingTheURL(t *testing.T) {
 	for text, want := range map[string]string{
-		token:                                       "no URL",
-		"https:///" + token:                         "no URL",
-		"https://a.test/%zz" + token:                "no URL",
-		"https://a.test:99999/" + token:             "port",
-		token + "://a.test":                         "scheme is unknown",
+		token:                           "no URL",
+		"https:///" + token:             "no URL",
+		"https://a.test/%zz" + token:    "no URL",
+		"https://a.test:99999/" + token: "port",
+		token + "://a.test":             "scheme is unknown",
 		"https://hooks.slack.com/services/" + token: "slack://",
 		"smtp://a:" + token + "@a.test":             "from and to",
 		"smtp://a.test?" + token:                    "unknown option",

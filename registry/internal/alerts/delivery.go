@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/internal/notify"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (

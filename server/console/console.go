@@ -21,7 +21,7 @@ import (
 const (
 	// consolePolicy allows neither inline scripts nor inline styles, and nothing from other origins.
 	consolePolicy = "default-src 'none'; script-src 'self'; connect-src 'self'; style-src 'self'; img-src 'self'; " +
-		"frame-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+		"font-src 'self'; frame-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 	// editorPolicy is for the playground and the terminal, which the console shows in frames. Monaco and xterm.js add
 	// style elements and attributes at runtime.
 	editorPolicy = "default-src 'none'; script-src 'self'; worker-src 'self' blob:; connect-src 'self'; " +
@@ -117,6 +117,8 @@ func contentType(name string) string {
 		return "image/svg+xml"
 	case ".ttf":
 		return "font/ttf"
+	case ".woff2":
+		return "font/woff2"
 	default:
 		return "text/plain; charset=utf-8"
 	}

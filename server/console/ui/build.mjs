@@ -32,7 +32,7 @@ const result = await build({
   target: 'es2022',
   jsx: 'automatic',
   assetNames: '[name]',
-  loader: { '.ttf': 'file', '.graphql': 'text' },
+  loader: { '.ttf': 'file', '.woff2': 'file', '.graphql': 'text' },
   define: { 'process.env.NODE_ENV': '"production"' },
   legalComments: 'none',
   logLevel: 'warning',

@@ -1,6 +1,6 @@
-// Writes console/operations.ts from console/operations.graphql and the schema: the types of each operation, its text,
-// the role that it needs, and for a query that the type State can answer, its text for the past.
-import { readFileSync, writeFileSync } from 'node:fs';
+// Writes console/operations.ts from the .graphql files below console and the schema: the types of each operation, its
+// text, the role that it needs, and for a query that the type State can answer, its text for the past.
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { codegen } from '@graphql-codegen/core';
 import * as operationsPlugin from '@graphql-codegen/typescript-operations';
 import * as typesPlugin from '@graphql-codegen/typescript';
@@ -10,7 +10,10 @@ import { format, resolveConfig } from 'prettier';
 const at = (path) => new URL(path, import.meta.url);
 const schemaText = parse(readFileSync(at('../../../schema.graphqls'), 'utf8'));
 const schema = buildASTSchema(schemaText);
-const document = parse(readFileSync(at('console/operations.graphql'), 'utf8'));
+const sources = readdirSync(at('console'), { recursive: true })
+  .filter((name) => name.endsWith('.graphql'))
+  .sort();
+const document = parse(sources.map((name) => readFileSync(at(`console/${name}`), 'utf8')).join('\n'));
 
 const types = await codegen({
   filename: 'operations.ts',

@@ -52,7 +52,13 @@ export function setParam(name: string, value: string): void {
   location.replace(format(route));
 }
 
-const pages: Record<string, string> = { NODE: 'machines', INSTANCE: 'instances', SERVICE: 'services', APP: 'apps' };
+const pages: Record<string, string> = {
+  NODE: 'machines',
+  INSTANCE: 'instances',
+  SERVICE: 'services',
+  APP: 'apps',
+  PROJECT: 'projects',
+};
 
 // hrefOf returns the address of an object's page, or '' when objects of its kind have none.
 export function hrefOf(kind: string, id: string, params?: Record<string, string>): string {

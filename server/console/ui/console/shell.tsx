@@ -3,58 +3,12 @@ import type { Entry } from '../gate';
 import { Client } from './client';
 import { Cluster } from './cluster';
 import { type Console, ConsoleContext, useCluster, useConsole, useMay } from './context';
-import { AccessPage } from './pages/access';
-import { ApiPage } from './pages/api';
-import { AppPage } from './pages/app';
-import { AppsPage } from './pages/apps';
-import { ChangesPage } from './pages/changes';
-import { DataPage } from './pages/data';
-import { InstancePage } from './pages/instance';
-import { InstancesPage } from './pages/instances';
-import { MachinePage } from './pages/machine';
-import { MachinesPage } from './pages/machines';
-import { NowPage } from './pages/now';
-import { ServicePage } from './pages/service';
 import { Banners, LiveStatus } from './parts/connection';
 import { Page } from './parts/page';
 import { Toast, type Message } from './parts/toast';
-import { href, type Route, useRoute } from './route';
+import { href, useRoute } from './route';
+import { sections } from './sections';
 import { applyTheme, storedTheme, type Theme, themes } from './theme';
-
-const sections = [
-  ['', 'Now'],
-  ['apps', 'Apps'],
-  ['machines', 'Machines'],
-  ['instances', 'Instances and services'],
-  ['data', 'Data'],
-  ['changes', 'Changes'],
-  ['access', 'Access'],
-  ['api', 'API'],
-] as const;
-
-function pageOf({ page, id }: Route): ReactNode {
-  switch (page) {
-    case '':
-      return <NowPage />;
-    case 'apps':
-      return id ? <AppPage key={id} id={id} /> : <AppsPage />;
-    case 'machines':
-      return id ? <MachinePage key={id} id={id} /> : <MachinesPage />;
-    case 'instances':
-      return id ? <InstancePage key={id} id={id} /> : <InstancesPage />;
-    case 'services':
-      return id ? <ServicePage key={id} id={id} /> : <InstancesPage />;
-    case 'data':
-      return <DataPage />;
-    case 'changes':
-      return <ChangesPage />;
-    case 'access':
-      return <AccessPage />;
-    case 'api':
-      return <ApiPage />;
-  }
-  return <Page title="There is no such page" />;
-}
 
 // useConnection returns a client and the present state, which last as long as the session.
 function useConnection({ session, onEnd }: Entry): { client: Client; present: Cluster } {
@@ -76,6 +30,7 @@ function useConnection({ session, onEnd }: Entry): { client: Client; present: Cl
 export function Shell(entry: Entry): ReactNode {
   const { client, present } = useConnection(entry);
   const route = useRoute();
+  const section = sections.find((s) => s.page === route.page);
   const given = route.params.get('at') ?? '';
   const at = Number.isNaN(Date.parse(given)) ? undefined : new Date(given).toISOString();
   const cluster = useMemo(() => (at ? new Cluster(client, at) : present), [client, present, at]);
@@ -110,12 +65,12 @@ export function Shell(entry: Entry): ReactNode {
           <a className="brand" href={href('')}>
             muster
           </a>
-          <Navigation page={route.page === 'services' ? 'instances' : route.page} />
+          <Navigation page={section?.under ?? route.page} />
           <Account {...entry} />
         </header>
         <main ref={main} tabIndex={-1}>
           <Banners />
-          <Ready key={at}>{pageOf(route)}</Ready>
+          <Ready key={at}>{section?.render(route) ?? <Page title="There is no such page" />}</Ready>
           <Toast message={message} onClose={() => setMessage(null)} />
         </main>
       </div>
@@ -139,17 +94,19 @@ function Navigation({ page }: { page: string }): ReactNode {
   const problems = useCluster().why?.problemCount ?? 0;
   return (
     <nav aria-label="Pages">
-      {sections.map(([name, title]) => (
-        <a key={name} href={href(name)} aria-current={name === page ? 'page' : undefined}>
-          {title}
-          {name === '' && problems > 0 && (
-            <span className="count">
-              {problems}
-              <span className="unseen"> {problems === 1 ? 'problem' : 'problems'}</span>
-            </span>
-          )}
-        </a>
-      ))}
+      {sections
+        .filter((s) => s.under === undefined)
+        .map(({ page: name, title }) => (
+          <a key={name} href={href(name)} aria-current={name === page ? 'page' : undefined}>
+            {title}
+            {name === '' && problems > 0 && (
+              <span className="count">
+                {problems}
+                <span className="unseen"> {problems === 1 ? 'problem' : 'problems'}</span>
+              </span>
+            )}
+          </a>
+        ))}
     </nav>
   );
 }

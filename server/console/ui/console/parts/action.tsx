@@ -1,3 +1,4 @@
+import type { LucideIcon } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { messageOf, Refusal } from '../../session';
 import type { Operation } from '../client';
@@ -9,6 +10,7 @@ import { type Warning, warningsDialog } from './warnings';
 
 interface Offer {
   label: string;
+  icon?: LucideIcon;
   role?: string; // default: OPERATOR
   whole?: boolean; // it affects the whole cluster, so a key for some nodes is not enough
   look?: 'primary' | 'small';
@@ -26,6 +28,7 @@ function OfferButton(props: Offer & { onClick: () => void; busy?: boolean }): Re
   if (!useMay(props.role ?? 'OPERATOR', props.whole) || at) return null;
   return (
     <button className={props.look} aria-disabled={props.busy} onClick={props.busy ? undefined : props.onClick}>
+      {props.icon && <props.icon />}
       {props.label}
       {props.about && <span className="unseen"> {props.about}</span>}
     </button>

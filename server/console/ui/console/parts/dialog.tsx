@@ -10,12 +10,13 @@ interface Props {
   submit?: string; // the label of the button that sends the form
   leave?: string; // the label of the other button
   danger?: boolean;
+  large?: boolean;
   // onSubmit returns what to show next: nothing closes the dialog, and false leaves it as it is.
   onSubmit?: (form: FormData, progress: (text: string) => void) => Promise<ReactNode> | void;
 }
 
 // Ask is a modal dialog with a form. It shows why a submission has failed, and keeps the input.
-export function Ask({ title, children, submit, leave, danger, onSubmit }: Props): ReactNode {
+export function Ask({ title, children, submit, leave, danger, large, onSubmit }: Props): ReactNode {
   const { show } = useConsole();
   const [error, setError] = useState('');
   const [progress, setProgress] = useState('');
@@ -36,7 +37,7 @@ export function Ask({ title, children, submit, leave, danger, onSubmit }: Props)
   };
   return (
     <ModalOverlay className="overlay" isOpen onOpenChange={() => show(null)}>
-      <Modal className="modal">
+      <Modal className={large ? 'modal large' : 'modal'}>
         <Dialog role={danger ? 'alertdialog' : 'dialog'}>
           <form
             onSubmit={(event) => {

@@ -20,12 +20,13 @@ interface Props {
   title: string;
   above?: ReactNode; // leads to the list that the page belongs to
   beside?: ReactNode;
+  below?: ReactNode; // a line below the title
   actions?: ReactNode;
   source?: Source;
   children?: ReactNode;
 }
 
-export function Page({ title, above, beside, actions, source, children }: Props): ReactNode {
+export function Page({ title, above, beside, below, actions, source, children }: Props): ReactNode {
   const { show } = useConsole();
   useEffect(() => {
     document.title = `${title} · muster`;
@@ -48,6 +49,7 @@ export function Page({ title, above, beside, actions, source, children }: Props)
             </button>
           )}
         </div>
+        {below && <div className="muted below">{below}</div>}
       </div>
       {children}
     </>

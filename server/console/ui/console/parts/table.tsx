@@ -1,4 +1,5 @@
-import { memo, type ReactNode } from 'react';
+import { isValidElement, memo, type ReactNode } from 'react';
+import { Empty } from './card';
 
 export interface Column<Row> {
   title: string;
@@ -34,7 +35,8 @@ function TableRow<Row>({ id, row, columns }: { id: string; row: Row; columns: Co
 const SameRow = memo(TableRow) as typeof TableRow;
 
 export function Table<Row>({ label, columns, rows, id, empty, more }: Props<Row>): ReactNode {
-  if (rows.length === 0) return <p className="empty">{empty}</p>;
+  if (rows.length === 0)
+    return isValidElement(empty) && empty.type === Empty ? empty : <p className="empty">{empty}</p>;
   return (
     <>
       <table aria-label={label}>

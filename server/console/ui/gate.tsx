@@ -1,6 +1,6 @@
 import { type ReactNode, useCallback, useEffect, useState } from 'react';
 import { Panel } from './panel';
-import { end, forget, linked, messageOf, resume, type Session, signIn, takeCode } from './session';
+import { forget, linked, messageOf, resume, type Session, signIn, signOut, takeCode } from './session';
 
 export interface Entry {
   session: Session;
@@ -30,9 +30,9 @@ export function Gate({ command, note, start = resume, children }: Props): ReactN
     forget(left.key);
     setState((now) => (now.session === left ? { reason: why } : now)); // another session may have begun
   }, []);
-  const signOut = async (left: Session): Promise<void> => {
+  const leave = async (left: Session): Promise<void> => {
     onEnd(left, '');
-    const trouble = await end(left.key);
+    const trouble = await signOut(left);
     if (trouble) {
       setState({
         reason: `You are signed out here, but the server was not told, and the session ends only with its time: ${trouble}`,
@@ -53,7 +53,7 @@ export function Gate({ command, note, start = resume, children }: Props): ReactN
     return () => removeEventListener('hashchange', follow);
   }, [enter, start]);
 
-  if (session) return children({ session, onEnd, onSignOut: () => void signOut(session) });
+  if (session) return children({ session, onEnd, onSignOut: () => void leave(session) });
   if (reason === undefined) return 'Loading…';
   return <Panel reason={reason} command={command} note={note} onKey={(key) => enter(signIn(key))} />;
 }

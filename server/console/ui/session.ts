@@ -1,9 +1,12 @@
-// Who is signed in. The key is in sessionStorage: never in the address, in localStorage or in a log.
+// Who is signed in. The key is in sessionStorage, or in localStorage for a user who has chosen to stay signed in. It is
+// never in the address or in a log.
 const place = 'muster:key';
 
 // All scripts are one folder below the root of the server, which may have a path prefix.
 export const base = new URL('..', import.meta.url);
 export const api = new URL('graphql', base);
+
+const lastingPlace = `muster:key:${base.pathname}`;
 
 // With several servers, requests go to the next one after one has not answered.
 let server = base;
@@ -25,6 +28,8 @@ export interface Session {
   role: string;
   nodes: string[]; // the scope; empty: the whole cluster
   until: string | null;
+  temporary: boolean; // the key was made for this browser, and ends by itself
+  long: boolean; // it was made to stay signed in
 }
 
 // takeCode returns the code of a one-time link, or '', and takes it out of the address bar before anything else can
@@ -116,24 +121,40 @@ interface Whoami {
   role: string;
   parent: string;
   createdBy: string;
+  createdAt: string;
   expiresAt: string | null;
   scope: { nodes: string[] };
 }
 
+const longFrom = 13 * 3600_000; // an ordinary session has 12 hours
+
 // whoIs returns the session of a key. No key is enough for a server that asks for none.
 async function whoIs(key: string): Promise<Session> {
-  const query = '{ whoami { name role parent createdBy expiresAt scope { nodes } } }';
+  const query = '{ whoami { name role parent createdBy createdAt expiresAt scope { nodes } } }';
   const { whoami } = await ask<{ whoami: Whoami | null }>(key, query);
   if (whoami) {
     const name = whoami.parent ? whoami.createdBy : whoami.name;
-    return { key, name, role: whoami.role, nodes: whoami.scope.nodes, until: whoami.expiresAt };
+    const temporary = whoami.parent !== '';
+    const long = temporary && Date.parse(whoami.expiresAt ?? '') - Date.parse(whoami.createdAt) > longFrom;
+    return { key, name, role: whoami.role, nodes: whoami.scope.nodes, until: whoami.expiresAt, temporary, long };
   }
-  sessionStorage.removeItem(place);
-  return { key: '', name: '', role: 'ADMIN', nodes: [], until: null };
+  forget(key);
+  return { key: '', name: '', role: 'ADMIN', nodes: [], until: null, temporary: false, long: false };
 }
 
-async function redeem(code: string): Promise<string> {
-  return ((await post('sign-in', '', { code })) as { key: string }).key;
+// redeem exchanges a code for a session, and makes it that of this tab.
+async function redeem(code: string, stay = false): Promise<Session> {
+  const session = await keep(((await post('sign-in', '', { code })) as { key: string }).key);
+  setStaying(session, stay || session.long);
+  return session;
+}
+
+export const isStaying = ({ key }: Session): boolean => localStorage.getItem(lastingPlace) === key;
+
+// setStaying sets whether a session outlives the browser's tabs. An access key never does.
+export function setStaying(session: Session, stay: boolean): void {
+  if (stay && session.temporary) localStorage.setItem(lastingPlace, session.key);
+  else if (isStaying(session)) localStorage.removeItem(lastingPlace);
 }
 
 // keep makes a key that of this tab, if it is valid.
@@ -143,20 +164,21 @@ export async function keep(key: string): Promise<Session> {
   return session;
 }
 
-export const storedKey = (): string => sessionStorage.getItem(place) ?? '';
+export const storedKey = (): string => sessionStorage.getItem(place) ?? localStorage.getItem(lastingPlace) ?? '';
 
 // resume returns the session that this tab has, or the one that code signs in to. It throws when there is none; the
 // message is for the panel, and empty when no sign-in was tried.
 export async function resume(code: string): Promise<Session> {
   const before = storedKey();
   try {
-    if (!code) return await whoIs(before);
-    const session = await keep(await redeem(code));
-    if (before) void end(before);
+    if (!code) return await keep(before);
+    const session = await redeem(code);
+    // A link does not end a session that is meant to stay, unless it has taken its place.
+    if (before && before !== localStorage.getItem(lastingPlace)) void end(before);
     return session;
   } catch (cause) {
     const refusal = cause as Refusal;
-    if (before && refusal.status === 401 && !code) sessionStorage.removeItem(place);
+    if (before && refusal.status === 401 && !code) forget(before);
     if (code) return resume('').catch(() => Promise.reject(refusal));
     if (!before && (refusal.status === 401 || refusal.status === 429)) refusal.message = '';
     throw refusal;
@@ -165,21 +187,30 @@ export async function resume(code: string): Promise<Session> {
 
 // signIn exchanges an access key for a session that ends by itself, so that the key is stored nowhere. A key that may
 // not have a session is used as it is.
-export async function signIn(key: string): Promise<Session> {
+export async function signIn(key: string, stay = false): Promise<Session> {
   let path: string;
   try {
-    const query = 'mutation { createSignIn(input: {}) { path } }';
-    path = (await ask<{ createSignIn: { path: string } }>(key, query)).createSignIn.path;
+    const query = 'mutation ($input: CreateSignInInput!) { createSignIn(input: $input) { path } }';
+    path = (await ask<{ createSignIn: { path: string } }>(key, query, { input: stay ? { stay } : {} })).createSignIn
+      .path;
   } catch (refusal) {
     if ((refusal as Refusal).code !== 'FORBIDDEN') throw refusal;
     return keep(key);
   }
-  return keep(await redeem(new URL(path, base).hash.slice(1)));
+  return redeem(new URL(path, base).hash.slice(1), stay);
 }
 
-// forget removes a key from this tab.
+// forget removes a key from this browser.
 export function forget(key: string): void {
   if (storedKey() === key) sessionStorage.removeItem(place);
+  if (localStorage.getItem(lastingPlace) === key) localStorage.removeItem(lastingPlace);
+}
+
+// signOut ends a session, and also the one that would sign this browser in again. It returns why that failed, or ''.
+export async function signOut({ key }: Session): Promise<string> {
+  const keys = [...new Set([key, localStorage.getItem(lastingPlace) ?? key])];
+  keys.forEach(forget);
+  return (await Promise.all(keys.map(end))).find(Boolean) ?? '';
 }
 
 // end ends the session of a key at the server. It returns why that failed, or ''.

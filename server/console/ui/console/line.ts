@@ -8,6 +8,9 @@ export interface Line extends LineFragment {
   text: string; // what a filter searches
 }
 
+// projectOf returns the project of an app, whose name is PROJECT/NAME unless that is the default one.
+export const projectOf = ({ name }: Line): string => (name.includes('/') ? name.split('/')[0]! : 'default');
+
 const ranks = { CRITICAL: 0, WARNING: 1, BUSY: 2, OK: 3, IDLE: 4 };
 
 function lineOf(summary: LineFragment): Line {

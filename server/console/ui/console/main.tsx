@@ -2,6 +2,7 @@ import '../session'; // takes a sign-in code out of the address before anything 
 import { createRoot } from 'react-dom/client';
 import { Gate } from '../gate';
 import './styles/base.css';
+import './styles/frame.css';
 import './styles/layout.css';
 import './styles/parts.css';
 import { shareSession } from './share';

@@ -2,13 +2,13 @@ import { type ReactNode, useEffect, useMemo, useRef, useState } from 'react';
 import type { Entry } from '../gate';
 import { Client } from './client';
 import { Cluster } from './cluster';
-import { type Console, ConsoleContext, useCluster, useConsole, useMay } from './context';
-import { Banners, LiveStatus } from './parts/connection';
+import { type Console, ConsoleContext, useCluster } from './context';
+import { Banners } from './parts/connection';
 import { Page } from './parts/page';
+import { Sidebar } from './parts/sidebar';
 import { Toast, type Message } from './parts/toast';
-import { href, useRoute } from './route';
+import { useRoute } from './route';
 import { sections } from './sections';
-import { applyTheme, storedTheme, type Theme, themes } from './theme';
 
 // useConnection returns a client and the present state, which last as long as the session.
 function useConnection({ session, onEnd }: Entry): { client: Client; present: Cluster } {
@@ -58,16 +58,7 @@ export function Shell(entry: Entry): ReactNode {
   return (
     <ConsoleContext value={value}>
       <div className="shell">
-        <header>
-          <button className="skip" onClick={() => main.current?.focus()}>
-            Skip to the content
-          </button>
-          <a className="brand" href={href('')}>
-            muster
-          </a>
-          <Navigation page={section?.under ?? route.page} />
-          <Account {...entry} />
-        </header>
+        <Sidebar page={section?.under ?? route.page} onSkip={() => main.current?.focus()} onSignOut={entry.onSignOut} />
         <main ref={main} tabIndex={-1}>
           <Banners />
           <Ready key={at}>{section?.render(route) ?? <Page title="There is no such page" />}</Ready>
@@ -87,53 +78,5 @@ function Ready({ children }: { children: ReactNode }): ReactNode {
     <Page title={cluster.error ? 'This cannot be shown' : 'Loading…'}>
       {cluster.error && <p className="error">{cluster.error}</p>}
     </Page>
-  );
-}
-
-function Navigation({ page }: { page: string }): ReactNode {
-  const problems = useCluster().why?.problemCount ?? 0;
-  return (
-    <nav aria-label="Pages">
-      {sections
-        .filter((s) => s.under === undefined)
-        .map(({ page: name, title }) => (
-          <a key={name} href={href(name)} aria-current={name === page ? 'page' : undefined}>
-            {title}
-            {name === '' && problems > 0 && (
-              <span className="count">
-                {problems}
-                <span className="unseen"> {problems === 1 ? 'problem' : 'problems'}</span>
-              </span>
-            )}
-          </a>
-        ))}
-    </nav>
-  );
-}
-
-function Account({ onSignOut }: Entry): ReactNode {
-  const { session } = useConsole().client;
-  const operates = useMay('OPERATOR');
-  return (
-    <div className="account">
-      <LiveStatus />
-      {session.key && (
-        <p>
-          <bdi>{session.name}</bdi> · {session.role}
-          {!operates && <span className="muted"> · An OPERATOR or ADMIN can change things.</span>}
-          {session.nodes.length > 0 && <span className="muted"> · Only {session.nodes.join(', ')}</span>}
-        </p>
-      )}
-      <div className="row">
-        <select aria-label="Colours" defaultValue={storedTheme()} onChange={(e) => applyTheme(e.target.value as Theme)}>
-          {themes.map((theme) => (
-            <option key={theme} value={theme}>
-              {{ system: 'Auto', light: 'Light', dark: 'Dark' }[theme]}
-            </option>
-          ))}
-        </select>
-        {session.key && <button onClick={onSignOut}>Sign out</button>}
-      </div>
-    </div>
   );
 }

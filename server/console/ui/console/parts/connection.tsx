@@ -1,7 +1,7 @@
 import { type ReactNode, useEffect, useRef, useState } from 'react';
 import { Label, Slider, SliderThumb, SliderTrack } from 'react-aria-components';
 import { useConsole, useVersion } from '../context';
-import { counted, moment, span } from '../format';
+import { moment, span } from '../format';
 import { OldestChange } from '../operations';
 import { useQuery } from '../query';
 import { setParam, useRoute } from '../route';
@@ -17,8 +17,7 @@ export function LiveStatus(): ReactNode {
   }, [connection]);
   return (
     <p className={`live ${connection}`} data-received={received} data-revision={revision} data-gaps={gaps}>
-      {{ connecting: 'Connecting…', live: 'Live', lost: 'Not connected' }[connection]}
-      {connection === 'live' && received > 0 && <span className="muted"> · {counted(received, 'change')}</span>}
+      {{ connecting: 'Connecting…', live: 'Live', lost: 'Offline' }[connection]}
     </p>
   );
 }

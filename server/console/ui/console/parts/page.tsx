@@ -1,3 +1,4 @@
+import { CodeXml } from 'lucide-react';
 import { type ReactNode, useEffect } from 'react';
 import { Tab, TabList, TabPanel, Tabs } from 'react-aria-components';
 import type { Operation } from '../client';
@@ -44,8 +45,13 @@ export function Page({ title, above, beside, below, actions, source, children }:
         <div className="row actions">
           {actions}
           {source && (
-            <button className="quiet" onClick={() => show(<SourceDialog {...source} />)}>
-              As a query or command
+            <button
+              className="icon quiet"
+              title="As a query or command"
+              onClick={() => show(<SourceDialog {...source} />)}
+            >
+              <CodeXml />
+              <span className="unseen">As a query or command</span>
             </button>
           )}
         </div>

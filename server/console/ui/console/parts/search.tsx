@@ -1,0 +1,160 @@
+import { Search } from 'lucide-react';
+import { type KeyboardEvent as KeyEvent, type ReactNode, useEffect, useMemo, useState } from 'react';
+import { Dialog, Modal, ModalOverlay } from 'react-aria-components';
+import type { Cluster } from '../cluster';
+import { useConsole } from '../context';
+import { type Kind, type Line, projectOf } from '../line';
+import { SearchNames, type SearchNamesQuery } from '../operations';
+import { useQuery } from '../query';
+import { href } from '../route';
+import { sections } from '../sections';
+import { State } from './state';
+
+interface Target {
+  noun: string;
+  page: string;
+  name: string;
+  id?: string;
+  text?: string; // what is searched besides name and noun, in lower case
+  line?: Line;
+}
+
+const mostResults = 30;
+
+// SearchButton opens the search, as Ctrl-K does. The search lies above an open dialog, which keeps its input.
+export function SearchButton(): ReactNode {
+  const [open, setOpen] = useState(false);
+  useEffect(() => {
+    const toggle = (event: KeyboardEvent): void => {
+      if (!(event.ctrlKey || event.metaKey) || event.shiftKey || event.key.toLowerCase() !== 'k') return;
+      event.preventDefault();
+      setOpen((was) => !was);
+    };
+    addEventListener('keydown', toggle, true);
+    return () => removeEventListener('keydown', toggle, true);
+  }, []);
+  return (
+    <>
+      <button className="search-button" aria-keyshortcuts="Control+K Meta+K" onClick={() => setOpen(true)}>
+        <Search />
+        <span>Search…</span>
+        <kbd aria-hidden>{navigator.userAgent.includes('Mac') ? '⌘ K' : 'Ctrl K'}</kbd>
+      </button>
+      <ModalOverlay className="overlay" isOpen={open} isDismissable onOpenChange={setOpen}>
+        <Modal className="modal search">
+          <Dialog aria-label="Search">
+            <Finder onDone={() => setOpen(false)} />
+          </Dialog>
+        </Modal>
+      </ModalOverlay>
+    </>
+  );
+}
+
+function listTargets(cluster: Cluster, names?: SearchNamesQuery): Target[] {
+  const ofLines = (kind: Kind, noun: string, page: string): Target[] =>
+    cluster.all(kind).map((line) => ({ noun, page, name: line.name, id: line.id, text: line.text, line }));
+  const ofList = (noun: string, page: string, list?: { edges: { node: { name: string } }[] } | null): Target[] =>
+    list?.edges.map(({ node }) => ({ noun, page, name: node.name })) ?? [];
+  const projects = [...new Set(cluster.all('APP').map(projectOf))];
+  return [
+    ...sections
+      .filter((s) => s.page !== 'services')
+      .map((s) => ({ noun: 'Page', page: s.page, name: s.title, text: s.keywords })),
+    ...projects.map((name) => ({ noun: 'Project', page: 'projects', name, id: name })),
+    ...ofLines('APP', 'App', 'apps'),
+    ...ofLines('NODE', 'Machine', 'machines'),
+    ...ofList('Host', 'hosts', names?.hosts),
+    ...ofList('Volume', 'data', names?.volumes),
+    ...ofList('Image', 'images', names?.images),
+    ...ofList('Job', 'jobs', names?.jobs),
+    ...ofList('Secret', 'secrets', names?.secrets),
+    ...ofLines('INSTANCE', 'Instance', 'instances'),
+    ...ofLines('SERVICE', 'Service', 'services').filter((target) => !target.line?.appId),
+  ];
+}
+
+// findTargets returns those that have all words: first with that very name, then with the words in the name.
+function findTargets(targets: Target[], typed: string): Target[] {
+  const words = typed.toLowerCase().split(' ').filter(Boolean);
+  const ranks: [Target[], Target[], Target[]] = [[], [], []];
+  for (const target of targets) {
+    const name = target.name.toLowerCase();
+    const text = `${name} ${target.noun.toLowerCase()} ${target.text ?? ''}`;
+    if (`/${name}`.endsWith(`/${words.join(' ')}`)) ranks[0].push(target);
+    else if (words.every((w) => name.includes(w))) ranks[1].push(target);
+    else if (words.every((w) => text.includes(w))) ranks[2].push(target);
+  }
+  return ranks.flat().slice(0, mostResults);
+}
+
+function Finder({ onDone }: { onDone: () => void }): ReactNode {
+  const { cluster } = useConsole(); // without updates, which would move the results under the user's hand
+  const names = useQuery(SearchNames, {}).data;
+  const targets = useMemo(() => listTargets(cluster, names), [cluster, names]);
+  const [typed, setTyped] = useState('');
+  const [chosen, setChosen] = useState(0);
+  const found = useMemo(() => findTargets(targets, typed), [targets, typed]);
+  useEffect(() => {
+    document.getElementById(`found-${chosen}`)?.scrollIntoView({ block: 'nearest' });
+  }, [chosen]);
+  const visit = (target: Target): void => {
+    onDone();
+    location.assign(href(target.page, target.id));
+  };
+  const handleKey = (event: KeyEvent): void => {
+    const step = { ArrowDown: 1, ArrowUp: -1, Enter: 0 }[event.key];
+    if (step === undefined || !found[chosen] || event.nativeEvent.isComposing) return;
+    event.preventDefault();
+    if (step === 0) visit(found[chosen]);
+    else setChosen((chosen + step + found.length) % found.length);
+  };
+  return (
+    <>
+      <div className="search-field">
+        <Search />
+        <input
+          autoFocus
+          role="combobox"
+          aria-label="Search the cluster"
+          aria-controls="found"
+          aria-expanded={found.length > 0}
+          aria-activedescendant={found[chosen] && `found-${chosen}`}
+          placeholder="Search apps, machines, hosts, pages…"
+          autoComplete="off"
+          spellCheck={false}
+          value={typed}
+          onKeyDown={handleKey}
+          onChange={(event) => {
+            setTyped(event.target.value);
+            setChosen(0);
+          }}
+        />
+        <kbd aria-hidden>Esc</kbd>
+      </div>
+      <div id="found" role="listbox" aria-label="Results" hidden={found.length === 0}>
+        {found.map((target, k) => {
+          const Icon = sections.find((s) => s.page === target.page)?.icon ?? Search;
+          return (
+            <div
+              key={k}
+              id={`found-${k}`}
+              role="option"
+              aria-selected={k === chosen}
+              onPointerMove={() => setChosen(k)}
+              onClick={() => visit(target)}
+            >
+              <Icon />
+              <bdi>{target.name}</bdi>
+              {target.line && <State of={target.line} />}
+              <span className="muted">{target.noun}</span>
+            </div>
+          );
+        })}
+      </div>
+      <p className="muted" role="status">
+        {found.length === 0 && 'Nothing matches.'}
+      </p>
+    </>
+  );
+}

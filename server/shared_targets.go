@@ -1,11 +1,13 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -24,12 +26,33 @@ const (
 	markerTimeout = 20 * time.Second
 )
 
-type markerRequest struct{ Flag, Name string }
+type markerRequest struct {
+	Flag, Name string
+	Directory  string // set through the API in place of the flag; empty for none
+}
 
 // backupTargets returns the places of backups that are set, by flag.
 func (o Options) backupTargets() map[string]string {
 	places := map[string]string{"backup-to": o.Backup.To, "volume-backup-to": o.VolumeBackupTo}
 	maps.DeleteFunc(places, func(_, place string) bool { return place == "" })
+	return places
+}
+
+// storedDirectory returns the directory that was set through the API in place of a flag, or "". The URL of a bucket
+// names the same place on every server.
+func (t *term) storedDirectory(flag string) string {
+	if to := t.volumeTarget.Describe(); flag == "volume-backup-to" && !to.ByFlag && filepath.IsAbs(to.Place) {
+		return to.Place
+	}
+	return ""
+}
+
+// sharedTargets returns the places that all servers must share, by flag.
+func (t *term) sharedTargets() map[string]string {
+	places := t.options.backupTargets()
+	if dir := t.storedDirectory("volume-backup-to"); dir != "" {
+		places["volume-backup-to"] = dir
+	}
 	return places
 }
 
@@ -46,7 +69,8 @@ func (s *Server) serveMarker(w http.ResponseWriter, r *http.Request) {
 	}
 	defer s.readingMarker.Unlock()
 	reason := ""
-	if place, set := s.options.backupTargets()[request.Flag]; set { // otherwise the settings are reported to differ
+	place := cmp.Or(request.Directory, s.options.backupTargets()[request.Flag])
+	if place != "" { // otherwise the settings are reported to differ
 		if err := backup.ReadMarker(r.Context(), place, request.Name); model.CodeOf(err) == model.NotFound {
 			reason = "it does not see a file that the leader has written there"
 		} else if err != nil {
@@ -64,11 +88,14 @@ func (t *term) watchTargets(ctx context.Context) error {
 		return nil
 	}
 	var tested map[quorum.Peer]string
+	var testedPlaces map[string]string
 	var due time.Time
 	markers := map[string]string{} // by flag
-	for len(t.options.backupTargets()) > 0 && delay.Sleep(ctx, membersEvery) {
+	for delay.Sleep(ctx, membersEvery) {
 		running := t.group.Load().Runs()
-		if maps.Equal(running, tested) && time.Now().Before(due) {
+		places := t.sharedTargets()
+		if len(places)+len(testedPlaces) == 0 ||
+			maps.Equal(running, tested) && maps.Equal(places, testedPlaces) && time.Now().Before(due) {
 			continue
 		}
 		// A mount that hangs cannot be interrupted, and must not keep the term from ending.
@@ -79,6 +106,7 @@ func (t *term) watchTargets(ctx context.Context) error {
 		case problems := <-result:
 			t.members.leadership.Load().SetProblems(problems)
 			tested = running
+			testedPlaces = places
 			due = time.Now().Add(targetsEvery)
 			if len(problems) > 0 {
 				due = time.Now().Add(t.filesEvery() / 3)
@@ -94,14 +122,15 @@ func (t *term) testTargets(ctx context.Context, others []quorum.Peer, markers ma
 		return nil
 	}
 	problems := map[string][]string{}
-	for _, flag := range slices.Sorted(maps.Keys(t.options.backupTargets())) {
+	for _, flag := range slices.Sorted(maps.Keys(t.sharedTargets())) {
 		if err := t.ensureMarker(ctx, flag, markers); err != nil {
 			self := t.group.Load().Self().ID.Name()
 			problems[self] = append(problems[self], fmt.Sprintf("it cannot use its --%s: %v", flag, err))
 			continue
 		}
+		request := markerRequest{flag, markers[flag], t.storedDirectory(flag)}
 		for _, p := range others {
-			if reason := t.askForMarker(ctx, p, markerRequest{flag, markers[flag]}); reason != "" {
+			if reason := t.askForMarker(ctx, p, request); reason != "" {
 				problems[p.ID.Name()] = append(problems[p.ID.Name()], fmt.Sprintf(
 					"it does not share the leader's --%s (%s), so it would lack the backups after a take-over: "+
 						"give all servers one bucket, or one network file system", flag, reason))
@@ -115,7 +144,7 @@ func (t *term) testTargets(ctx context.Context, others []quorum.Peer, markers ma
 func (t *term) ensureMarker(ctx context.Context, flag string, markers map[string]string) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, markerTimeout)
 	defer cancel()
-	place := t.options.backupTargets()[flag]
+	place := t.sharedTargets()[flag]
 	if markers[flag] != "" {
 		if err := backup.ReadMarker(ctx, place, markers[flag]); model.CodeOf(err) != model.NotFound {
 			return err

@@ -57,11 +57,12 @@ func (t *term) serveRepository(w http.ResponseWriter, r *http.Request, control *
 	ctx, volume, rest := r.Context(), r.PathValue("name"), r.PathValue("path")
 	write, err := t.registry.RepositoryAccess(ctx, r.PathValue("job"), volume)
 	parts := repositoryPath().FindStringSubmatch(rest)
+	files := t.volumeTarget.files()
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
 	switch {
 	case err != nil:
 		return err
-	case parts == nil || t.repositories == nil:
+	case parts == nil || files == nil:
 		return model.Errorf(model.Invalid, "the path is not one of a repository of this server")
 	case !reads && !write:
 		return model.Errorf(model.Forbidden, "only a backup may change a repository")
@@ -72,11 +73,11 @@ func (t *term) serveRepository(w http.ResponseWriter, r *http.Request, control *
 	}
 	switch isFile := rest == "config" || checksum != ""; {
 	case rest == "" && r.Method == http.MethodPost:
-		return t.createRepository(ctx, volume)
+		return t.createRepository(ctx, files, volume)
 	case rest != "" && !isFile && reads:
-		return t.listRepository(ctx, w, name)
+		return listRepository(ctx, files, w, name)
 	case isFile && reads:
-		content, err := t.repositories.Get(ctx, name)
+		content, err := files.Get(ctx, name)
 		if err != nil {
 			return err
 		}
@@ -86,29 +87,29 @@ func (t *term) serveRepository(w http.ResponseWriter, r *http.Request, control *
 		http.ServeContent(to, r, "", time.Time{}, content)
 		return nil
 	case isFile && r.Method == http.MethodDelete:
-		return t.repositories.Delete(ctx, name)
+		return files.Delete(ctx, name)
 	case isFile && r.Method == http.MethodPost && r.ContentLength >= 0 && r.ContentLength <= maxRepositoryFile:
 		body := &incoming{s: t, by: model.PrincipalOf(ctx), from: r.Body, control: control, sum: sha256.New()}
 		defer body.watch()()
-		return t.repositories.Put(ctx, name, r.ContentLength, &namedByChecksum{body, checksum})
+		return files.Put(ctx, name, r.ContentLength, &namedByChecksum{body, checksum})
 	}
 	return model.Errorf(model.Invalid, "the request is not one of restic's REST protocol")
 }
 
-func (t *term) createRepository(ctx context.Context, volume string) error {
+func (t *term) createRepository(ctx context.Context, files backup.Repositories, volume string) error {
 	if err := t.registry.CheckNewRepository(volume); err != nil {
 		return err
 	}
 	for _, kind := range []string{"data", "index", "keys", "locks", "snapshots"} {
-		if err := t.repositories.MakeDir(ctx, path.Join(volume, kind)); err != nil {
+		if err := files.MakeDir(ctx, path.Join(volume, kind)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (t *term) listRepository(ctx context.Context, w http.ResponseWriter, dir string) error {
-	found, err := t.repositories.Walk(ctx, dir)
+func listRepository(ctx context.Context, files backup.Repositories, w http.ResponseWriter, dir string) error {
+	found, err := files.Walk(ctx, dir)
 	if err != nil {
 		return err
 	}

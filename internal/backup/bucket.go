@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -34,13 +35,29 @@ type bucket struct {
 	name   string
 	prefix string        // empty, or ends with a slash
 	place  string        // the configured URL without secrets and parameters
+	given  bool          // the keys are not those of the environment
 	puts   chan struct{} // has an element for each file that Put holds in memory
+}
+
+// Keys are the credentials for a bucket.
+type Keys struct{ ID, Secret string }
+
+// OpenBucket opens a bucket as OpenRepositories does, but with keys in place of those of the environment.
+func OpenBucket(place string, keys Keys) (Repositories, error) {
+	if !strings.HasPrefix(place, s3Scheme) || keys.ID == "" || keys.Secret == "" {
+		return nil, model.Errorf(model.Invalid, "credentials need s3://BUCKET/PREFIX, an access key and its secret")
+	}
+	target, err := openBucket(place, keys)
+	if err != nil {
+		return nil, err
+	}
+	return target.(Repositories), nil //nolint:forcetypeassert // a bucket is
 }
 
 // openBucket opens s3://BUCKET/PREFIX?endpoint=URL&region=NAME. The endpoint defaults to AWS_ENDPOINT_URL_S3,
 // AWS_ENDPOINT_URL or Amazon's server, and the region to AWS_REGION or AWS_DEFAULT_REGION. With
 // credentials=instance-role, the keys come from the metadata service.
-func openBucket(place string) (Target, error) {
+func openBucket(place string, given Keys) (Target, error) {
 	at, err := url.Parse(place)
 	if err != nil || at.Host == "" {
 		return nil, model.Errorf(model.Invalid, "%s names no bucket: give s3://BUCKET/PREFIX", withoutSecrets(place))
@@ -70,12 +87,16 @@ func openBucket(place string) (Target, error) {
 	if err != nil {
 		return nil, err
 	}
+	if given != (Keys{}) {
+		keys = credentials.NewStaticV4(given.ID, given.Secret, "")
+	}
 	client, err := minio.New(server.Host,
 		&minio.Options{Creds: keys, Secure: server.Scheme == "https", Region: region, MaxRetries: 3})
 	if err != nil {
 		return nil, model.Errorf(model.Invalid, "the endpoint %s cannot be used: %w", server.Host, err)
 	}
 	b := &bucket{client: client, name: at.Host, place: withoutSecrets(place), puts: make(chan struct{}, maxPuts)}
+	b.given = given != Keys{}
 	if dir := strings.Trim(path.Clean(at.Path), "/."); dir != "" {
 		b.prefix = dir + "/"
 	}
@@ -224,6 +245,10 @@ func (b *bucket) failed(err error, permission string) error {
 		return model.Errorf(model.Unavailable, "%s %w (AccessDenied): grant the key or role the permission %s",
 			b.place, ErrRefused, permission)
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken":
+		if b.given {
+			return model.Errorf(model.Unavailable, "%s %w (%s): correct the access key and its secret",
+				b.place, ErrRefused, answer.Code)
+		}
 		return model.Errorf(model.Unavailable,
 			"%s %w (%s): correct AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN",
 			b.place, ErrRefused, answer.Code)

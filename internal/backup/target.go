@@ -43,7 +43,7 @@ type Stored struct {
 func OpenTarget(place string) (Target, error) {
 	switch {
 	case strings.HasPrefix(place, s3Scheme):
-		return openBucket(place)
+		return openBucket(place, Keys{})
 	case strings.Contains(place, "://"):
 		return nil, model.Errorf(model.Invalid,
 			"backups are written to a directory or to s3://BUCKET/PREFIX, not to %s", withoutSecrets(place))

@@ -1,6 +1,9 @@
 package backups
 
 import (
+	"sync"
+	"sync/atomic"
+
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/controller"
@@ -29,6 +32,9 @@ type Area struct {
 	withVolumes controller.Queue[model.AppID]
 	rescan      rescan // only for Run
 	relays      relays
+
+	settingTarget sync.Mutex
+	targetMoves   atomic.Bool
 }
 
 // New returns the area. It starts nothing.

@@ -1,0 +1,22 @@
+package graph
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
+)
+
+func (r *queryResolver) VolumeBackupTarget(ctx context.Context) (*model.VolumeBackupTarget, error) {
+	return r.registry.VolumeBackupTarget(ctx)
+}
+
+func (r *mutationResolver) SetVolumeBackupTarget(
+	ctx context.Context, input model.SetVolumeBackupTargetInput,
+) (*generated.SetVolumeBackupTargetPayload, error) {
+	target, revision, err := r.registry.SetVolumeBackupTarget(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.SetVolumeBackupTargetPayload{Target: target, Revision: revision}, nil
+}

@@ -1,0 +1,81 @@
+package backups
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// Target returns where the backups of volumes are written.
+func (r *Area) Target(ctx context.Context) (*model.VolumeBackupTarget, error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return nil, err
+	}
+	return r.describeTarget(), nil
+}
+
+func (r *Area) describeTarget() *model.VolumeBackupTarget {
+	var target model.VolumeBackupTarget
+	if r.VolumeTarget != nil {
+		target = r.VolumeTarget.Describe()
+	}
+	target.HasKey = r.volumeKey.get() != ""
+	return &target
+}
+
+// SetTarget tests a place and stores it. No backups are copied: their lists are read from the new place. CONFLICT: a
+// job needs the present place.
+func (r *Area) SetTarget(
+	ctx context.Context, in model.SetVolumeBackupTargetInput,
+) (*model.VolumeBackupTarget, int64, error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return nil, 0, err
+	}
+	if r.VolumeTarget == nil {
+		return nil, 0, model.Errorf(model.Unavailable, "this server cannot store a place for backups")
+	}
+	if err := r.VolumeTarget.Test(ctx, in); err != nil {
+		return nil, 0, err
+	}
+	r.settingTarget.Lock()
+	defer r.settingTarget.Unlock()
+	before := r.describeTarget()
+	moves := !before.ByFlag && before.Place != in.Place
+	revision, err := r.saveTarget(ctx, in, moves)
+	if err != nil {
+		return nil, 0, err
+	}
+	if moves && r.checkTarget() == nil {
+		r.scanKnownVolumes(context.WithoutCancel(ctx))
+	}
+	return r.describeTarget(), revision, nil
+}
+
+func (r *Area) saveTarget(ctx context.Context, in model.SetVolumeBackupTargetInput, moves bool) (int64, error) {
+	r.targetMoves.Store(moves) // a job that began now would write a part of its files to each place
+	defer r.targetMoves.Store(false)
+	p := model.PrincipalOf(ctx)
+	p.Target = in.Place
+	revision, err := r.Mutate(model.WithPrincipal(ctx, p), func(v View, _ *Writes) error { // writes the audit
+		for j := range v.VolumeJobs() {
+			if moves && (j.Status == model.JobWaiting || usesRepositories(j)) {
+				return model.Errorf(model.Conflict, "%s needs the present place: wait for it, or cancel it", j.ID)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	return revision, r.VolumeTarget.Save(ctx, in)
+}
+
+// scanKnownVolumes starts to read the list of backups of each volume that has had a backup.
+func (r *Area) scanKnownVolumes(ctx context.Context) {
+	for o := range r.View().VolumeRecords() {
+		if len(o.Backups) > 0 || o.AttemptedAt != nil {
+			_, _, _ = r.ScanVolumeBackups(ctx, o.Name) // if no node can, the next backup asks for the scan
+		}
+	}
+}

@@ -301,6 +301,8 @@ bindings:
     type: github.com/muster-cloud/muster/model.Encryption
   EnableEncryptionPayload:
     type: github.com/muster-cloud/muster/model.EnableEncryptionPayload
+  VolumeBackupTarget:
+    type: github.com/muster-cloud/muster/model.VolumeBackupTarget
   Alerting:
     type: github.com/muster-cloud/muster/model.Alerting
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalAlerting

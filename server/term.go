@@ -37,6 +37,8 @@ type term struct {
 	lostFiles lostFiles
 	handler   http.Handler
 
+	volumeTarget volumeTarget
+
 	requests sync.RWMutex // each request holds it for reading
 	stopping atomic.Bool
 	released sync.Once
@@ -54,6 +56,9 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 	if err := t.backups.open(ctx); err != nil {
 		return t, err
 	}
+	if err := t.volumeTarget.load(ctx, s); err != nil {
+		return t, err
+	}
 	rules := o.registry()
 	rules.Probe = t.heard(newProbe(s.Addr(), s.authority))
 	deps := registry.Deps{
@@ -64,6 +69,7 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 		Files: &t.lostFiles, MountedFiles: mountedFiles{s}, ACME: s.acme, Keyless: o.Keyless,
 	}
 	deps.Encryptor = encryptor{t}
+	deps.VolumeTarget = &t.volumeTarget
 	if s.authority != nil {
 		deps.Certificates = s.authority
 	}

@@ -35,6 +35,8 @@ type Deps struct {
 	Keyless bool
 	// HasVolumeTarget reports that the server has a place for the backups of volumes.
 	HasVolumeTarget bool
+	// VolumeTarget describes and changes that place; nil: it cannot be changed.
+	VolumeTarget VolumeTarget
 	// KeysChanged is called after changes that may have revoked or limited keys or tokens. It must not block. It may be
 	// nil.
 	KeysChanged func()

@@ -19,7 +19,7 @@ const (
 	MaxAlertAfter     = 24 * time.Hour
 )
 
-// AlertSettings are what an app says about its own alerts; nil: the default. They are not part of a release.
+// AlertSettings control the alerts about one app; nil: the default. They are not part of a release.
 type AlertSettings struct {
 	// Alerts says whether the problems of the app are sent. The default is true.
 	Alerts *bool `json:"alerts,omitzero"`

@@ -78,7 +78,12 @@ func (r *Registry) UseServerToken(ctx context.Context, name, id string) error {
 
 // CreateSignIn returns a code that signs a browser in once, with the caller's permissions.
 func (r *Registry) CreateSignIn(ctx context.Context, ttl time.Duration) (code string, expires time.Time, err error) {
-	return r.access.CreateSignIn(ctx, ttl)
+	return r.access.CreateSignIn(ctx, ttl, access.SessionTTL)
+}
+
+// CreateLongSignIn is CreateSignIn for a session of 30 days instead of 12 hours.
+func (r *Registry) CreateLongSignIn(ctx context.Context, ttl time.Duration) (string, time.Time, error) {
+	return r.access.CreateSignIn(ctx, ttl, access.LongSessionTTL)
 }
 
 // RedeemSignIn exchanges a code for the text of an access key.

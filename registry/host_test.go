@@ -141,8 +141,20 @@ func TestHosts_WhyAndRequests(t *testing.T) {
 		same(t, "requests", "{100 7 3 10 990}", fmt.Sprint(*f.Hosts().Requests("app-1")))
 		f.ahead.Add(int64(5 * time.Minute))
 		same(t, "requests later", model.RequestStats{}, *f.Hosts().Requests("app-1"))
+		f.ahead.Add(int64(10 * time.Minute))
+		for span, want := range map[time.Duration]string{time.Minute: "10s", time.Hour: "1m0s 100/3", 24 * time.Hour: "10m0s 100/3"} {
+			history, err := f.Hosts().RequestHistory("app-1", span)
+			same(t, "the error", nil, err)
+			got := history.Step.String()
+			for _, p := range history.Points {
+				got += fmt.Sprintf(" %d/%d", p.Count, p.ServerErrors)
+			}
+			same(t, "the history", want, got)
+		}
+		_, err := f.Hosts().RequestHistory("app-1", 25*time.Hour)
+		wantCode(t, err, model.Invalid)
 		report.Requests[0].Statuses = make([]int64, 6)
-		_, err := f.Hosts().Report(ctx, report)
+		_, err = f.Hosts().Report(ctx, report)
 		wantCode(t, err, model.Invalid)
 	})
 }

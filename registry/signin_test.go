@@ -166,3 +166,17 @@ func TestSignOut_EndsASessionAlone(t *testing.T) {
 		t.Errorf("the key %s was revoked too", key.ID)
 	}
 }
+
+func TestSession_LastsLongOnRequestAndCannotProlongItself(t *testing.T) {
+	w := open(t, setup{})
+	_, holder := w.key(t, "carol", model.Operator)
+	_, session := w.session(t, holder)
+	for want, caller := range map[time.Duration]context.Context{30 * 24 * time.Hour: holder, 12 * time.Hour: session} {
+		code, _, err := w.CreateLongSignIn(caller, time.Minute)
+		same(t, "the error", nil, err)
+		text, err := w.RedeemSignIn(context.Background(), code, "")
+		same(t, "the error", nil, err)
+		k := w.View().Key(model.PrincipalOf(w.holder(t, text)).Key)
+		same(t, "the lifetime", want, k.ExpiresAt.Sub(k.CreatedAt).Round(time.Hour))
+	}
+}

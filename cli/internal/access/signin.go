@@ -34,6 +34,7 @@ func ConsoleCommand(cli *kit.CLI) *cobra.Command {
 // signInCommand returns a command that prints a sign-in link to a page.
 func signInCommand(cli *kit.CLI, page, long string, path func(*client.SignIn) string) *cobra.Command {
 	var ttl time.Duration
+	var stay bool
 	c := &cobra.Command{
 		Use: page, Short: "Print a link that signs a browser in to the " + page,
 		Long: long, Args: kit.ExactArgs(0, "no arguments"),
@@ -43,7 +44,11 @@ func signInCommand(cli *kit.CLI, page, long string, path func(*client.SignIn) st
 			if err != nil {
 				return err
 			}
-			link, err := api.CreateSignIn(c.Context(), ttl)
+			create := api.CreateSignIn
+			if stay {
+				create = api.CreateLongSignIn
+			}
+			link, err := create(c.Context(), ttl)
 			if err != nil {
 				return err
 			}
@@ -62,6 +67,7 @@ func signInCommand(cli *kit.CLI, page, long string, path func(*client.SignIn) st
 		},
 	}
 	c.Flags().DurationVar(&ttl, "ttl", 10*time.Minute, "time until the link expires")
+	c.Flags().BoolVar(&stay, "stay", false, "stay signed in for 30 days, also after the browser was closed")
 	return c
 }
 

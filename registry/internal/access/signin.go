@@ -16,8 +16,10 @@ const (
 	maxSignInTTL = time.Hour
 	// DefaultSignInTTL is the default lifetime of a sign-in code.
 	DefaultSignInTTL = 10 * time.Minute
-	// sessionTTL is the lifetime of the key that a code is exchanged for.
-	sessionTTL = 12 * time.Hour
+	// SessionTTL is the lifetime of the key that a code is exchanged for.
+	SessionTTL = 12 * time.Hour
+	// LongSessionTTL is that lifetime for a user who wants to stay signed in.
+	LongSessionTTL = 30 * 24 * time.Hour
 	// maxSessions limits the active sessions of a key. Ended sessions are listed for sessionKept.
 	maxSessions = 100
 	sessionKept = 24 * time.Hour
@@ -34,18 +36,21 @@ type signIns struct {
 type signIn struct {
 	by      model.Principal
 	expires time.Time
+	session time.Duration // the lifetime of the session
 }
 
 // CreateSignIn returns a code that signs a browser in once, with the caller's permissions. LIMIT: there are too many
 // unused codes.
-func (r *Area) CreateSignIn(ctx context.Context, ttl time.Duration) (code string, expires time.Time, err error) {
+func (r *Area) CreateSignIn(
+	ctx context.Context, ttl, session time.Duration,
+) (code string, expires time.Time, err error) {
 	if ttl <= 0 || ttl > maxSignInTTL {
 		return "", expires, model.InvalidField("ttl", "%s is not between 1s and %s", ttl, maxSignInTTL)
 	}
 	secret, now := auth.NewSecret(), r.Opts.Now()
 	expires = state.Stamp(now).Add(ttl)
 	hash := auth.Hash(secret)
-	if err := r.signIns.add(hash, signIn{model.PrincipalOf(ctx), expires}, now); err != nil {
+	if err := r.signIns.add(hash, signIn{model.PrincipalOf(ctx), expires, session}, now); err != nil {
 		return "", expires, err
 	}
 	// The empty mutation writes the audit entry.
@@ -87,8 +92,8 @@ func (c *signIns) take(hash string) (signIn, bool) {
 	return s, ok
 }
 
-// RedeemSignIn exchanges a code for the text of an access key. The key is valid for 12 hours, but not longer than the
-// key that created the code. UNAUTHENTICATED: the code is invalid, used or expired.
+// RedeemSignIn exchanges a code for the text of an access key. The key is never valid for longer than the key that
+// created the code. UNAUTHENTICATED: the code is invalid, used or expired.
 func (r *Area) RedeemSignIn(ctx context.Context, code, addr string) (string, error) {
 	ended := model.Errorf(model.Unauthenticated,
 		"this link was already used or has expired: create a new one with muster console or muster playground")
@@ -116,7 +121,7 @@ func (r *Area) RedeemSignIn(ctx context.Context, code, addr string) (string, err
 			return e
 		}
 		k = r.newKey(v, by, "browser", by.Role, secret)
-		k.Scope, k.ExpiresAt, k.Parent = by.Scope, new(state.Stamp(r.Opts.Now()).Add(sessionTTL)), sessionParent(v, by)
+		k.Scope, k.ExpiresAt, k.Parent = by.Scope, new(state.Stamp(r.Opts.Now()).Add(s.session)), sessionParent(v, by)
 		if !by.Expires.IsZero() && by.Expires.Before(*k.ExpiresAt) {
 			k.ExpiresAt = new(state.Stamp(by.Expires))
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/series"
 )
 
 // Recent requests are counted in slots, which together cover five minutes.
@@ -22,8 +23,9 @@ type requestCounts struct {
 }
 
 type appCounts struct {
-	total  *model.RequestCountInput
-	recent map[int64]*model.RequestCountInput // by slot
+	total   *model.RequestCountInput
+	recent  map[int64]*model.RequestCountInput // by slot
+	history series.Requests
 }
 
 func newCounts() *model.RequestCountInput {
@@ -73,6 +75,7 @@ func (c *requestCounts) add(v View, now time.Time, all []model.RequestCountInput
 			a.recent[slot] = newCounts()
 		}
 		addCounts(a.total, &more)
+		a.history.Add(now, total(more.Statuses), more.Statuses[4])
 		addCounts(a.recent[slot], &more)
 	}
 }
@@ -119,6 +122,20 @@ func (r *Area) Requests(id model.AppID) *model.RequestStats {
 		MedianMs:     1000 * quantile(sum.Latencies, 0.5),
 		P99Ms:        1000 * quantile(sum.Latencies, 0.99),
 	}
+}
+
+// RequestHistory counts the requests to an app in the span before now. INVALID: the span is longer than a day.
+func (r *Area) RequestHistory(id model.AppID, span time.Duration) (*model.RequestHistory, error) {
+	if span <= 0 || span > series.Longest {
+		return nil, model.InvalidField("span", "%s is not between 1s and %s", span, series.Longest)
+	}
+	r.requests.mu.Lock()
+	defer r.requests.mu.Unlock()
+	history := &series.Requests{}
+	if a := r.requests.byApp[id]; a != nil {
+		history = &a.history
+	}
+	return history.Read(span, r.now()), nil
 }
 
 func total(counts []int64) (sum int64) {

@@ -1,3 +1,3 @@
-// Package series keeps the resource usage of the last day in memory. Older values have longer steps, so one series
-// needs at most about 3 KB.
+// Package series keeps the resource usage and the requests of the last day in memory. Older values have longer steps,
+// so one series needs a few KB.
 package series

@@ -34,6 +34,19 @@ func number(at time.Time, step time.Duration) int32 {
 	return int32(at.Unix() / int64(step/time.Second))
 }
 
+func startOf(number int32, step time.Duration) time.Time {
+	return time.Unix(int64(number)*int64(step/time.Second), 0).UTC()
+}
+
+// tierFor returns the index of the finest tier that covers a span.
+func tierFor(span time.Duration) int {
+	k := 0
+	for k < len(tiers)-1 && span > tiers[k].span {
+		k++
+	}
+	return k
+}
+
 // Add adds a sample. After the clock was set back, it drops the points that now lie in the future.
 func (s *Series) Add(at time.Time, cpuPercent float64, memoryMB int) {
 	for k, t := range tiers {
@@ -59,10 +72,7 @@ func (s *Series) Add(at time.Time, cpuPercent float64, memoryMB int) {
 // Read returns the points between two times, with the shortest step that reaches back far enough from now. s may be
 // nil.
 func (s *Series) Read(from, until, now time.Time) *model.UsageHistory {
-	k := 0
-	for k < len(tiers)-1 && now.Sub(from) > tiers[k].span {
-		k++
-	}
+	k := tierFor(now.Sub(from))
 	step := tiers[k].step
 	h := &model.UsageHistory{Step: step, Points: []*model.UsagePoint{}}
 	if s == nil {
@@ -71,7 +81,7 @@ func (s *Series) Read(from, until, now time.Time) *model.UsageHistory {
 	for _, p := range s.points[k] {
 		if p.step >= number(from, step) && p.step <= number(until, step) {
 			h.Points = append(h.Points, &model.UsagePoint{
-				At:         time.Unix(int64(p.step)*int64(step/time.Second), 0).UTC(),
+				At:         startOf(p.step, step),
 				CPUPercent: float64(int(p.cpu*10+0.5)) / 10, MemoryMB: int(p.memory + 0.5),
 			})
 		}

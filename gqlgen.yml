@@ -107,6 +107,8 @@ models:
       services: {resolver: true}
       backupPolicy: {resolver: true}
       volumeRecords: {resolver: true}
+  HardwareInput:
+    model: github.com/muster-cloud/muster/model.Hardware
   VolumeDirectoryInput:
     model: github.com/muster-cloud/muster/model.VolumeDirectory
   VolumeBackupInput:

@@ -28,6 +28,9 @@ func (a *Agent) measure(ctx context.Context) error {
 			complained = true
 			a.o.Logger.Warn("the usage of CPU and memory cannot be measured", "node", a.o.ID, "err", err)
 		}
+		if usage != nil {
+			usage.Hardware = measureHardware(a.o.StateDir)
+		}
 		a.mu.Lock()
 		a.addDisksLocked(usage)
 		a.state.usage = usage

@@ -56,7 +56,7 @@ func (c *Client) Heartbeat(ctx context.Context, input model.HeartbeatInput) (*mo
 	}
 	beat, err := c.heartbeat(ctx, input)
 	if input.Usage != nil && lacksField(err) {
-		input.Usage = withoutCache(*input.Usage)
+		input.Usage = usageForOlderServers(*input.Usage)
 		beat, err = c.heartbeat(ctx, input)
 	}
 	if input.Conditions != nil && lacksField(err) {
@@ -66,8 +66,9 @@ func (c *Client) Heartbeat(ctx context.Context, input model.HeartbeatInput) (*mo
 	return beat, err
 }
 
-// withoutCache returns usage without the sizes of page caches, which older servers refuse.
-func withoutCache(usage model.UsageInput) *model.UsageInput {
+// usageForOlderServers returns usage without the hardware and the sizes of page caches, which they refuse.
+func usageForOlderServers(usage model.UsageInput) *model.UsageInput {
+	usage.Hardware = nil
 	usage.Machines = slices.Clone(usage.Machines)
 	for k := range usage.Machines {
 		usage.Machines[k].CacheMB = nil

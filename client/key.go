@@ -87,3 +87,14 @@ func (c *Client) CreateSignIn(ctx context.Context, ttl time.Duration) (*SignIn, 
 		return answer.CreateSignIn, nil
 	})
 }
+
+// CreateLongSignIn is CreateSignIn for a session of 30 days instead of 12 hours.
+func (c *Client) CreateLongSignIn(ctx context.Context, ttl time.Duration) (*SignIn, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*SignIn, error) {
+		answer, err := operations.CreateLongSignIn(ctx, api, ttl)
+		if err != nil {
+			return nil, err
+		}
+		return answer.CreateSignIn, nil
+	})
+}

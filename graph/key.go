@@ -82,7 +82,11 @@ func (r *mutationResolver) CreateSignIn(ctx context.Context, input generated.Cre
 	if input.TTL != nil {
 		ttl = *input.TTL
 	}
-	code, expires, err := r.registry.CreateSignIn(ctx, ttl)
+	create := r.registry.CreateSignIn
+	if value(input.Stay) {
+		create = r.registry.CreateLongSignIn
+	}
+	code, expires, err := create(ctx, ttl)
 	if err != nil {
 		return nil, err
 	}

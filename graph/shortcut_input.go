@@ -53,6 +53,7 @@ type heartbeatJSON struct {
 		CPUPercent *float64       `json:"cpuPercent"`
 		MemoryMB   *int           `json:"memoryMb"`
 		Machines   *[]machineJSON `json:"machines"`
+		Hardware   *hardwareJSON  `json:"hardware"`
 	} `json:"usage"`
 	Conditions *[]struct {
 		Code    *string `json:"code"`
@@ -61,6 +62,13 @@ type heartbeatJSON struct {
 		Object  string  `json:"object"`
 		Notice  bool    `json:"notice"`
 	} `json:"conditions"`
+}
+
+type hardwareJSON struct {
+	CPUCount   *int `json:"cpuCount"`
+	MemoryMB   *int `json:"memoryMb"`
+	DiskMB     *int `json:"diskMb"`
+	DiskUsedMB *int `json:"diskUsedMb"`
 }
 
 type machineJSON struct {
@@ -82,6 +90,14 @@ func readHeartbeat(variables []byte) (in model.HeartbeatInput, ok bool) {
 	in.SentAt = parsed(r, sent.SentAt, scalar.UnmarshalTime)
 	if u := sent.Usage; u != nil {
 		in.Usage = &model.UsageInput{CPUPercent: need(r, u.CPUPercent), MemoryMB: need(r, u.MemoryMB)}
+		if h := u.Hardware; h != nil {
+			in.Usage.Hardware = &model.Hardware{
+				CPUCount:   need(r, h.CPUCount),
+				MemoryMB:   need(r, h.MemoryMB),
+				DiskMB:     need(r, h.DiskMB),
+				DiskUsedMB: need(r, h.DiskUsedMB),
+			}
+		}
 		in.Usage.Machines = make([]model.MachineUsageInput, len(need(r, u.Machines)))
 		for k, m := range value(u.Machines) {
 			in.Usage.Machines[k] = model.MachineUsageInput{

@@ -140,6 +140,7 @@ type UsageInput struct {
 	CPUPercent float64             `json:"cpuPercent"`
 	MemoryMB   int                 `json:"memoryMb"`
 	Machines   []MachineUsageInput `json:"machines"`
+	Hardware   *Hardware           `json:"hardware,omitempty"`
 }
 
 // MachineUsageInput is the measured resource usage of a machine.

@@ -308,6 +308,8 @@ type Usage struct {
 	DiskMB *int `json:"diskMb,omitempty"`
 	// DiskAt is the time of that measurement.
 	DiskAt *time.Time `json:"diskAt,omitempty"`
+	// Hardware is the size of a node's machine; nil for instances and older agents.
+	Hardware *Hardware `json:"hardware,omitempty"`
 }
 
 // Refusal is the reason why a node does not accept an instance.

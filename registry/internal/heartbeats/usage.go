@@ -48,6 +48,9 @@ func newUsage(in *model.UsageInput, sent *time.Time, at time.Time) *usage {
 		at: at, Machines: make(map[string]model.Usage, min(len(in.Machines), model.MaxMachineUsages)),
 		Node: model.Usage{CPUPercent: max(in.CPUPercent, 0), MemoryMB: max(in.MemoryMB, 0), At: told},
 	}
+	if h := in.Hardware; h != nil && min(h.CPUCount, h.MemoryMB, h.DiskMB, h.DiskUsedMB) >= 0 {
+		u.Node.Hardware = h
+	}
 	u.Memory = map[string]memoryUse{}
 	for _, m := range in.Machines[:min(len(in.Machines), model.MaxMachineUsages)] {
 		if model.CheckText("machine", m.Machine, model.MaxNameBytes) == nil {

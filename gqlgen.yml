@@ -46,6 +46,8 @@ models:
     model: github.com/muster-cloud/muster/graph/scalar.Map
   Bytes:
     model: github.com/muster-cloud/muster/graph/scalar.Bytes
+  ApplyComposeInput:
+    model: github.com/muster-cloud/muster/model.ComposeInput
   LogFilterInput:
     model: github.com/muster-cloud/muster/model.LogFilter
   ErrorCode:

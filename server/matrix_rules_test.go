@@ -229,7 +229,7 @@ func mutations() map[string]rule {
 		"removeSecret":          none(admin+operator, plain(`removeSecret(input: {name: "none"}) { revision }`)),
 		"enableEncryption":      only(admin, plain(`enableEncryption(input: {}) { revision }`)),
 		"deployApp":             only(admin+operator, plain(`deployApp(input: {name: "idle", replicas: 0, command: ["x"]}) { revision }`)),
-		"applyCompose":          only(admin+operator, plain(`applyCompose(input: {name: "pasted", file: "services: {idle: {image: builtin, scale: 0, command: x}}"}) { revision }`)),
+		"applyCompose":          only(admin+operator, plain(`applyCompose(input: {name: "pasted", file: "services: {idle: {image: minimal, scale: 0, command: x}}"}) { revision }`)),
 		"applyProject":          only(admin+operator, plain(`applyProject(input: {name: "whole", apps: {app: {name: "idle", replicas: 0, command: ["x"]}}}) { revision }`)),
 		"rollbackProject":       none(admin+operator, plain(`rollbackProject(input: {name: "none"}) { revision }`)),
 		"removeProject":         none(admin+operator, plain(`removeProject(input: {name: "none"}) { revision }`)),

@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster/cli/internal/envfile"
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/internal/envfile"
 	"github.com/muster-cloud/muster/internal/textfile"
 	"github.com/muster-cloud/muster/model"
 )

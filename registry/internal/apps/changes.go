@@ -63,6 +63,17 @@ func appChanges(before, after *model.App) []model.FieldChange {
 	return changes
 }
 
+// CompareRelease returns how a release differs from another one of its app, and whether that is retained. from is its
+// number, or 0 for the last earlier release that has not failed.
+func (r *Area) CompareRelease(release *model.Release, from int) ([]model.FieldChange, bool) {
+	for _, other := range r.View().Releases(release.AppID) {
+		if other.Number == from || from == 0 && other.Number < release.Number && other.Status != model.ReleaseFailed {
+			return releaseChanges(other, release), true
+		}
+	}
+	return nil, false
+}
+
 // releaseChanges returns everything in which the replicas of two releases differ. It says that a variable changes,
 // never what its value is. before has no number for a new app.
 func releaseChanges(before, after *model.Release) []model.FieldChange {

@@ -124,7 +124,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 		Project: cmp.Or(in.Project, model.DefaultProject), CreatedAt: state.Stamp(r.Opts.Now()),
 		DefaultsVersion: model.CurrentDefaults,
 	}
-	if err := volumes.CheckNotMoving(v, before); err != nil {
+	if err := cmp.Or(checkVersion(v, before, in), volumes.CheckNotMoving(v, before)); err != nil {
 		return nil, err
 	}
 	base := &model.Release{}
@@ -132,7 +132,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 		if a = before.Clone(); a.Desired == model.WantTerminated {
 			return nil, beingRemoved(a)
 		}
-		base = v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
+		base = baseRelease(v, a)
 	}
 	if before == nil && from.restores == nil && in.Image == nil && in.DeployURL == nil && in.Command == nil {
 		return nil, model.InvalidField("command", "there is no app %s yet, and nothing says what it should run; "+

@@ -23,6 +23,38 @@ const (
 // RollbackApp rolls an earlier release out again, without its beforeDeploy. During a rollout it returns to the current
 // release by default, otherwise to the previous one.
 func (r *Area) RollbackApp(ctx context.Context, in model.RollbackAppInput) (*Deployment, error) {
+	return r.redeploy(ctx, in.ID, in.RequestID, []any{rollbackTag, in}, r.prepareRollback(ctx, in))
+}
+
+// PlanRollback returns what RollbackApp would do, which it runs on a copy of the state.
+func (r *Area) PlanRollback(ctx context.Context, in model.RollbackAppInput) (*model.AppPlan, error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return nil, err
+	}
+	choose := r.prepareRollback(ctx, in)
+	plan := &model.AppPlan{}
+	err := r.Commits.Try(func(v View, w *Writes) error {
+		before := core.FindApp(v, in.ID)
+		d, err := switchRelease(v, w, in.ID, choose)
+		if err != nil {
+			return err
+		}
+		if d.Release.Number != before.TargetRelease {
+			plan.Release = d.Release.Number
+		}
+		plan.Changes = append(appChanges(before, d.App), d.Changes...)
+		plan.Volumes, plan.Warnings = d.Volumes, d.Warnings
+		r.planReplicas(v, w, d, plan)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return plan, nil
+}
+
+// prepareRollback retains the files that a rollback needs, and returns its mutation.
+func (r *Area) prepareRollback(ctx context.Context, in model.RollbackAppInput) releaseChooser {
 	var noUpload error
 	if a := r.App(state.ScopeOf(ctx), in.ID); a != nil {
 		if release := r.View().Release(a.ID, rollbackTarget(a, in.Release)); release != nil {
@@ -30,8 +62,7 @@ func (r *Area) RollbackApp(ctx context.Context, in model.RollbackAppInput) (*Dep
 				r.catalog.RetainMountedFiles(release.Spec.Runtime.StoredMounts()))
 		}
 	}
-	input := []any{rollbackTag, in}
-	return r.redeploy(ctx, in.ID, in.RequestID, input, func(v View, w *Writes, a *model.App) (*model.Release, error) {
+	return func(v View, w *Writes, a *model.App) (*model.Release, error) {
 		number := rollbackTarget(a, in.Release)
 		release := v.Release(a.ID, number)
 		latest := v.Release(a.ID, a.LatestRelease)
@@ -66,7 +97,7 @@ func (r *Area) RollbackApp(ctx context.Context, in model.RollbackAppInput) (*Dep
 		a.Desired = model.WantRunning
 		r.WriteChangedApp(w, a, fmt.Sprintf("rolling back to release %d", number))
 		return release, nil
-	})
+	}
 }
 
 func rollbackTarget(a *model.App, requested int) int {
@@ -108,8 +139,7 @@ func (r *Area) RestartApp(ctx context.Context, in model.RestartAppInput) (*Deplo
 
 // redeploy runs a mutation that aims a copy of an existing app at a release.
 func (r *Area) redeploy(
-	ctx context.Context, id model.AppID, requestID string, input any,
-	aim func(View, *Writes, *model.App) (*model.Release, error),
+	ctx context.Context, id model.AppID, requestID string, input any, choose releaseChooser,
 ) (*Deployment, error) {
 	err := cmp.Or(core.RequireWholeCluster(ctx), model.CheckText("requestId", requestID, model.MaxRequestIDBytes))
 	if err != nil {
@@ -117,19 +147,26 @@ func (r *Area) redeploy(
 	}
 	request := r.NewRequest(model.PrincipalOf(ctx), requestID, input)
 	return r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
-		before, err := ChangeableApp(v, id)
-		if err := cmp.Or(err, volumes.CheckNotMoving(v, before)); err != nil {
-			return nil, err
-		}
-		a := before.Clone()
-		release, err := aim(v, w, a)
-		if err != nil {
-			return nil, err
-		}
-		base := v.Release(a.ID, cmp.Or(before.TargetRelease, before.LatestRelease))
-		out := &Deployment{App: a, Release: release, Changes: releaseChanges(base, release)}
-		review := volumes.ReviewChange(v, before, a, release)
-		out.Volumes, out.Warnings = review.Volumes, review.Warnings
-		return out, review.Refusal
+		return switchRelease(v, w, id, choose)
 	})
+}
+
+// releaseChooser makes a release the target of an app, which is a copy.
+type releaseChooser func(View, *Writes, *model.App) (*model.Release, error)
+
+func switchRelease(v View, w *Writes, id model.AppID, choose releaseChooser) (*Deployment, error) {
+	before, err := ChangeableApp(v, id)
+	if err := cmp.Or(err, volumes.CheckNotMoving(v, before)); err != nil {
+		return nil, err
+	}
+	a := before.Clone()
+	release, err := choose(v, w, a)
+	if err != nil {
+		return nil, err
+	}
+	base := baseRelease(v, before)
+	out := &Deployment{App: a, Release: release, Changes: releaseChanges(base, release)}
+	review := volumes.ReviewChange(v, before, a, release)
+	out.Volumes, out.Warnings = review.Volumes, review.Warnings
+	return out, review.Refusal
 }

@@ -22,8 +22,14 @@ var (
 	lastBase64 = regexp.MustCompile(`^([A-Za-z0-9]{4})*([A-Za-z0-9]{2}==|[A-Za-z0-9]{3}=)$`)
 )
 
+// These parts of messages apply only to the command line.
+const (
+	adviceFlag  = "with --env KEY"
+	adviceShell = ", and names no variable that is set in this shell; set the variable, or write"
+)
+
 var errContinued = errors.New("it seems to continue the value above, but a value ends with its line; join the lines, " +
-	"or pass the value with --env KEY; if it is a variable, put an empty line before it")
+	"or pass the value " + adviceFlag + "; if it is a variable, put an empty line before it")
 
 // Parse returns the variables in text, a result of package textfile. lookup supplies the value for a name alone. The
 // notes point to values that a shell would read differently; they are returned with an error too.
@@ -68,8 +74,7 @@ func variable(line string, lookup func(string) (string, bool)) (name, value stri
 		return name, value, textfile.CheckUTF8(value)
 	}
 	if value, found = lookup(name); !found {
-		return "", "", errors.New("it has no =, and names no variable that is set in this shell; set the variable, " +
-			"or write for example MODE=test")
+		return "", "", errors.New("it has no =" + adviceShell + " for example MODE=test")
 	}
 	return name, value, nil
 }
@@ -94,7 +99,7 @@ func quoteIsOpen(value string) bool {
 func noteOn(value string) string {
 	switch {
 	case quoteIsOpen(value):
-		return "the quote is not closed, and a value ends with its line; pass a value of several lines with --env KEY"
+		return "the quote is not closed, and a value ends with its line; pass a value of several lines " + adviceFlag
 	case isQuoted(value) && strings.HasSuffix(strings.TrimSpace(value), value[:1]):
 		return "the quotes are part of the value; remove them unless the program expects them"
 	case strings.Contains(value, " # "):

@@ -48,6 +48,8 @@ models:
     model: github.com/muster-cloud/muster/graph/scalar.Bytes
   ApplyComposeInput:
     model: github.com/muster-cloud/muster/model.ComposeInput
+  JSON:
+    model: github.com/99designs/gqlgen/graphql.Map
   LogFilterInput:
     model: github.com/muster-cloud/muster/model.LogFilter
   ErrorCode:

@@ -84,6 +84,8 @@ type DeployAppInput struct {
 	// Hosts are added to those of the app, like Env. They are no part of a release.
 	Hosts       []HostInput `json:"hosts,omitzero"`
 	RemoveHosts []string    `json:"removeHosts,omitzero"`
+	// IfVersion, unless empty, must be the Version of the app's EditableSettings, or NoSettingsVersion for a new app.
+	IfVersion string `json:"ifVersion,omitzero"`
 }
 
 // AppSettingNames returns the names that DeployAppInput.Reset accepts.

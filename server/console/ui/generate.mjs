@@ -30,6 +30,7 @@ const types = await codegen({
       Duration: 'string',
       Cursor: 'string',
       Bytes: 'string',
+      JSON: 'Record<string, unknown>',
       Int64: 'number',
       Map: 'Record<string, string>',
     },

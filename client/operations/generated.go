@@ -1484,6 +1484,15 @@ type CreateJoinTokenResponse struct {
 // GetCreateJoinToken returns CreateJoinTokenResponse.CreateJoinToken, and is useful for accessing the field via an interface.
 func (v *CreateJoinTokenResponse) GetCreateJoinToken() *CreatedToken { return v.CreateJoinToken }
 
+// CreateLongSignInResponse is returned by CreateLongSignIn on success.
+type CreateLongSignInResponse struct {
+	// Creates a one-time code that signs a browser in with the rights of the caller for 12 hours.
+	CreateSignIn *SignIn `json:"createSignIn"`
+}
+
+// GetCreateSignIn returns CreateLongSignInResponse.CreateSignIn, and is useful for accessing the field via an interface.
+func (v *CreateLongSignInResponse) GetCreateSignIn() *SignIn { return v.CreateSignIn }
+
 // CreateSignInResponse is returned by CreateSignIn on success.
 type CreateSignInResponse struct {
 	// Creates a one-time code that signs a browser in with the rights of the caller for 12 hours.
@@ -2252,6 +2261,17 @@ type GetProjectResponse struct {
 
 // GetProject returns GetProjectResponse.Project, and is useful for accessing the field via an interface.
 func (v *GetProjectResponse) GetProject() *Project { return v.Project }
+
+// GetVolumeBackupTargetResponse is returned by GetVolumeBackupTarget on success.
+type GetVolumeBackupTargetResponse struct {
+	// Returns where the backups of volumes are written. FORBIDDEN for a key that is limited to some nodes.
+	VolumeBackupTarget *model.VolumeBackupTarget `json:"volumeBackupTarget"`
+}
+
+// GetVolumeBackupTarget returns GetVolumeBackupTargetResponse.VolumeBackupTarget, and is useful for accessing the field via an interface.
+func (v *GetVolumeBackupTargetResponse) GetVolumeBackupTarget() *model.VolumeBackupTarget {
+	return v.VolumeBackupTarget
+}
 
 // HeartbeatResponse is returned by Heartbeat on success.
 type HeartbeatResponse struct {
@@ -8023,6 +8043,32 @@ func (v *SetVolumeBackupKeySetVolumeBackupKeySetVolumeBackupKeyPayload) GetKey()
 	return v.Key
 }
 
+// SetVolumeBackupTargetResponse is returned by SetVolumeBackupTarget on success.
+type SetVolumeBackupTargetResponse struct {
+	// Tests a place for the backups of volumes, and uses it from then on. Existing backups are not copied. CONFLICT: the
+	// server has `--volume-backup-to`, or a job needs the present place.
+	SetVolumeBackupTarget *SetVolumeBackupTargetSetVolumeBackupTargetSetVolumeBackupTargetPayload `json:"setVolumeBackupTarget"`
+}
+
+// GetSetVolumeBackupTarget returns SetVolumeBackupTargetResponse.SetVolumeBackupTarget, and is useful for accessing the field via an interface.
+func (v *SetVolumeBackupTargetResponse) GetSetVolumeBackupTarget() *SetVolumeBackupTargetSetVolumeBackupTargetSetVolumeBackupTargetPayload {
+	return v.SetVolumeBackupTarget
+}
+
+// SetVolumeBackupTargetSetVolumeBackupTargetSetVolumeBackupTargetPayload includes the requested fields of the GraphQL type SetVolumeBackupTargetPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `setVolumeBackupTarget`.
+type SetVolumeBackupTargetSetVolumeBackupTargetSetVolumeBackupTargetPayload struct {
+	// The target.
+	Target *model.VolumeBackupTarget `json:"target"`
+}
+
+// GetTarget returns SetVolumeBackupTargetSetVolumeBackupTargetSetVolumeBackupTargetPayload.Target, and is useful for accessing the field via an interface.
+func (v *SetVolumeBackupTargetSetVolumeBackupTargetSetVolumeBackupTargetPayload) GetTarget() *model.VolumeBackupTarget {
+	return v.Target
+}
+
 // SignIn includes the requested fields of the GraphQL type CreateSignInPayload.
 // The GraphQL type's documentation follows.
 //
@@ -9909,6 +9955,76 @@ func (v *__CreateJoinTokenInput) __premarshalJSON() (*__premarshal__CreateJoinTo
 		if err != nil {
 			return nil, fmt.Errorf(
 				"unable to marshal __CreateJoinTokenInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
+// __CreateLongSignInInput is used internally by genqlient
+type __CreateLongSignInInput struct {
+	Ttl time.Duration `json:"-"`
+}
+
+// GetTtl returns __CreateLongSignInInput.Ttl, and is useful for accessing the field via an interface.
+func (v *__CreateLongSignInInput) GetTtl() time.Duration { return v.Ttl }
+
+func (v *__CreateLongSignInInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__CreateLongSignInInput
+		Ttl json.RawMessage `json:"ttl"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__CreateLongSignInInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Ttl
+		src := firstPass.Ttl
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __CreateLongSignInInput.Ttl: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__CreateLongSignInInput struct {
+	Ttl json.RawMessage `json:"ttl"`
+}
+
+func (v *__CreateLongSignInInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__CreateLongSignInInput) __premarshalJSON() (*__premarshal__CreateLongSignInInput, error) {
+	var retval __premarshal__CreateLongSignInInput
+
+	{
+
+		dst := &retval.Ttl
+		src := v.Ttl
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __CreateLongSignInInput.Ttl: %w", err)
 		}
 	}
 	return &retval, nil
@@ -12046,6 +12162,22 @@ func (v *__SetVolumeBackupKeyInput) GetKey() string { return v.Key }
 
 // GetReplace returns __SetVolumeBackupKeyInput.Replace, and is useful for accessing the field via an interface.
 func (v *__SetVolumeBackupKeyInput) GetReplace() bool { return v.Replace }
+
+// __SetVolumeBackupTargetInput is used internally by genqlient
+type __SetVolumeBackupTargetInput struct {
+	Place           string `json:"place"`
+	AccessKeyId     string `json:"accessKeyId"`
+	SecretAccessKey string `json:"secretAccessKey"`
+}
+
+// GetPlace returns __SetVolumeBackupTargetInput.Place, and is useful for accessing the field via an interface.
+func (v *__SetVolumeBackupTargetInput) GetPlace() string { return v.Place }
+
+// GetAccessKeyId returns __SetVolumeBackupTargetInput.AccessKeyId, and is useful for accessing the field via an interface.
+func (v *__SetVolumeBackupTargetInput) GetAccessKeyId() string { return v.AccessKeyId }
+
+// GetSecretAccessKey returns __SetVolumeBackupTargetInput.SecretAccessKey, and is useful for accessing the field via an interface.
+func (v *__SetVolumeBackupTargetInput) GetSecretAccessKey() string { return v.SecretAccessKey }
 
 // __SilenceAlertsInput is used internally by genqlient
 type __SilenceAlertsInput struct {
@@ -14234,6 +14366,42 @@ func CreateJoinToken(
 	return data_, err_
 }
 
+// The mutation executed by CreateLongSignIn.
+const CreateLongSignIn_Operation = `
+mutation CreateLongSignIn ($ttl: Duration!) {
+	createSignIn(input: {ttl:$ttl,stay:true}) {
+		path
+		consolePath
+		expiresAt
+	}
+}
+`
+
+func CreateLongSignIn(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	ttl time.Duration,
+) (data_ *CreateLongSignInResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "CreateLongSignIn",
+		Query:  CreateLongSignIn_Operation,
+		Variables: &__CreateLongSignInInput{
+			Ttl: ttl,
+		},
+	}
+
+	data_ = &CreateLongSignInResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by CreateSignIn.
 const CreateSignIn_Operation = `
 mutation CreateSignIn ($ttl: Duration!) {
@@ -15567,6 +15735,39 @@ func GetProject(
 	}
 
 	data_ = &GetProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by GetVolumeBackupTarget.
+const GetVolumeBackupTarget_Operation = `
+query GetVolumeBackupTarget {
+	volumeBackupTarget {
+		place
+		byFlag
+		hasCredentials
+		hasKey
+	}
+}
+`
+
+func GetVolumeBackupTarget(
+	ctx_ context.Context,
+	client_ graphql.Client,
+) (data_ *GetVolumeBackupTargetResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "GetVolumeBackupTarget",
+		Query:  GetVolumeBackupTarget_Operation,
+	}
+
+	data_ = &GetVolumeBackupTargetResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -24556,6 +24757,49 @@ func SetVolumeBackupKey(
 	}
 
 	data_ = &SetVolumeBackupKeyResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by SetVolumeBackupTarget.
+const SetVolumeBackupTarget_Operation = `
+mutation SetVolumeBackupTarget ($place: String!, $accessKeyId: String!, $secretAccessKey: String!) {
+	setVolumeBackupTarget(input: {place:$place,accessKeyId:$accessKeyId,secretAccessKey:$secretAccessKey}) {
+		target {
+			place
+			byFlag
+			hasCredentials
+			hasKey
+		}
+	}
+}
+`
+
+func SetVolumeBackupTarget(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	place string,
+	accessKeyId string,
+	secretAccessKey string,
+) (data_ *SetVolumeBackupTargetResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "SetVolumeBackupTarget",
+		Query:  SetVolumeBackupTarget_Operation,
+		Variables: &__SetVolumeBackupTargetInput{
+			Place:           place,
+			AccessKeyId:     accessKeyId,
+			SecretAccessKey: secretAccessKey,
+		},
+	}
+
+	data_ = &SetVolumeBackupTargetResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(

@@ -60,6 +60,14 @@ type AnswerAgentRequestPayload struct {
 	Wanted bool `json:"wanted"`
 }
 
+// The result of `applyCompose`.
+type ApplyComposePayload struct {
+	// What the request has begun. For a repeated request it has only the versions.
+	Plan *model.ProjectPlan `json:"plan,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The result of `applyProject`.
 type ApplyProjectPayload struct {
 	// What the request has begun. For a repeated request it has only the versions.
@@ -210,6 +218,8 @@ type CreateJoinTokenPayload struct {
 
 // The settings of a sign-in code.
 type CreateSignInInput struct {
+	// Whether the session lasts 30 days instead of 12 hours. It never outlasts the caller's key or session.
+	Stay *bool `json:"stay,omitempty"`
 	// The validity of the code, at most 1h; 10m by default.
 	TTL *time.Duration `json:"ttl,omitempty"`
 }
@@ -918,6 +928,14 @@ type SetVolumeBackupKeyPayload struct {
 	// The key. Without it, nobody can read the backups: store it outside of the cluster.
 	Key *string `json:"key,omitempty"`
 	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `setVolumeBackupTarget`.
+type SetVolumeBackupTargetPayload struct {
+	// The target.
+	Target *model.VolumeBackupTarget `json:"target,omitempty"`
+	// The present revision. The target is not in the change log.
 	Revision int64 `json:"revision"`
 }
 

@@ -13,7 +13,7 @@ import (
 
 // mountedFiles implements registry.MountedFiles. Mounted files are in the directory of uploads, so they are checked,
 // copied between servers, backed up and deleted in the same way.
-type mountedFiles struct{ *Server }
+type mountedFiles struct{ *term }
 
 func (f mountedFiles) key(ctx context.Context) (upload.MountKey, error) {
 	secret, err := f.store.EnsureSecret(ctx, "mounted files", rand.Text())
@@ -43,21 +43,27 @@ func (f mountedFiles) ReadFile(id string) ([]byte, error) {
 	return io.ReadAll(content)
 }
 
-// storeMountedFile serves PUT /mounted-files. The checksum gives access to the content, so the audit log gets the id.
-func (t *term) storeMountedFile(r *http.Request, control *http.ResponseController) (u model.Upload, err error) {
-	ctx := r.Context()
-	key, err := mountedFiles{t.Server}.key(ctx)
+// Store implements registry.MountedFileWriter. The checksum gives access to the content, so the audit log gets the id.
+func (f mountedFiles) Store(
+	ctx context.Context, from io.Reader, size int64, verify func() error,
+) (u model.Upload, err error) {
+	key, err := f.key(ctx)
 	if err != nil {
 		return u, err
 	}
+	if u.SHA256, u.Size, err = f.uploads.PutMount(ctx, key, from, size, verify); err != nil {
+		return u, err
+	}
+	if err := f.members.spread(ctx); err != nil {
+		return u, err
+	}
+	return u, f.registry.AuditUpload(ctx, model.Upload{URL: "mounted file " + key.ID(u.SHA256)})
+}
+
+// storeMountedFile serves PUT /mounted-files.
+func (t *term) storeMountedFile(r *http.Request, control *http.ResponseController) (model.Upload, error) {
+	ctx := r.Context()
 	body := &incoming{s: t, by: model.PrincipalOf(ctx), from: r.Body, control: control, sum: sha256.New()}
 	defer body.watch()()
-	u.SHA256, u.Size, err = t.uploads.PutMount(ctx, key, body, r.ContentLength, func() error { return body.check(r) })
-	if err != nil {
-		return u, err
-	}
-	if err := t.members.spread(ctx); err != nil {
-		return u, err
-	}
-	return u, t.registry.AuditUpload(ctx, model.Upload{URL: "mounted file " + key.ID(u.SHA256)})
+	return mountedFiles{t}.Store(ctx, body, r.ContentLength, func() error { return body.check(r) })
 }

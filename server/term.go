@@ -66,7 +66,7 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 		Store:       s.store, History: s.store, Hub: t.hub, Agents: s.agents, Logger: s.log, KeysChanged: t.expel,
 		RolloutStep: o.RolloutStep, Backups: t.backups, Uploads: s.uploads, HasVolumeTarget: s.repositories != nil,
 		ImageSource: imageSource{s.images, t}, Logins: s.store, Feed: t.discovery, Servers: &t.members,
-		Files: &t.lostFiles, MountedFiles: mountedFiles{s}, ACME: s.acme, Keyless: o.Keyless,
+		Files: &t.lostFiles, MountedFiles: mountedFiles{t}, ACME: s.acme, Keyless: o.Keyless,
 	}
 	deps.Encryptor = encryptor{t}
 	deps.VolumeTarget = &t.volumeTarget

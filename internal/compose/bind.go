@@ -25,7 +25,7 @@ func isNamedLikeFile(p string) bool { return fileName.MatchString(p) }
 // Bind is a local path that services mount.
 type Bind struct {
 	model.Bind
-	Local string // absolute
+	Local string // absolute; without a directory, it is only compared with others
 	// Within is the bound directory whose volume has this path too; nil for none.
 	Within *Bind
 	// Remembered reports that an earlier deployment has made the same decision.
@@ -43,17 +43,28 @@ func (p *Project) addLocalBind(source string, use bindUse) {
 	if first, _, _ := strings.Cut(source, "/"); first != "." && first != ".." && first != "~" {
 		source = "./" + source
 	}
-	local, err := p.Files.LocalPath(source)
+	local, err := p.bindPath(source)
 	if err != nil {
 		p.Files.Refuse(use.at, "%v, or use a named volume or a config with content", err)
 		return
 	}
 	i := slices.IndexFunc(p.Binds, func(b *Bind) bool { return b.Local == local })
+	if i < 0 && len(p.Binds) == model.MaxProjectBinds {
+		p.Files.Refuse(keyPath{"services"}, "they mount more than %d local paths", model.MaxProjectBinds)
+		return
+	}
 	if i < 0 {
 		i = len(p.Binds)
 		p.Binds = append(p.Binds, &Bind{Bind: model.Bind{Source: source}, Local: local})
 	}
 	p.Binds[i].uses = append(p.Binds[i].uses, use)
+}
+
+func (p *Project) bindPath(source string) (string, error) {
+	if p.Files.Dir() == "" && source != "." && !strings.HasPrefix(source, "..") {
+		return path.Join("/", source), nil
+	}
+	return p.Files.LocalPath(source)
 }
 
 func (b *Bind) isWritable() bool {
@@ -93,13 +104,13 @@ func (p *Project) decideBinds() {
 // addFormerParents adds the directories that are no longer bound, but whose volume has the data of a bind.
 func (p *Project) addFormerParents() {
 	for _, former := range p.options.Binds {
-		local, _ := p.Files.LocalPath(former.Source) // without a disk there are no binds
+		local, _ := p.bindPath(former.Source)
 		parent := &Bind{Bind: former, Local: local}
 		isChild := func(b *Bind) bool {
 			return parent.contains(b) && p.rememberedBind(b.Source).Volume == former.Volume
 		}
 		isSame := func(b *Bind) bool { return b.Local == local }
-		if former.Kind == model.BindVolume && slices.ContainsFunc(p.Binds, isChild) &&
+		if local != "" && former.Kind == model.BindVolume && slices.ContainsFunc(p.Binds, isChild) &&
 			!slices.ContainsFunc(p.Binds, isSame) {
 			p.Binds = append(p.Binds, parent)
 		}
@@ -108,13 +119,15 @@ func (p *Project) addFormerParents() {
 
 // chooseKind sets the kind of a bind that has no volume yet, and mounts one of the kind BindFiles.
 func (p *Project) chooseKind(b *Bind, former model.Bind) error {
+	if p.Files.Dir() == "" {
+		return p.chooseEmptyVolume(b, former)
+	}
 	info, err := os.Stat(b.Local)
 	absent := errors.Is(err, fs.ErrNotExist)
-	mustExist := func(u bindUse) bool { return !u.mayCreate() }
 	switch {
-	case absent && (former.Kind == model.BindFiles || slices.ContainsFunc(b.uses, mustExist)):
+	case absent && b.mustExist(former):
 		return errors.New("it does not exist; create it")
-	case absent && (isNamedLikeFile(b.Source) || isNamedLikeFile(b.uses[0].Target) && path.Ext(b.Source) != ""):
+	case absent && b.looksLikeFile():
 		return errors.New("it does not exist, and is named like a file; create the file, or else the directory")
 	case err != nil && !absent:
 		return err
@@ -141,6 +154,24 @@ func (p *Project) chooseKind(b *Bind, former model.Bind) error {
 		r := &u.service.App.Runtime
 		r.MountFiles = append(r.MountFiles, model.FileMount{Path: u.Target, SHA256: checksum})
 	}
+	return nil
+}
+
+func (b *Bind) mustExist(former model.Bind) bool {
+	return former.Kind == model.BindFiles || slices.ContainsFunc(b.uses, func(u bindUse) bool { return !u.mayCreate() })
+}
+
+func (b *Bind) looksLikeFile() bool {
+	return isNamedLikeFile(b.Source) || isNamedLikeFile(b.uses[0].Target) && path.Ext(b.Source) != ""
+}
+
+// chooseEmptyVolume is chooseKind without a disk. It accepts only a directory that the services can fill themselves.
+func (p *Project) chooseEmptyVolume(b *Bind, former model.Bind) error {
+	if b.mustExist(former) || b.looksLikeFile() || !p.isWrittenTo(b) {
+		return fmt.Errorf("%w, or use a config with content", composefile.ErrNoDisk)
+	}
+	b.Kind = model.BindVolume
+	p.Files.Note(b.uses[0].at, "%s becomes a volume that starts empty; to copy its files, use muster up", b.Source)
 	return nil
 }
 

@@ -107,7 +107,7 @@ func TestTranslate_WithoutDirectoryReadsNothingLocal(t *testing.T) {
 		web("extends: {file: DIR/compose.yaml, service: web}"),
 		web("env_file: DIR/env"),
 		web("label_file: DIR/env"),
-		web("volumes: ['./env:/a']"),
+		web("volumes: ['./env:/a:ro']"),
 		web("secrets: [a]") + "secrets: {a: {file: DIR/env}}",
 		web("configs: [a]") + "configs: {a: {file: DIR/env}}",
 		"services: {web: {build: DIR}}",

@@ -25,6 +25,17 @@ type Image struct {
 	Build  *Build // may be shared by several services
 }
 
+// IsDue reports whether the server's copy of an image from a registry is to be pulled again.
+func (i Image) IsDue(pulledAt time.Time, always bool) bool {
+	return i.Pull && (always || i.MaxAge != nil && max(time.Since(pulledAt), 0) >= *i.MaxAge)
+}
+
+// NeverPulled returns the error for a missing image that must not be pulled.
+func NeverPulled() error {
+	return model.Errorf(model.NotFound, "the cluster lacks this image, and pull_policy is never: "+
+		"add it with muster image import or muster image pull")
+}
+
 // Build is a call of docker build, podman build or buildah build.
 type Build struct {
 	Name       string   // of the image on the server

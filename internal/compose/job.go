@@ -79,5 +79,5 @@ func (p *Project) explainJobError(err error) error {
 	job, field := p.jobs[i], parts[3]
 	message := strings.TrimPrefix(strings.TrimPrefix(known.Message, "job "+job.Name+": "), field+": ")
 	f := p.Files.Describe(composefile.Refused, p.Service(job.App).jobKey(job.Name, field), p.HideSecrets(message))
-	return model.Errorf(known.Code, "%s: %s: %s", f.Place(), f.Key, f.Message)
+	return model.Errorf(known.Code, "%w", Refusal(f))
 }

@@ -18,6 +18,13 @@ var (
 	confidentialName = regexp.MustCompile(`(?i)pass|.pwd|secret|token|key|salt|credential|dsn|_ur[il]`)
 )
 
+// Refusal is a finding as an error. The results of ExplainError wrap one if they name a line.
+type Refusal composefile.Finding
+
+func (r Refusal) Error() string {
+	return composefile.Finding(r).Place() + ": " + strings.TrimPrefix(r.Key+": "+r.Message, ": ")
+}
+
 // ServiceOf returns the service to which an error of planProject or applyProject refers, or nil.
 func (p *Project) ServiceOf(err error) *Service {
 	if known, ok := errors.AsType[*model.Error](err); ok {
@@ -46,7 +53,7 @@ func (s *Service) ExplainError(field string, err error) error {
 	}
 	message := strings.TrimPrefix(strings.TrimPrefix(messageOf(err), s.App.Name+": "), field+": ")
 	f := s.project.Files.Describe(composefile.Refused, s.keyOf(field), s.project.HideSecrets(message))
-	explained := model.Errorf(known.Code, "%s: %s: %s", f.Place(), f.Key, f.Message)
+	explained := model.Errorf(known.Code, "%w", Refusal(f))
 	explained.Details = known.Details
 	return explained
 }

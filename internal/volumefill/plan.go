@@ -60,6 +60,20 @@ func Prepare(ctx context.Context, server Server, volume, sourcePath string) (*Pl
 	return p, nil
 }
 
+// PrepareEmpty is Prepare for a source that does not exist. It reads no file.
+func PrepareEmpty(ctx context.Context, server Server, volume string) (*Plan, error) {
+	last, err := server.FillManifest(ctx, volume)
+	if err != nil {
+		return nil, err
+	}
+	p, err := newPlan(&source{}, last)
+	if err != nil {
+		return nil, err
+	}
+	p.Fill.Volume = volume
+	return p, nil
+}
+
 // newPlan extends the last manifest, or begins a series if that is empty.
 func newPlan(s *source, last []byte) (p *Plan, err error) {
 	p = &Plan{First: len(last) == 0, Skipped: s.skipped, source: s}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/muster-cloud/muster/cli/internal/image"
 	"github.com/muster-cloud/muster/cli/internal/kit"
@@ -84,8 +83,7 @@ func (u *up) applyPullPolicy(ctx context.Context, s *compose.Service, pulled map
 	case err != nil:
 		return err
 	case stored == nil && !s.Image.Pull:
-		return model.Errorf(model.NotFound, "the cluster lacks this image, and pull_policy is never: "+
-			"add it with muster image import or muster image pull")
+		return compose.NeverPulled()
 	case stored != nil && !u.isDue(s.Image, stored), pulled[name]:
 		return nil
 	case u.flags.plan:
@@ -116,8 +114,7 @@ func (w replacingWriter) Write(p []byte) (int, error) {
 
 // isDue reports whether the server's copy of an image is to be pulled again. An imported one never is.
 func (u *up) isDue(wanted compose.Image, stored *client.Image) bool {
-	isOld := wanted.MaxAge != nil && max(time.Since(stored.ImportedAt), 0) >= *wanted.MaxAge
-	return wanted.Pull && stored.OCI != nil && stored.OCI.Reference != "" && (u.flags.pull || isOld)
+	return stored.OCI != nil && stored.OCI.Reference != "" && wanted.IsDue(stored.ImportedAt, u.flags.pull)
 }
 
 // chooseBuildOrPull removes the build from a service that gets its image in another way.

@@ -264,7 +264,7 @@ func (u *up) printWarnings(plan *model.ProjectPlan) {
 	warnings := slices.Clone(plan.Warnings)
 	for _, a := range plan.Apps {
 		for _, w := range cmp.Or(a.Plan, &model.AppPlan{}).Warnings {
-			if risksData(a, w) {
+			if compose.RisksData(a, w) {
 				w.Acknowledge = "confirm it, or give --yes"
 			}
 			if !slices.Contains(warnings, w) {

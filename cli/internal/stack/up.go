@@ -1,7 +1,6 @@
 package stack
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -195,26 +194,7 @@ func (u *up) questions(plan *model.ProjectPlan) (all []string) {
 			all = append(all, output.FormatSize(fill.Bytes)+" of "+b.Source+" would be copied to the cluster")
 		}
 	}
-	for _, a := range plan.Apps {
-		for _, w := range cmp.Or(a.Plan, &model.AppPlan{}).Warnings {
-			if risksData(a, w) && !slices.Contains(all, w.Message) {
-				all = append(all, w.Message)
-			}
-		}
-	}
-	for _, v := range plan.Volumes {
-		all = append(all, "the volume "+v.Name+" of a removed service is left behind with its data")
-	}
-	return all
-}
-
-// risksData reports whether a warning says that the change of an app endangers data or leaves it behind.
-func risksData(a model.PlannedApp, w model.Warning) bool {
-	if w.Code == model.WarnVolumeShared { // later plans repeat this warning
-		return a.Plan.Creates || slices.ContainsFunc(a.Plan.Changes,
-			func(c model.FieldChange) bool { return c.Field == "volumes" || c.Field == "replicas" })
-	}
-	return w.Code == model.WarnVolumeLeftBehind || w.Code == model.WarnVolumeHidden
+	return append(all, compose.DataRisks(plan)...)
 }
 
 // askConsent asks each question once in a run.

@@ -40,6 +40,7 @@ type document struct {
 	path, name string // absolute, and for messages
 	root       *yaml.Node
 	bases      map[string][]*document // by the service that extends one in another file
+	visits     int                    // of values, by searches
 }
 
 var (
@@ -50,7 +51,11 @@ var (
 // parse returns the documents of a file, or refuses it.
 func (f *Files) parse(path string, text []byte, s scope) (documents []*document) {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
-	var size extent
+	size, documentLimit := extent{limit: maxNodes}, maxDocuments
+	if f.source.Dir == "" {
+		size.limit = maxPastedNodes
+		documentLimit = maxPastedDocuments
+	}
 	for {
 		var node yaml.Node
 		if err := decoder.Decode(&node); errors.Is(err, io.EOF) {
@@ -62,8 +67,8 @@ func (f *Files) parse(path string, text []byte, s scope) (documents []*document)
 		}
 		root := node.Content[0]
 		line, problem := size.measure(root, 0)
-		if f.files++; f.files > maxDocuments {
-			problem = fmt.Sprintf("the project has more than %d files and documents", maxDocuments)
+		if f.files++; f.files > documentLimit {
+			problem = fmt.Sprintf("the project has more than %d files and documents", documentLimit)
 		}
 		if problem == "" && root.Tag == "!!null" {
 			continue
@@ -127,7 +132,7 @@ func firstFailingLine(lines []string, failure error) int {
 func tooDeep() string { return fmt.Sprintf("the file is nested more than %d levels deep", maxDepth) }
 
 // extent is the size of a file with its aliases expanded.
-type extent struct{ nodes, bytes int }
+type extent struct{ nodes, bytes, limit int }
 
 // measure returns the first line that is above a limit or has an invalid key.
 func (e *extent) measure(n *yaml.Node, depth int) (line int, problem string) {
@@ -138,9 +143,9 @@ func (e *extent) measure(n *yaml.Node, depth int) (line int, problem string) {
 	switch {
 	case depth > maxDepth:
 		return line, tooDeep()
-	case e.nodes > maxNodes || e.bytes > maxExpandedBytes:
+	case e.nodes > e.limit || e.bytes > maxExpandedBytes:
 		return line, fmt.Sprintf("with its aliases expanded, the file is larger than %d values or %d MiB",
-			maxNodes, maxExpandedBytes>>20)
+			e.limit, maxExpandedBytes>>20)
 	case n.Kind == yaml.MappingNode && len(n.Content) > 2*maxMappingKeys:
 		return line, fmt.Sprintf("this mapping has more than %d keys", maxMappingKeys)
 	case n.Kind == yaml.ScalarNode && n.Style&yaml.TaggedStyle != 0 && !hasValidTag(n):

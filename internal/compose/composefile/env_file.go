@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -20,14 +21,18 @@ var envErrorLine = regexp.MustCompile(`^failed to read : line (\d+): (unterminat
 // readEnvFiles returns the variables of files, of which later ones win.
 func (f *Files) readEnvFiles(files []File, lookup func(string) (string, bool)) types.Mapping {
 	all := types.Mapping{}
+	f.addEnvFiles(all, files, lookup)
+	return all
+}
+
+func (f *Files) addEnvFiles(into types.Mapping, files []File, lookup func(string) (string, bool)) {
 	for _, file := range files {
 		if text, err := f.readText(file); err != nil {
 			f.refuseFile(file.Name, 0, err.Error())
 		} else {
-			f.parseEnv(File{file.Name, text}, all, lookup)
+			f.parseEnv(File{file.Name, text}, into, lookup)
 		}
 	}
-	return all
 }
 
 // parseEnv adds the variables of a file to into, or refuses the file.
@@ -121,6 +126,8 @@ func (f *Files) readServiceFiles(s *types.ServiceConfig) {
 
 func (f *Files) readServiceFile(at Path, file types.EnvFile, into types.Mapping, lookup func(string) (string, bool)) {
 	switch text, err := f.readText(File{Name: file.Path}); {
+	case errors.Is(err, ErrNoDisk) && at[2] == "env_file" && filepath.Clean(file.Path) == ".env" && file.Format == "":
+		maps.Copy(into, f.Env)
 	case !bool(file.Required) && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrNoDisk)):
 	case err != nil:
 		f.Refuse(at, "cannot read %s: %v", file.Path, err)

@@ -2,6 +2,7 @@ package composefile
 
 import (
 	"context"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -27,6 +28,10 @@ var (
 // explainFailure turns an error of compose-go into findings. That error has no line, is only the first, and may quote
 // a part of a variable. So each key is loaded alone, to find the invalid ones.
 func (f *Files) explainFailure(ctx context.Context, err error) {
+	if errors.Is(err, errTooManyPaths) {
+		f.Refuse(Path{"services"}, "%v", err)
+		return
+	}
 	text := f.cleanError(err)
 	if match := dependencyCycle.FindStringSubmatch(text); match != nil {
 		f.Refuse(Path{"services", match[2], "depends_on", match[3]},

@@ -27,10 +27,13 @@ type File struct {
 
 // Source says what to read.
 type Source struct {
-	// Dir is the absolute directory of the project. If it is empty, all keys that name local files are refused.
+	// Dir is the absolute directory of the project. If it is empty, all keys that name local files are refused, except
+	// for an env_file .env, and the limits are lower.
 	Dir      string
 	Files    []File // later ones override earlier ones
 	EnvFiles []File // variables for substitution
+	// Stored has variables that EnvFiles override; default none.
+	Stored map[string]string
 	// Name is the project; default COMPOSE_PROJECT_NAME, the key name, or the name of Dir.
 	Name     string
 	Profiles []string // default COMPOSE_PROFILES
@@ -44,6 +47,8 @@ type Files struct {
 	Name string
 	// Project is nil if the files are invalid. Its relative paths are relative to Source.Dir.
 	Project *types.Project
+	// Env has the variables of Source.Stored and Source.EnvFiles.
+	Env types.Mapping
 
 	source    Source
 	keys      *keyTree
@@ -63,6 +68,9 @@ func Load(ctx context.Context, source Source) *Files {
 		if !d.isBase {
 			f.checkSpelling(d.top(), f.keys)
 		}
+	}
+	if f.Refusals() == 0 && source.Dir == "" {
+		f.checkGrowth()
 	}
 	if f.Refusals() > 0 {
 		return f
@@ -109,7 +117,10 @@ func newFiles(source Source) *Files {
 // readSource reads the variables, the documents and the name of the project.
 func (f *Files) readSource() types.ConfigDetails {
 	f.importVariables([]byte("COMPOSE_PROJECT_NAME COMPOSE_PROFILES HOME"))
-	f.env.Merge(f.readEnvFiles(f.source.EnvFiles, f.env.Resolve))
+	f.Env = types.Mapping{}
+	maps.Copy(f.Env, f.source.Stored)
+	f.addEnvFiles(f.Env, f.source.EnvFiles, f.env.Resolve)
+	f.env.Merge(f.Env)
 	details := types.ConfigDetails{WorkingDir: f.source.Dir, Environment: f.env}
 	var given []*document
 	for _, file := range f.source.Files {
@@ -161,6 +172,11 @@ func (f *Files) merge(ctx context.Context, details types.ConfigDetails) (_ *type
 	merged, err := loader.LoadModelWithContext(ctx, details, f.configure)
 	if err != nil {
 		return nil, err
+	}
+	if f.source.Dir == "" {
+		if err := checkDependencyPaths(merged); err != nil {
+			return nil, err
+		}
 	}
 	uses := f.keys.collectUses(nil, merged) // before compose-go moves the extensions
 	project, err := loader.ModelToProject(merged, loader.ToOptions(&details, []func(*loader.Options){f.configure}),

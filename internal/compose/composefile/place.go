@@ -47,6 +47,7 @@ func (p place) yieldEntries(n *yaml.Node, seen map[string]bool, yield func(strin
 	}
 	var merged []place
 	for pair := range slices.Chunk(n.Content, 2) {
+		p.in.visits++
 		key := followAlias(pair[0]).Value
 		child := place{p.in, followAlias(pair[1]), pair[0].Line, p.keys.To(key), p.depth + 1}
 		if pair[0].Tag == "!!merge" {
@@ -128,13 +129,26 @@ func (p place) descend(path Path) place {
 // hasWord reports whether a value is the word, or has it as a field of a short form.
 func (p place) hasWord(word string) bool {
 	return slices.ContainsFunc(p.scalars(), func(s place) bool {
-		fields := strings.NewReplacer("=", ":", "/:", ":", "/tcp:", ":", "/udp:", ":")
-		return strings.Contains(fields.Replace(":"+s.text()+":"), fields.Replace(":"+word+":"))
+		text := s.text()
+		p.in.visits += weightOf(text) + weightOf(word)
+		return strings.Contains(delimitFields(text), delimitFields(word))
 	})
+}
+
+// delimitFields puts each field of a short form between colons.
+func delimitFields(text string) string {
+	text = ":" + text + ":"
+	for _, end := range []string{"/:", "/tcp:", "/udp:", "="} {
+		text = strings.ReplaceAll(text, end, ":")
+	}
+	return text
 }
 
 // candidates returns the nearest place to a path in each document and extended service, the prevailing one first.
 func (f *Files) candidates(at Path) (all []place) {
+	if f.isExhausted() {
+		return nil
+	}
 	for _, d := range slices.Backward(f.documents) {
 		if !d.isBase {
 			all = append(all, d.candidates(at, map[*yaml.Node]bool{})...)

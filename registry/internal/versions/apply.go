@@ -14,7 +14,14 @@ import (
 func (r *Area) Plan(
 	ctx context.Context, in model.ApplyProjectInput, source model.PlanImage,
 ) (*model.ProjectPlan, error) {
-	t, err := r.prepareTarget(ctx, in)
+	return r.PlanFile(ctx, in, nil, source)
+}
+
+// PlanFile is Plan for ApplyFile.
+func (r *Area) PlanFile(
+	ctx context.Context, in model.ApplyProjectInput, file *File, source model.PlanImage,
+) (*model.ProjectPlan, error) {
+	t, err := r.prepareTarget(ctx, in, file)
 	if err != nil {
 		return nil, err
 	}
@@ -27,9 +34,16 @@ func (r *Area) Plan(
 // Apply writes all apps of a project in one commit, or none, and returns while they are rolled out. NO_CAPACITY: a
 // replica fits on no node. CONFLICT: a consent is missing, or the project has changed since the input's BaseVersion.
 func (r *Area) Apply(ctx context.Context, in model.ApplyProjectInput) (*model.ProjectPlan, int64, error) {
-	request := r.core.NewRequest(model.PrincipalOf(ctx), in.RequestID, in)
+	return r.ApplyFile(ctx, in, nil, in)
+}
+
+// ApplyFile is Apply that stores a file with the version. given is the input that a repeated request has too.
+func (r *Area) ApplyFile(
+	ctx context.Context, in model.ApplyProjectInput, file *File, given any,
+) (*model.ProjectPlan, int64, error) {
+	request := r.core.NewRequest(model.PrincipalOf(ctx), in.RequestID, given)
 	return r.commitTarget(ctx, request, func() (*target, error) {
-		t, err := r.prepareTarget(ctx, in)
+		t, err := r.prepareTarget(ctx, in, file)
 		if err != nil {
 			return nil, err
 		}
@@ -43,7 +57,7 @@ func (r *Area) Apply(ctx context.Context, in model.ApplyProjectInput) (*model.Pr
 	})
 }
 
-func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput) (*target, error) {
+func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, file *File) (*target, error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
 		return nil, err
 	}
@@ -51,6 +65,7 @@ func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput) (*
 	if err != nil {
 		return nil, err
 	}
+	t.file = file
 	t.actor = model.PrincipalOf(ctx).Actor().Name
 	for _, m := range t.members {
 		if err := r.uses.Apps.PrepareMember(ctx, &m.App); err != nil {

@@ -16,6 +16,7 @@ type target struct {
 	model.ApplyProjectInput // members replaces its Apps
 
 	members       []*member // each after its dependencies
+	file          *File     // nil unless the server has translated one
 	actor         string
 	rollbackOf    int
 	runsOneShots  bool

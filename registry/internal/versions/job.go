@@ -1,16 +1,13 @@
 package versions
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/jobs"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -69,31 +66,6 @@ func (t *target) qualifyJob(k int, err error) error {
 // removeJobs deletes the jobs of a project's apps.
 func (r *Area) removeJobs(v View, w *Writes, project string, apps []*model.App) []model.PlannedJob {
 	return r.uses.Jobs.Prune(v, w, project, func(j *state.Job) bool { return isJobOf(j, apps) })
-}
-
-// encodeSealed returns the sealed part of a version: a line with its hosts, and one with its jobs if it has some.
-func encodeSealed(v View, version *model.ProjectVersion) ([]byte, error) {
-	sealed := encodeHosts(v, version)
-	inputs, err := jobs.AppliedInputs(v, version.Project)
-	inputs = slices.DeleteFunc(inputs, func(in model.JobInput) bool {
-		return !slices.ContainsFunc(version.Apps, func(a model.VersionApp) bool { return a.Name == in.App })
-	})
-	if len(inputs) > 0 {
-		text, _ := json.Marshal(inputs) // cannot fail for inputs
-		sealed = slices.Concat(sealed, []byte("\n"), text)
-	}
-	return sealed, err
-}
-
-// restoreSealed gives the target of a rollback the hosts and the jobs of its version.
-func (t *target) restoreSealed(v View, version *model.ProjectVersion) error {
-	hostLine, jobLine, hasJobs := bytes.Cut(sealedOf(v, version), []byte("\n"))
-	if hasJobs {
-		if err := json.Unmarshal(jobLine, &t.Jobs); err != nil {
-			return fmt.Errorf("read the jobs of version %d: %w", version.Number, err)
-		}
-	}
-	return t.restoreHosts(v, version, hostLine)
 }
 
 // jobWithVolume names a job without an app that mounts a volume, or returns "".

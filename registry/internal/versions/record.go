@@ -82,7 +82,7 @@ func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) er
 		Actor:      c.actor,
 		CreatedAt:  state.Stamp(c.core.Opts.Now()),
 	}
-	sealed, err := encodeSealed(v, version)
+	sealed, err := encodeSealed(v, version, c.file)
 	if err != nil {
 		return err
 	}

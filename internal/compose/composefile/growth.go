@@ -1,0 +1,148 @@
+package composefile
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The limits of a Source without Dir. A server reads it, and cannot interrupt compose-go.
+const (
+	maxPastedNodes     = 20_000
+	maxPastedDocuments = 4 // compose-go validates all after each
+	maxPastedServices  = 256
+	maxDependencyPaths = 200_000 // compose-go walks each in search of a cycle
+	maxVisits          = 2_000_000
+)
+
+const useUp = "deploy it with muster up"
+
+var errTooManyPaths = errors.New("there are too many chains of dependencies; omit those that follow from others")
+
+// weightOf returns the number of values as which a text counts.
+func weightOf(text string) int { return 1 + len(text)/128 }
+
+// isExhausted reports whether the searches for keys have exceeded their limit. The file is then refused.
+func (f *Files) isExhausted() bool {
+	visits := 0
+	for _, d := range f.documents {
+		visits += d.visits
+	}
+	return f.source.Dir == "" && visits > maxVisits
+}
+
+// growth counts the values of services, with all that they copy from elsewhere.
+type growth struct {
+	*Files
+	services map[string][]place
+	sizes    map[string]int
+}
+
+// checkGrowth refuses a small file that would become a large project.
+func (f *Files) checkGrowth() {
+	g := growth{f, map[string][]place{}, map[string]int{}}
+	for _, d := range f.documents {
+		for _, kind := range []string{"services", "jobs"} {
+			all, _ := d.top().child(kind)
+			for name, p := range all.entries() {
+				if g.services[name] = append(g.services[name], p); len(g.services) > maxPastedServices {
+					f.refuseAt(p, "a project has at most %d services", maxPastedServices)
+					return
+				}
+			}
+		}
+	}
+	total := 0
+	for _, name := range sortedKeys(g.services) {
+		if total += g.measureService(name); total > maxPastedNodes {
+			f.refuseAt(g.services[name][0], "with ranges of ports, extends, configs and variables expanded, the "+
+				"services have more than %d values; %s", maxPastedNodes, useUp)
+			return
+		}
+	}
+}
+
+func (g growth) measureService(name string) int {
+	if size, known := g.sizes[name]; known {
+		return size
+	}
+	g.sizes[name] = 0 // ends a cycle
+	for _, service := range g.services[name] {
+		for _, value := range service.scalars() {
+			if g.sizes[name] <= maxPastedNodes {
+				size := weightOf(value.text()) + g.measureCopies(value)
+				g.sizes[name] += size
+			}
+		}
+	}
+	return g.sizes[name]
+}
+
+// measureCopies returns the size of what a value of a service refers to.
+func (g growth) measureCopies(value place) (size int) {
+	if len(value.keys) < 3 || g.isExhausted() {
+		return 0
+	}
+	switch text, key := value.text(), value.keys[2]; key {
+	case "extends", "volumes_from":
+		other, _, _ := strings.Cut(text, ":")
+		return g.measureService(other)
+	case "ports":
+		return countPorts(text)
+	case "environment": // a name without a value
+		return weightOf(g.env[text]) + weightOf(g.env[value.keys[len(value.keys)-1]]) - 2
+	case "env_file":
+		for _, variable := range g.Env {
+			size += weightOf(variable)
+		}
+	case "configs", "secrets":
+		for _, d := range g.documents {
+			if source, ok := d.top().child(key, text); ok {
+				for _, p := range source.scalars() {
+					size += weightOf(p.text()) + weightOf(g.env[p.text()])
+				}
+			}
+		}
+	}
+	return size
+}
+
+// countPorts returns the length of the longest range in an element of ports.
+func countPorts(text string) (count int) {
+	for field := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ':' || r == '/' }) {
+		from, to, _ := strings.Cut(field, "-")
+		first, _ := strconv.ParseInt(from, 10, 32)
+		last, _ := strconv.ParseInt(to, 10, 32)
+		count = max(count, int(last-first))
+	}
+	return count
+}
+
+// checkDependencyPaths returns errTooManyPaths, or the error that compose-go has for a cycle.
+func checkDependencyPaths(merged map[string]any) error {
+	services, _ := merged["services"].(map[string]any)
+	counts := map[string]int{}
+	var count func(path []string, next map[string]any) (int, error)
+	count = func(path []string, next map[string]any) (total int, err error) {
+		for _, name := range sortedKeys(next) {
+			if i := slices.Index(path, name); i >= 0 {
+				return 0, fmt.Errorf("dependency cycle detected: %s -> %s", strings.Join(path[i:], " -> "), name)
+			}
+			if _, known := counts[name]; !known {
+				service, _ := services[name].(map[string]any)
+				dependencies, _ := service["depends_on"].(map[string]any)
+				if counts[name], err = count(append(path, name), dependencies); err != nil {
+					return 0, err
+				}
+			}
+			if total += 1 + counts[name]; total > maxDependencyPaths {
+				return 0, errTooManyPaths
+			}
+		}
+		return total, nil
+	}
+	_, err := count(nil, services)
+	return err
+}

@@ -1,0 +1,47 @@
+package compose_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// numbered repeats a format with the numbers n, n-1 and n-2, for n from 2 on.
+func numbered(count int, format string) string {
+	var text strings.Builder
+	for i := range count {
+		fmt.Fprintf(&text, format, i+2, i+1, i)
+	}
+	return text.String()
+}
+
+func TestTranslate_WithoutDirectoryLimitsGrowth(t *testing.T) {
+	const two = "services:\n  s0: {image: a}\n  s1: {image: a}\n"
+	const expanded = "more than 20000 values"
+	for name, c := range map[string]struct{ text, want string }{
+		"aliases":      {"x-0: &a0 [a]\n" + multiply("x-%[1]d: &a%[1]d [*a%[2]d, *a%[2]d]\n"), "larger than 20000 values"},
+		"documents":    {strings.Repeat(web("")+"---\n", 5), "more than 4 files and documents"},
+		"services":     {two + numbered(300, "  s%[1]d: {image: a}\n"), ":258: refused"},
+		"port ranges":  {web("ports: ['1-65535:1-65535']"), expanded},
+		"dependencies": {two + numbered(80, "  s%d: {image: a, depends_on: [s%d, s%d]}\n"), "too many chains"},
+		"links":        {two + numbered(80, "  s%d: {image: a, links: [s%d, s%d]}\n"), "too many chains"},
+		"a cycle":      {web("depends_on: [db]") + "  db: {image: db, depends_on: [web]}", "db -> web -> db"},
+		"a long list":  {web("volumes: [" + numbered(3000, "'/a:/a%[1]d',") + "]"), "too long to check"},
+		"extends": {
+			web("dns_search: ["+numbered(500, "a%[1]d,")+"]") + numbered(100, "  s%[1]d: {extends: web}\n"), expanded,
+		},
+		"configs": {
+			web("configs: ["+numbered(99, "{source: a, target: /%[1]d},")+"]") +
+				"configs: {a: {content: " + strings.Repeat("a", 50_000) + "}}", expanded,
+		},
+	} {
+		t.Run(name, func(t *testing.T) { contains(t, findings(paste(t, c.text)), "refused", c.want) })
+	}
+}
+
+func TestTranslate_WithoutDirectoryAcceptsALargeProject(t *testing.T) {
+	p := paste(t, web("")+numbered(255, "  s%[1]d: {image: a, depends_on: [web], volumes: ['./d%[1]d:/d'], ports: [80]}\n"))
+	if p.Files.Refusals() > 0 || len(p.Binds) != 255 {
+		t.Errorf("%d binds, and %s", len(p.Binds), findings(p))
+	}
+}

@@ -61,6 +61,11 @@ func (a *alerted) reopen(s setup) {
 	a.stop()
 	s.dir = a.dir
 	a.world = open(a.t, s)
+	for _, n := range a.nodes {
+		if !a.silent[n.UID] && a.View().NodeByUID(n.UID).Live() {
+			a.returns(a.t, n)
+		}
+	}
 }
 
 func (a *alerted) decode(items []inbox.Item) []notify.Message {

@@ -30,6 +30,7 @@ func TestAlerts_TenProblemsGiveTenMessagesAndAllClears(t *testing.T) {
 		a.gets(time.Minute)
 		clear(a.acts)
 		clear(a.silent)
+		a.returns(t, a.nodes[2])
 		alerts := map[string]int{}
 		for _, m := range append(sent, a.gets(time.Minute, ends...)...) {
 			alerts[m.Alert]++

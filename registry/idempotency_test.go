@@ -60,7 +60,11 @@ func TestCanonicalInput_Defaults(t *testing.T) {
 		"restartApp":      reflect.TypeFor[model.RestartAppInput](),
 		"applyProject":    reflect.TypeFor[model.ApplyProjectInput](),
 		"rollbackProject": reflect.TypeFor[model.RollbackProjectInput](),
-		"removeProject":   reflect.TypeFor[model.RemoveProjectInput](),
+		"runJob": reflect.TypeFor[struct {
+			Name      string `json:"name"`
+			RequestID string `json:"requestId"`
+		}](),
+		"removeProject": reflect.TypeFor[model.RemoveProjectInput](),
 	}
 	for _, mutation := range schema.Mutation.Fields {
 		input := mutation.Arguments.ForName("input")

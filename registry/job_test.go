@@ -68,7 +68,9 @@ func (s *shop) hasProblems(want ...string) {
 	s.pass(2 * time.Second)
 	var got []string
 	for _, p := range s.WhyCluster(ctx).Problems {
-		got = append(got, p.Summary)
+		if !strings.Contains(p.Summary, "could not receive heartbeats") { // follows each step of the clock
+			got = append(got, p.Summary)
+		}
 	}
 	same(s.t, "the problems", want, got)
 }

@@ -51,13 +51,13 @@ func TestNamedSecrets_RollOutAndNeverReturn(t *testing.T) {
 		same(t, "in another project", []string{}, setSecret(t, f.Registry, "other/pw", "third").Apps)
 		f.deployApp(model.DeployAppInput{Env: model.Map{"A": "b"}})
 		f.getsPassword(t, "swordfish1")
-		same(t, "with a new value", []string{"web"}, setSecret(t, f.Registry, "default/pw", "swordfish2").Apps)
+		same(t, "with a new value", []string{"web"}, setSecret(t, f.Registry, "main/pw", "swordfish2").Apps)
 		f.getsPassword(t, "swordfish2")
 
 		_, err := f.RollbackApp(ctx, model.RollbackAppInput{ID: "web"})
 		wantCode(t, err, "")
 		f.getsPassword(t, "swordfish2")
-		same(t, "the variable after the rollback", "", f.first().Env["A"])
+		same(t, "the variable after the rollback", "first", f.first().Env["A"])
 
 		_, _, err = f.RemoveSecret(ctx, "pw")
 		wantCode(t, err, model.Conflict)

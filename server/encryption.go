@@ -18,7 +18,7 @@ import (
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
-// encryptionPath is the call of the leader with an encryptionOrder. No member can ask for the key: one that only votes
+// encryptionPath is the call of the leader with an encryptionOrder. No member can ask for the key: a mere voter
 // could pose as another.
 const encryptionPath = quorum.Prefix + "encryption"
 
@@ -100,7 +100,7 @@ func (s *Server) orderAll(ctx context.Context, order encryptionOrder) error {
 	return s.executeOrder(ctx, order)
 }
 
-// shareKey fails unless most servers with data have stored the key. It is new only to those that an earlier version has
+// shareKey fails unless most servers with data have stored the key. It is new only to servers that an older version has
 // admitted.
 func (s *Server) shareKey(ctx context.Context, key []byte) error {
 	holders := 1

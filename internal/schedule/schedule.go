@@ -1,7 +1,7 @@
 // Package schedule computes the times of cron schedules in a time zone.
 //
-// A schedule that names hours has each of its times once: one that a change of daylight saving time skips is due at
-// that change, and one that it repeats is due only the first time. A schedule for all hours follows elapsed time.
+// A schedule that names hours has each of its times once. If daylight saving time skips a time, it is due at that
+// change; a repeated time is due only the first time. A schedule for all hours follows elapsed time.
 package schedule
 
 import (

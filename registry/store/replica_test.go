@@ -132,7 +132,8 @@ func TestReplica_EntriesHaveEveryColumn(t *testing.T) {
 				t.Fatalf("seed %d:\n%s", seed, diff)
 			}
 		}
-		if err := errors.Join(leader.TakeOver(t.Context()), leader.BeginEpoch(t.Context(), "test", nil)); err != nil {
+		ctx := t.Context()
+		if err := errors.Join(leader.TakeOver(ctx), leader.BeginEpoch(ctx, "test", nil), leader.EncryptAll(ctx)); err != nil {
 			t.Fatal(err)
 		}
 		after := rowtest.Tables(t, dirs[1])

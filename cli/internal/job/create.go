@@ -59,10 +59,10 @@ func createCommand(cli *kit.CLI) *cobra.Command {
 					return api.CreateJob(ctx, in, flags.replace)
 				})
 			}
-			return nameFlag(printCall(cli, create, func(w io.Writer, j *model.Job) {
+			return nameFlag(printCall(c.Context(), cli, args[0], create, func(w io.Writer, j *model.Job) {
 				printSchedule(w, j)
 				noteApplied(cli, j)
-			})(c, args))
+			}))
 		},
 	}
 	flags.declare(command.Flags())

@@ -46,21 +46,20 @@ func completeJobs(
 	return kit.CompleteObjects(ctx, cli, all, (*model.Job).Path)
 }
 
-// printCall returns the body of a command that makes one call with its argument, and prints the result.
+// printCall makes one call about a job, and prints the result.
 func printCall[T any](
-	cli *kit.CLI, call func(*client.Client, context.Context, string) (T, error), show func(io.Writer, T),
-) func(*cobra.Command, []string) error {
-	return func(c *cobra.Command, args []string) error {
-		api, err := cli.Connect()
-		if err != nil {
-			return err
-		}
-		result, err := call(api, c.Context(), cmp.Or(args...))
-		if err != nil {
-			return explainOldServer(err)
-		}
-		return cli.PrintResult(result, func(w io.Writer) { show(w, result) })
+	ctx context.Context, cli *kit.CLI, name string,
+	call func(*client.Client, context.Context, string) (T, error), show func(io.Writer, T),
+) error {
+	api, err := cli.Connect()
+	if err != nil {
+		return err
 	}
+	result, err := call(api, ctx, name)
+	if err != nil {
+		return explainOldServer(err)
+	}
+	return cli.PrintResult(result, func(w io.Writer) { show(w, result) })
 }
 
 func explainOldServer(err error) error {
@@ -76,16 +75,18 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 		Use:   "list",
 		Short: "List the jobs, with their next and their last run",
 		Args:  kit.ExactArgs(0, "no arguments"),
-		RunE: printCall(cli, list, func(w io.Writer, jobs []*model.Job) {
-			t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 2, 3, 4}}
-			t.AddRow("NAME", "APP OR IMAGE", "SCHEDULE", "NEXT", "LAST RUN", "COMMAND")
-			for _, j := range jobs {
-				t.AddRow(j.Path(), cmp.Or(j.App, j.Image), j.Schedule,
-					FormatTimes(j.NextTimes[:min(len(j.NextTimes), 1)], j.TimeZone), formatLastRun(j),
-					output.QuoteCommand(j.Command))
-			}
-			t.Print(w)
-		}),
+		RunE: func(c *cobra.Command, args []string) error {
+			return printCall(c.Context(), cli, "", list, func(w io.Writer, jobs []*model.Job) {
+				t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 2, 3, 4}}
+				t.AddRow("NAME", "APP OR IMAGE", "SCHEDULE", "NEXT", "LAST RUN", "COMMAND")
+				for _, j := range jobs {
+					t.AddRow(j.Path(), cmp.Or(j.App, j.Image), j.Schedule,
+						FormatTimes(j.NextTimes[:min(len(j.NextTimes), 1)], j.TimeZone), formatLastRun(j),
+						output.QuoteCommand(j.Command))
+				}
+				t.Print(w)
+			})
+		},
 	}
 }
 
@@ -110,33 +111,35 @@ func showCommand(cli *kit.CLI) *cobra.Command {
 		Use:   "show JOB",
 		Short: "Show the settings of a job",
 		Args:  kit.ExactArgs(1, jobArgument),
-		RunE: printCall(cli, (*client.Client).Job, func(w io.Writer, j *model.Job) {
-			var mounts []string
-			for _, m := range j.Volumes {
-				mounts = append(mounts, cmp.Or(m.Name, m.HostPath)+":"+m.Path)
-			}
-			output.PrintFields(w, cli.Painter(),
-				"name", j.Path(),
-				"app", j.App,
-				"image", j.Image,
-				"command", output.QuoteCommand(j.Command),
-				"user", j.User,
-				"schedule", cmp.Or(j.Schedule, "only on request"),
-				"time zone", j.TimeZone,
-				"next", FormatTimes(j.NextTimes, j.TimeZone),
-				"last run", formatLastRun(j),
-				"time limit", output.FormatDuration(j.TimeLimit),
-				"start within", output.FormatDuration(j.StartWithin),
-				"retries", strconv.Itoa(j.Retries),
-				"overlap", output.FormatBool(j.Overlap),
-				"CPU (%)", output.FormatPositive(j.CPULimit),
-				"memory (MiB)", output.FormatPositive(j.MemLimitMB),
-				"variables", strings.Join(j.EnvNames, ", "),
-				"volumes", strings.Join(mounts, ", "),
-				"secrets", strings.Join(j.Secrets, ", "),
-				"secret variables", output.FormatPairs(j.SecretEnv),
-				"from muster up", output.FormatBool(j.Applied))
-		}),
+		RunE: func(c *cobra.Command, args []string) error {
+			return printCall(c.Context(), cli, args[0], (*client.Client).Job, func(w io.Writer, j *model.Job) {
+				var mounts []string
+				for _, m := range j.Volumes {
+					mounts = append(mounts, cmp.Or(m.Name, m.HostPath)+":"+m.Path)
+				}
+				output.PrintFields(w, cli.Painter(),
+					"name", j.Path(),
+					"app", j.App,
+					"image", j.Image,
+					"command", output.QuoteCommand(j.Command),
+					"user", j.User,
+					"schedule", cmp.Or(j.Schedule, "only on request"),
+					"time zone", j.TimeZone,
+					"next", FormatTimes(j.NextTimes, j.TimeZone),
+					"last run", formatLastRun(j),
+					"time limit", output.FormatDuration(j.TimeLimit),
+					"start within", output.FormatDuration(j.StartWithin),
+					"retries", strconv.Itoa(j.Retries),
+					"overlap", output.FormatBool(j.Overlap),
+					"CPU (%)", output.FormatPositive(j.CPULimit),
+					"memory (MiB)", output.FormatPositive(j.MemLimitMB),
+					"variables", strings.Join(j.EnvNames, ", "),
+					"volumes", strings.Join(mounts, ", "),
+					"secrets", strings.Join(j.Secrets, ", "),
+					"secret variables", output.FormatPairs(j.SecretEnv),
+					"from muster up", output.FormatBool(j.Applied))
+			})
+		},
 	}
 }
 
@@ -146,10 +149,12 @@ func removeCommand(cli *kit.CLI) *cobra.Command {
 		Short:       "Delete a job with its history, and stop its runs",
 		Args:        kit.ExactArgs(1, jobArgument),
 		Annotations: kit.Ignores("no-color"),
-		RunE: printCall(cli, (*client.Client).RemoveJob, func(w io.Writer, j *model.Job) {
-			_, _ = fmt.Fprintf(w, "the job %s was removed\n", j.Path())
-			noteApplied(cli, j)
-		}),
+		RunE: func(c *cobra.Command, args []string) error {
+			return printCall(c.Context(), cli, args[0], (*client.Client).RemoveJob, func(w io.Writer, j *model.Job) {
+				_, _ = fmt.Fprintf(w, "the job %s was removed\n", j.Path())
+				noteApplied(cli, j)
+			})
+		},
 	}
 }
 

@@ -55,7 +55,7 @@ func logsCommand(cli *kit.CLI) *cobra.Command {
 	return command
 }
 
-// newestRun returns the newest run that has started. To follow, it prefers a waiting one to one that has ended.
+// newestRun returns the newest run that has started. To follow, it prefers a waiting run to an ended run.
 func newestRun(ctx context.Context, api *client.Client, name string, follow bool) (int, error) {
 	runs, err := api.JobRuns(ctx, name)
 	if err != nil {

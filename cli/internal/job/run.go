@@ -129,20 +129,22 @@ func historyCommand(cli *kit.CLI) *cobra.Command {
 		Use:   "history JOB",
 		Short: "List the last 50 runs of a job, newest first",
 		Args:  kit.ExactArgs(1, jobArgument),
-		RunE: printCall(cli, read, func(w io.Writer, runs []model.JobRun) {
-			t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2, 3, 4}}
-			t.AddRow("RUN", "DUE", "STATUS", "TOOK", "ATTEMPTS", "NODE", "BY", "REASON")
-			for _, run := range runs {
-				status := string(run.Status)
-				if run.Times > 1 {
-					status += fmt.Sprintf(" (%d times)", run.Times)
+		RunE: func(c *cobra.Command, args []string) error {
+			return printCall(c.Context(), cli, args[0], read, func(w io.Writer, runs []model.JobRun) {
+				t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2, 3, 4}}
+				t.AddRow("RUN", "DUE", "STATUS", "TOOK", "ATTEMPTS", "NODE", "BY", "REASON")
+				for _, run := range runs {
+					status := string(run.Status)
+					if run.Times > 1 {
+						status += fmt.Sprintf(" (%d times)", run.Times)
+					}
+					t.AddRow(strconv.Itoa(run.Number), schedule.Format(run.DueAt, zone), status, formatDuration(&run),
+						output.FormatPositive(run.Attempts), string(run.NodeID), cmp.Or(run.Actor, "schedule"),
+						run.StatusReason)
 				}
-				t.AddRow(strconv.Itoa(run.Number), schedule.Format(run.DueAt, zone), status, formatDuration(&run),
-					output.FormatPositive(run.Attempts), string(run.NodeID), cmp.Or(run.Actor, "schedule"),
-					run.StatusReason)
-			}
-			t.Print(w)
-		}),
+				t.Print(w)
+			})
+		},
 	}
 }
 
@@ -152,13 +154,15 @@ func cancelCommand(cli *kit.CLI) *cobra.Command {
 		Short:       "Stop the runs of a job that have not ended; its schedule continues",
 		Args:        kit.ExactArgs(1, jobArgument),
 		Annotations: kit.Ignores("no-color"),
-		RunE: printCall(cli, (*client.Client).CancelJob, func(w io.Writer, runs []model.JobRun) {
-			for _, run := range runs {
-				_, _ = fmt.Fprintf(w, "run %d of %s was cancelled\n", run.Number, run.Job)
-			}
-			if len(runs) == 0 {
-				_, _ = fmt.Fprintln(w, "the job has no run to cancel")
-			}
-		}),
+		RunE: func(c *cobra.Command, args []string) error {
+			return printCall(c.Context(), cli, args[0], (*client.Client).CancelJob, func(w io.Writer, runs []model.JobRun) {
+				for _, run := range runs {
+					_, _ = fmt.Fprintf(w, "run %d of %s was cancelled\n", run.Number, run.Job)
+				}
+				if len(runs) == 0 {
+					_, _ = fmt.Fprintln(w, "the job has no run to cancel")
+				}
+			})
+		},
 	}
 }

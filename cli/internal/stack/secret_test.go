@@ -13,7 +13,8 @@ func TestUp_WithExternalSecrets(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", `services:
   web:
-    image: stand-in
+    image: minimal
+    command: [serve]
     secrets: [{source: key, mode: 0400}]
     x-muster: {stable_for: 0s, drain_for: 0s, secret_env: {PW: pw}}
 secrets:
@@ -21,13 +22,13 @@ secrets:
   pw: {external: true}
 `)
 	c.write("value", strings.Repeat("x", model.MaxSecretBytes+1))
-	c.muster(2, "secret set shared/tls -f value", "more than 1 MiB")
+	c.muster(2, "secret set shared/tls -f value", "at most 1 MiB")
 	c.write("value", strings.Repeat("x", model.MaxSecretBytes))
 	c.muster(0, "secret set shared/tls -f value")
 	c.muster(2, "secret set pw", "empty")
 	c.muster(2, "secret set pw "+secret, "standard input")
 	c.muster(0, "secret set pw --generate")
-	c.muster(3, "up", "compose.yaml:5", "muster secret set shop/pw", "default/pw")
+	c.muster(3, "up", "compose.yaml:5", "muster secret set shop/pw", "main/pw")
 	c.muster(0, "secret set shop/pw --generate")
 	c.muster(0, "up --wait")
 	c.write("value", secret)

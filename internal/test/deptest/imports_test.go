@@ -145,7 +145,7 @@ func commandLayers() (rows []layer) {
 		"internal/schedule", "internal/compose", "internal/compose/composefile", "internal/routing", "internal/volumefill",
 	}
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help projectdir spec access image discovery volume host inspect
-		session instance service app job project stack alert node cluster daemon`) {
+		session instance service app job project secret stack alert node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
 			below = append(below, "server", "agent")
 		}

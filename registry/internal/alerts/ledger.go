@@ -15,7 +15,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// record is what targets were told about a subject. It outlives the all-clear by flapWindow.
+// record has the last message to the targets about a subject. It outlives the all-clear by flapWindow.
 type record struct {
 	ID       string            `json:"id"`
 	Severity model.Severity    `json:"severity"`

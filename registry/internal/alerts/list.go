@@ -45,7 +45,7 @@ func (r *Area) describeTarget(v View, t *target) *model.AlertTarget {
 	}
 }
 
-// listOpen returns the alerts that were sent and those that may be, oldest first. Only the first page is explained.
+// listOpen returns the sent and the pending alerts, oldest first. Only the first page is explained.
 func (r *round) listOpen() (open []*model.Alert) {
 	for subject, o := range r.records {
 		if o.isOpen() {

@@ -18,7 +18,7 @@ const (
 	flapWindow = 10 * time.Minute
 	// longestGap is the interruption that does not restart the time of a problem, such as the restart of a program.
 	longestGap = 5 * time.Second
-	// recoverFor is the time that the effects of a cause get to end after it, and a new leader to find conditions again.
+	// recoverFor is the time in which effects must end after their cause, and a new leader must find conditions.
 	recoverFor = 2 * time.Minute
 	// maxWaiting is the length of a target's queue from which new problems wait outside of it.
 	maxWaiting = 1000

@@ -52,7 +52,8 @@ func SecretValueOf(in model.SetSecretInput) ([]byte, error) {
 	case len(in.Value) == 0:
 		return nil, model.InvalidField("value", "it is empty; give one, or have it generated")
 	case len(in.Value) > model.MaxSecretBytes:
-		return nil, model.InvalidField("value", "it has more than %d MiB; mount it as a file", model.MaxSecretBytes>>20)
+		return nil, model.InvalidField("value", "a secret has at most %d MiB; keep a larger file in a volume",
+			model.MaxSecretBytes>>20)
 	}
 	return in.Value, nil
 }

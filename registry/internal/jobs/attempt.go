@@ -81,7 +81,7 @@ func (r *Area) placeAttempt(v View, j *state.Job, run *state.Run) (*model.Servic
 	if err != nil {
 		return nil, nil, err
 	}
-	if a.CurrentRelease == 0 && a.RollsOut() && a.Desired == model.WantRunning {
+	if a.CurrentRelease == 0 && a.RollsOut() && a.Replicas > 0 && a.Desired == model.WantRunning {
 		return nil, nil, errors.New("the first release of its app is still being rolled out")
 	}
 	m := state.Moves.Get(v, strings.ToLower(j.Project))

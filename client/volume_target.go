@@ -11,7 +11,7 @@ import (
 
 // VolumeBackupTarget returns where the backups of volumes are written.
 func (c *Client) VolumeBackupTarget(ctx context.Context) (*model.VolumeBackupTarget, error) {
-	return unwrap(ctx, c, once, operations.GetVolumeBackupTarget,
+	return unwrap(ctx, c, repeat, operations.GetVolumeBackupTarget,
 		func(a *operations.GetVolumeBackupTargetResponse) *model.VolumeBackupTarget {
 			return a.VolumeBackupTarget
 		})

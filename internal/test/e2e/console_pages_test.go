@@ -156,11 +156,14 @@ func (c *consoleSite) useInstances(b *tab) {
 func (c *consoleSite) useData(b *tab) {
 	c.mustCLI("volume", "key", "create")
 	c.sh("date >/data/began; "+waits, slices.Concat([]string{"deploy", "db", "--wait", "--node", "light1", "--volume", "files:/data", "--user", "root"}, small)...)
-	b.press("Data", "Back up files", "Test files")
+	b.press("Data", "Back up files")
+	b.shows("td", "1 kept")
+	b.press("More actions for files", "Test files")
 	b.shows("td", "Restorable as of")
 	b.press("Restore files", "Restore")
 	b.shows("td", "files-restored")
 	b.inspect("data")
+	b.press("More actions for files-restored")
 	b.confirm("Delete files-restored", "It has no backup", "Delete")
 	b.lacks(`tr[data-id^="files-restored/light"]`)
 

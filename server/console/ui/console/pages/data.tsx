@@ -1,133 +1,197 @@
+import { Clock, Database, HardDrive, Plus, ShieldCheck } from 'lucide-react';
 import type { ReactNode } from 'react';
-import { useConsole } from '../context';
-import { bytes, moment, quoted, rounded, word } from '../format';
+import { useCluster, useConsole, useMay } from '../context';
+import { CreateVolumeDialog, RestoreDialog, ScheduleDialog, type Volume, type VolumeRow } from '../dialogs/volume';
+import { bytes, quoted, rounded, some } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
-import { Ask, Field, textOf } from '../parts/dialog';
+import { BackupTarget } from '../parts/backups';
+import { Card, Empty } from '../parts/card';
+import { More } from '../parts/more';
 import { Page, Trouble } from '../parts/page';
-import { Name, State } from '../parts/state';
+import { AppLinks, brief, Buttons, None, Note, pollEvery, Subject, Totals, useFilter } from '../parts/resource';
+import { Meter, Name, State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago, Time } from '../parts/time';
 import { ofKinds, usePages } from '../query';
+import { href } from '../route';
 
-type Volume = NonNullable<api.VolumesQuery['volumes']>['edges'][number]['node'];
-type Backups = NonNullable<api.VolumeRecordsQuery['volumeRecords']>['edges'][number]['node'];
-type Job = NonNullable<api.VolumeJobsQuery['volumeJobs']>['edges'][number]['node'];
+type Activity = NonNullable<api.VolumeJobsQuery['volumeJobs']>['edges'][number]['node'];
 
-// Row is a volume on a machine, or one of which only backups are left.
-interface Row {
-  name: string;
-  volume?: Volume;
-  record?: Backups;
-}
+// isAmong also matches the copies that restores make of a volume.
+const isAmong = (name: string, only?: string[]): boolean =>
+  !only || only.includes(name) || only.includes(name.replace(/(-restored|\.kept-[\d-]+)$/, ''));
 
 export function DataPage(): ReactNode {
+  return (
+    <Page
+      title="Data"
+      below="The volumes of your apps, and their backups."
+      source={{ op: api.VolumeRecords, command: 'muster volume list' }}
+      actions={
+        <>
+          <WhoCan whole what="back up, restore and delete volumes" />
+          <Opens label="Create volume" icon={Plus} whole dialog={() => <CreateVolumeDialog />} />
+        </>
+      }
+    >
+      <Volumes />
+    </Page>
+  );
+}
+
+// Volumes lists all volumes or those of some names, with their backups.
+export function Volumes({ only }: { only?: string[] }): ReactNode {
+  const { at } = useConsole();
+  const seesTarget = useMay(api.DataTarget.role, true) && !at;
   const volumes = usePages(
     api.Volumes,
     {},
-    { pick: (r) => r.volumes, concerns: ofKinds('NODE', 'INSTANCE', 'APP', 'VOLUME') },
+    {
+      pick: (r) => r.volumes,
+      concerns: ofKinds('NODE', 'INSTANCE', 'APP', 'VOLUME'),
+      every: at ? undefined : 5 * pollEvery,
+      pages: 10,
+    },
   );
   const records = usePages(
     api.VolumeRecords,
     {},
     { pick: (r) => r.volumeRecords, concerns: ofKinds('VOLUME'), pages: 100 },
   );
-  const jobs = usePages(api.VolumeJobs, {}, { pick: (r) => r.volumeJobs, concerns: ofKinds('VOLUME_JOB'), pages: 10 });
   const byName = new Map(records.data?.map(({ node }) => [node.name, node]));
-  const rows: Row[] =
+  const rows: VolumeRow[] =
     volumes.data?.map(({ node }) => ({ name: node.name, volume: node, record: byName.get(node.name) })) ?? [];
   for (const { name } of rows) byName.delete(name);
   if (!volumes.more) rows.push(...[...byName.values()].map((record) => ({ name: record.name, record })));
-  const newest = jobs.data?.map(({ node }) => node).sort((a, b) => Date.parse(b.createdAt) - Date.parse(a.createdAt));
+  const shown = rows.filter((r) => isAmong(r.name, only));
+  const { box, table } = useFilter('volumes', shown, (r) => [r.name, r.volume?.node?.id, r.volume?.apps].join(' '));
+  const loaded = volumes.data && records.data;
   return (
-    <Page
-      title="Data"
-      source={{ op: api.VolumeRecords, command: 'muster volume list' }}
-      actions={<WhoCan whole what="back up, restore and delete volumes" />}
-    >
+    <>
       <Trouble of={volumes.data ? records : volumes} />
-      {volumes.data && records.data && (
-        <Table
-          label="volumes"
-          columns={columns}
-          rows={rows}
-          id={(r) => `${r.name}/${r.volume?.node?.id}`}
-          more={volumes.more}
-          empty="There are no volumes. An app gets one with muster deploy --volume NAME:PATH."
-        />
+      {loaded && !only && rows.length > 0 && !volumes.more && <VolumeTotals rows={rows.filter((r) => r.volume)} />}
+      {seesTarget && <BackupTarget />}
+      {loaded && (
+        <Card title="Volumes" actions={box}>
+          <Table
+            columns={columnsFor(rows)}
+            id={(r) => `${r.name}/${r.volume?.node?.id}`}
+            empty={
+              <Empty icon={Database} title="No volumes yet">
+                A volume keeps the files of an app across deployments.
+              </Empty>
+            }
+            {...table}
+            more={table.more ?? volumes.more}
+          />
+        </Card>
       )}
-      {newest && newest.length > 0 && (
-        <>
-          <h2>Recent jobs</h2>
-          <Table label="jobs" columns={jobColumns} rows={newest.slice(0, 20)} id={(j) => j.id} empty="" />
-        </>
-      )}
-    </Page>
+      <RecentActivity only={only} />
+    </>
+  );
+}
+
+function VolumeTotals({ rows }: { rows: VolumeRow[] }): ReactNode {
+  const saved = rows.flatMap((r) => r.record?.backups[0]?.at ?? []).sort();
+  const sizes = rows.flatMap((r) => r.volume?.size ?? []);
+  return (
+    <Totals
+      of={[
+        { label: 'Volumes', icon: Database, value: rows.length },
+        {
+          label: 'Measured size',
+          icon: HardDrive,
+          value: sizes.length > 0 ? bytes(sizes.reduce((a, b) => a + b)) : '–',
+        },
+        {
+          label: 'With a backup',
+          icon: ShieldCheck,
+          value: `${saved.length} of ${rows.length}`,
+          severity: saved.length === rows.length && 'OK',
+        },
+        { label: 'Newest backup', icon: Clock, value: saved.length > 0 ? <Ago at={saved.at(-1)} /> : 'None' },
+      ]}
+    />
   );
 }
 
 function Users({ owner, apps, instances }: Volume): ReactNode {
+  const { lines } = useCluster();
+  const plain = instances.filter((i) => apps.length === 0 || lines.INSTANCE.get(i.id)?.appId === '');
   return (
     <>
-      {owner && !apps.includes(owner) && <div className="muted">Left behind by {owner}</div>}
-      {apps.map((app) => (
-        <div key={app}>
-          {app} {app === owner && <span className="muted">(owner)</span>}
-        </div>
-      ))}
-      {instances.map((i) => (
+      {(apps.length > 0 || plain.length === 0) && <AppLinks names={apps} />}
+      {plain.map((i) => (
         <div key={i.id}>
           <Name kind="INSTANCE" id={i.id} name={i.name} />
         </div>
       ))}
+      <Note>{owner && (apps.includes(owner) ? apps.length > 1 && `Owner: ${owner}` : `Left behind by ${owner}`)}</Note>
     </>
   );
 }
 
-function LastBackup({ record }: Row): ReactNode {
+function Size({ volume, largest }: { volume?: Volume; largest: number }): ReactNode {
+  if (!volume?.node) return null;
+  if (volume.removing) return <State of={{ state: 'DELETING', severity: 'BUSY' }} />;
+  if (volume.status !== 'PRESENT') return <State of={{ state: volume.status, severity: 'CRITICAL' }} />;
+  return volume.size == null ? (
+    <None text="Not measured" />
+  ) : (
+    <Meter used={volume.size} of={largest} text={bytes(volume.size)} />
+  );
+}
+
+function LastBackup({ record }: VolumeRow): ReactNode {
   const last = record?.backups[0];
+  const notes = [
+    last && `${record.backups.length} kept`,
+    record && record.every !== '0s' && `every ${brief(record.every)}`,
+  ];
   return (
     <>
-      {last ? (
-        <>
-          <Ago at={last.at} />, {bytes(last.size)}
-        </>
-      ) : (
-        <State of={{ state: 'NO_BACKUP', severity: 'IDLE' }} />
-      )}
+      {last ? <Ago at={last.at} /> : <None text="No backup" />}
+      <Note>{notes.filter(Boolean).join(', ')}</Note>
       {record?.failure && (
-        <p>
-          <State of={{ state: 'FAILED', severity: 'CRITICAL' }} /> <bdi>{record.failure}</bdi>
-        </p>
+        <>
+          <State of={{ state: 'FAILED', severity: 'CRITICAL' }} />
+          <Note>{record.failure}</Note>
+        </>
       )}
     </>
   );
 }
 
-function LastRestore({ record }: Row): ReactNode {
+function LastTest({ record }: VolumeRow): ReactNode {
   const test = record?.verification;
-  if (!test) return <State of={{ state: 'NEVER_TESTED', severity: 'IDLE' }} />;
-  if (!test.restorable) {
+  if (!test) return Boolean(record?.backups.length) && <None text="Never tested" />;
+  if (!test.restorable)
     return (
       <>
-        <State of={{ state: 'NOT_RESTORABLE', severity: 'CRITICAL' }} /> <Ago at={test.at} />: <bdi>{test.reason}</bdi>
+        <State of={{ state: 'NOT_RESTORABLE', severity: 'CRITICAL' }} />
+        <Note>
+          <Ago at={test.at} />: {test.reason}
+        </Note>
       </>
     );
-  }
   return (
     <>
-      <State of={{ state: 'RESTORABLE', severity: 'OK' }} /> as of <Time at={test.dataAt ?? test.at} />, in{' '}
-      {rounded(test.took)}
-      {test.checked && ', and the app passed its checks'}
+      <State of={{ state: 'RESTORABLE', severity: 'OK' }} />
+      <Note>
+        as of <Time at={test.dataAt ?? test.at} />, in {rounded(test.took)}
+      </Note>
+      <Note>{test.checked && 'The app passed its checks'}</Note>
     </>
   );
 }
 
-function Actions({ name, volume, record }: Row): ReactNode {
+function Actions({ row, rows }: { row: VolumeRow; rows: VolumeRow[] }): ReactNode {
+  const { name, volume, record } = row;
   const of = { about: name, look: 'small', whole: true } as const;
   const saved = record?.backups.length ?? 0;
   return (
-    <div className="row">
+    <Buttons>
       {volume?.status === 'REPLACED' && (
         <Action
           label="Accept"
@@ -138,48 +202,76 @@ function Actions({ name, volume, record }: Row): ReactNode {
           affects={`apps and backups use the directory on ${volume.node?.id} in place of the former data of ${name}. A copy that was made while an app ran lacks the later writes. If its disk is just not mounted, mount it instead`}
         />
       )}
-      {volume?.status === 'PRESENT' && !volume.removing && (
+      {volume?.status === 'PRESENT' && volume.node && !volume.removing && (
         <Action label="Back up" op={api.BackUpVolume} variables={{ name }} {...of} />
       )}
-      {saved > 0 && <Action label="Test" op={api.VerifyVolumeBackup} variables={{ name }} {...of} />}
-      {record && saved > 0 && <Opens label="Restore" {...of} dialog={() => <RestoreDialog record={record} />} />}
-      {volume?.instances.length === 0 && volume.apps.length === 0 && !volume.removing && (
-        <Action
-          label="Delete"
-          op={api.RemoveVolume}
-          variables={{ name, nodeId: volume.node?.id }}
-          {...of}
-          whole={false}
-          command={`muster volume remove ${quoted(name)}`}
-          affects={`all files of volume ${name} on ${volume.node?.id} are deleted. ${saved > 0 ? 'Its backups stay' : 'It has no backup'}`}
-        />
+
+      {record && saved > 0 && (
+        <Opens label="Restore" {...of} dialog={() => <RestoreDialog record={record} rows={rows} />} />
       )}
-    </div>
+      <More label={`More actions for ${name}`}>
+        {saved > 0 && <Action label="Test" op={api.VerifyVolumeBackup} variables={{ name }} {...of} />}
+        {volume?.node && <Opens label="Schedule" {...of} dialog={() => <ScheduleDialog {...row} />} />}
+        {volume?.instances.length === 0 && volume.apps.length === 0 && !volume.removing && (
+          <Action
+            label="Delete"
+            op={api.RemoveVolume}
+            variables={{ name, nodeId: volume.node?.id }}
+            {...of}
+            whole={false}
+            command={`muster volume remove ${quoted(name)}`}
+            affects={`all files of volume ${name}${volume.node ? ` on ${volume.node.id}` : ''} are deleted. ${saved > 0 ? 'Its backups stay' : 'It has no backup'}`}
+          />
+        )}
+      </More>
+    </Buttons>
   );
 }
 
-const columns: Column<Row>[] = [
-  {
-    title: 'Volume',
-    cell: (r) => (
-      <>
-        <bdi className="name">{r.name}</bdi>{' '}
-        {r.volume?.removing && <State of={{ state: 'DELETING', severity: 'BUSY' }} />}
-        {r.volume && r.volume.status !== 'PRESENT' && <State of={{ state: r.volume.status, severity: 'CRITICAL' }} />}
-        {r.volume?.size != null && <div className="muted">{bytes(r.volume.size)}</div>}
-      </>
-    ),
-  },
-  { title: 'Machine', cell: ({ volume }) => (volume?.node ? <Name kind="NODE" id={volume.node.id} /> : 'none') },
-  {
-    title: 'Used by',
-    wide: true,
-    cell: ({ volume }) => volume && <Users {...volume} />,
-  },
-  { title: 'Last backup', cell: (r) => <LastBackup {...r} /> },
-  { title: 'Last proven restore', long: true, cell: (r) => <LastRestore {...r} /> },
-  { title: 'Actions', cell: (r) => <Actions {...r} /> },
-];
+function columnsFor(rows: VolumeRow[]): Column<VolumeRow>[] {
+  const largest = Math.max(...rows.map((r) => r.volume?.size ?? 0));
+  return [
+    {
+      title: 'Volume',
+      cell: ({ name, volume }) => (
+        <Subject
+          icon={Database}
+          name={name}
+          note={
+            volume?.node ? (
+              <>
+                On <a href={href('machines', volume.node.id)}>{volume.node.id}</a>
+              </>
+            ) : (
+              'On no machine'
+            )
+          }
+        />
+      ),
+    },
+    { title: 'Size', cell: (r) => <Size volume={r.volume} largest={largest} /> },
+    { title: 'Used by', wide: true, cell: ({ volume }) => volume && <Users {...volume} /> },
+    { title: 'Last backup', cell: (r) => <LastBackup {...r} /> },
+    { title: 'Restore test', cell: (r) => <LastTest {...r} /> },
+    { title: 'Actions', cell: (r) => <Actions row={r} rows={rows} /> },
+  ];
+}
+
+function RecentActivity({ only }: { only?: string[] }): ReactNode {
+  const jobs = usePages(api.VolumeJobs, {}, { pick: (r) => r.volumeJobs, concerns: ofKinds('VOLUME_JOB'), pages: 50 });
+  const newest = jobs.data
+    ?.map(({ node }) => node)
+    .filter((j) => j.volumes.some((v) => isAmong(v.name, only)))
+    .sort((a, b) => Date.parse(b.createdAt) - Date.parse(a.createdAt));
+  const rows = newest?.filter((j, k) => k < 10 || severities[j.status] === 'BUSY') ?? [];
+  return (
+    rows.length > 0 && (
+      <Card title="Recent activity">
+        <Table label="activity" columns={activityColumns} rows={rows} id={(j) => j.id} empty="" />
+      </Card>
+    )
+  );
+}
 
 const severities: Record<api.VolumeJobStatus, api.Severity> = {
   WAITING: 'BUSY',
@@ -188,46 +280,37 @@ const severities: Record<api.VolumeJobStatus, api.Severity> = {
   FAILED: 'CRITICAL',
 };
 
-const jobColumns: Column<Job>[] = [
-  { title: 'Job', cell: (j) => `${word(j.kind)} ${j.volumes.map((v) => v.name).join(', ')}` },
-  { title: 'State', cell: (j) => <State of={{ state: j.status, severity: severities[j.status] }} /> },
+const kinds: Record<api.VolumeJobKind, string> = {
+  BACKUP: 'Backup',
+  RESTORE: 'Restore',
+  VERIFY: 'Restore test',
+  SCAN: 'Search for backups',
+  SET_ASIDE: 'Renaming of an old copy',
+  SEND: 'Move, sending',
+  RECEIVE: 'Move, receiving',
+};
+
+const activityColumns: Column<Activity>[] = [
+  { title: 'Activity', cell: (j) => kinds[j.kind] },
+  { title: 'Volumes', cell: (j) => some(j.volumes.map((v) => v.name)) },
+  {
+    title: 'State',
+    cell: (j) => (
+      <>
+        <State of={{ state: j.status, severity: severities[j.status] }} />
+        <Note>{j.statusReason}</Note>
+      </>
+    ),
+  },
   { title: 'Machine', wide: true, cell: (j) => j.node },
-  { title: 'Created', cell: (j) => <Ago at={j.createdAt} /> },
-  { title: 'Reason', long: true, cell: (j) => j.statusReason && <bdi>{j.statusReason}</bdi> },
+  { title: 'Began', cell: (j) => <Ago at={j.createdAt} /> },
   {
     title: 'Actions',
     cell: (j) =>
       severities[j.status] === 'BUSY' && (
-        <Action label="Cancel" about={j.id} look="small" whole op={api.CancelVolumeJob} variables={{ id: j.id }} />
+        <Buttons>
+          <Action label="Cancel" about={j.id} look="small" whole op={api.CancelVolumeJob} variables={{ id: j.id }} />
+        </Buttons>
       ),
   },
 ];
-
-function RestoreDialog({ record }: { record: Backups }): ReactNode {
-  const { client, say } = useConsole();
-  const submit = async (form: FormData): Promise<undefined> => {
-    await client.run(api.RestoreVolume, {
-      input: { name: record.name, backup: textOf(form, 'backup'), as: textOf(form, 'as') },
-    });
-    say(`Restore ${record.name}: accepted.`);
-  };
-  return (
-    <Ask title={`Restore ${record.name}`} submit="Restore" onSubmit={submit}>
-      <Field label="Backup">
-        <select name="backup" autoFocus>
-          {record.backups.map((b) => (
-            <option key={b.id} value={b.id}>
-              {moment(b.at)}, {bytes(b.size)}
-            </option>
-          ))}
-        </select>
-      </Field>
-      <Field
-        label="Name of the new volume"
-        hint={`${record.name} stays as it is. To replace it, use muster volume restore.`}
-      >
-        <input name="as" required defaultValue={`${record.name}-restored`} spellCheck={false} />
-      </Field>
-    </Ask>
-  );
-}

@@ -2,16 +2,59 @@ import { type ReactNode, useEffect, useRef, useState } from 'react';
 import Plot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
 import { messageOf } from '../../session';
-import { useConsole } from '../context';
+import type { Cluster } from '../cluster';
+import { useCluster, useConsole } from '../context';
 import { cores, mebibytes, moment, sentence } from '../format';
-import { LiveUsage, PastUsage, type UsageFragment } from '../operations';
+import { ChartReleases, LiveUsage, PastUsage, type UsageFragment } from '../operations';
+import { ofKinds, useQuery } from '../query';
+import '../styles/charts.css';
 
 const spans = { '10m': 600, '1h': 3600, '24h': 86400 };
 type Span = keyof typeof spans;
 
 const secondsOf = (step: string): number => parseInt(step) * (step.includes('m') ? 60 : 1);
 
+interface Mark {
+  number: number;
+  status: string;
+  createdAt: string;
+}
+
+const grey = '#7b8494';
+const red = '#e5484d';
+const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'short' });
+
+// drawGuides draws the limit across a plot, and a line with the number of each release, newest first.
+function drawGuides(plot: Plot, limit: number, marks: Mark[] = []): void {
+  const { ctx, bbox } = plot;
+  const pixel = devicePixelRatio;
+  ctx.save();
+  ctx.textAlign = 'center';
+  ctx.textBaseline = 'bottom';
+  let labelled = Infinity;
+  for (const mark of marks) {
+    const x = Math.min(Math.round(plot.valToPos(Date.parse(mark.createdAt) / 1000, 'x', true)), bbox.left + bbox.width);
+    if (x < bbox.left) continue;
+    ctx.fillStyle = mark.status === 'FAILED' ? red : grey;
+    ctx.fillRect(x, bbox.top, pixel, bbox.height);
+    if (labelled - x < 26 * pixel) continue; // the labels would overlap
+    ctx.fillText(`#${mark.number}`, x, bbox.top - 2 * pixel);
+    labelled = x;
+  }
+  const y = Math.round(plot.valToPos(limit, 'y', true));
+  ctx.fillStyle = red;
+  for (let x = 0; limit > 0 && y >= bbox.top && x < bbox.width; x += 9 * pixel)
+    ctx.fillRect(bbox.left + x, y, 5 * pixel, pixel);
+  ctx.restore();
+}
+
 interface ChartProps {
+  color: string;
+  steps: number[]; // between the lines of the grid
+  limit: number; // 0: none
+  limitName: string;
+  zoomed: boolean; // the scale fits the usage, and need not reach the limit
+  marks?: Mark[];
   title: string;
   usage: UsageFragment;
   until: number;
@@ -20,7 +63,8 @@ interface ChartProps {
   format: (value: number) => string;
 }
 
-function Chart({ title, usage, until, seconds, value, format }: ChartProps): ReactNode {
+function Chart(props: ChartProps): ReactNode {
+  const { title, color, steps, usage, until, seconds, value, format, limit, zoomed, marks } = props;
   const box = useRef<HTMLDivElement>(null);
   useEffect(() => {
     const element = box.current!;
@@ -35,23 +79,41 @@ function Chart({ title, usage, until, seconds, value, format }: ChartProps): Rea
       times.push(at);
       values.push(value(point));
     }
-    const axis = { stroke: '#7b8494', grid: { stroke: '#8883' }, ticks: { stroke: '#8883' } };
-    const size = (): { width: number; height: number } => ({ width: element.clientWidth, height: 200 });
+    const axis = {
+      stroke: grey,
+      font: `11px ${getComputedStyle(element).fontFamily}`,
+      grid: { stroke: '#8883', width: 1 },
+      ticks: { show: false },
+    };
+    const size = (): { width: number; height: number } => ({ width: element.clientWidth, height: 220 });
     const plot = new Plot(
       {
         ...size(),
+        padding: [18, 20, 0, 0],
+        hooks: { draw: [(drawn) => drawGuides(drawn, limit, marks)] },
         cursor: { drag: { x: false }, y: false },
         scales: {
           x: { range: [until / 1000 - seconds, until / 1000] },
-          y: { range: (_, __, most) => [0, Math.max(most * 1.15, 4)] },
+          y: { range: (_, __, most) => [0, Math.max(most * 1.15, zoomed ? 0 : limit * 1.08, 4)] },
         },
-        axes: [axis, { ...axis, size: 90, values: (_, ticks) => ticks.map(format) }],
+        axes: [
+          {
+            ...axis,
+            size: 28,
+            space: 80,
+            incrs: [60, 120, 300, 600, 1800, 7200, 14400, 43200],
+            grid: { show: false },
+            values: (_, ticks) => ticks.map((at) => clock.format(at * 1000)),
+          },
+          { ...axis, size: 70, incrs: steps, values: (_, ticks) => ticks.map(format) },
+        ],
         series: [
           { value: (_, at) => (at ? moment(at * 1000) : '–') },
           {
             label: title,
-            stroke: '#3b82f6',
-            fill: '#3b82f622',
+            stroke: color,
+            fill: `${color}26`,
+            points: { show: times.length < 3 },
             width: 2,
             value: (_, v) => (v === null ? '–' : format(v)),
           },
@@ -66,29 +128,70 @@ function Chart({ title, usage, until, seconds, value, format }: ChartProps): Rea
       observer.disconnect();
       plot.destroy();
     };
-  }, [title, usage, until, seconds, value, format]);
+  }, [title, color, steps, usage, until, seconds, value, format, limit, zoomed, marks]);
   const values = usage.points.map(value);
   return (
-    <figure className="card">
+    <figure className="card usage">
       <figcaption>
-        <b>{title}</b>: {format(values.at(-1) ?? 0)}{' '}
-        <span className="muted">· at most {format(Math.max(...values))}</span>
+        <span>{title}</span>
+        <b>{format(values.at(-1) ?? 0)}</b>
+        <span>Peak {format(Math.max(...values))}</span>
+        {limit > 0 ? (
+          <span className="usage-limit">
+            {props.limitName} {format(limit)}
+          </span>
+        ) : (
+          props.limitName && <span>No limit</span>
+        )}
       </figcaption>
       <div ref={box} className="chart" aria-hidden />
     </figure>
   );
 }
 
-const cpu: Pick<ChartProps, 'title' | 'value' | 'format'> = {
+const powersOfTwo = Array.from({ length: 24 }, (_, k) => 2 ** k);
+
+const cpu: Pick<ChartProps, 'title' | 'color' | 'steps' | 'value' | 'format'> = {
   title: 'CPU',
+  color: '#6e79f5',
+  steps: [1, 2, 5, 10, 25, 50, ...powersOfTwo.map((n) => 100 * n)],
   value: (p) => p.cpuPercent,
   format: cores,
 };
-const memory: typeof cpu = { title: 'Memory', value: (p) => p.memoryMb, format: mebibytes };
+const memory: typeof cpu = {
+  title: 'Memory',
+  color: '#12a594',
+  steps: powersOfTwo,
+  value: (p) => p.memoryMb,
+  format: mebibytes,
+};
 
-// Charts shows what a node, an instance, a service or an app has used.
+// limitsOf returns what a machine offers, or the sum of the limits of the instances of an object; 0 for no limit.
+function limitsOf({ lines }: Cluster, id: string): { name: string; cpu: number; memory: number } {
+  const node = lines.NODE.get(id);
+  if (node) return { name: 'Capacity', cpu: node.cpuCapacity, memory: node.memoryCapacityMb };
+  const own = lines.SERVICE.get(id)?.instanceId ?? id;
+  const instances = lines.INSTANCE.all().filter((i) => i.id === own || i.appId === id);
+  const sum = (limits: number[]): number => (limits.every((n) => n > 0) ? limits.reduce((a, b) => a + b, 0) : 0);
+  return {
+    name: instances.length > 0 ? 'Limit' : '',
+    cpu: sum(instances.map((i) => i.cpuPercent)),
+    memory: sum(instances.map((i) => i.memoryMb)),
+  };
+}
+
+// Charts shows what a node, an instance, a service or an app has used, with its limits and an app's deployments.
 export function Charts({ id }: { id: string }): ReactNode {
+  return useCluster().lines.APP.get(id) ? <AppCharts id={id} /> : <UsageCharts id={id} />;
+}
+
+function AppCharts({ id }: { id: string }): ReactNode {
+  return <UsageCharts id={id} marks={useQuery(ChartReleases, { id }, ofKinds('RELEASE')).data?.app?.releases} />;
+}
+
+function UsageCharts({ id, marks }: { id: string; marks?: Mark[] }): ReactNode {
   const { client, cluster, at } = useConsole();
+  const [zoomed, setZoomed] = useState(false);
   const [span, setSpan] = useState<Span>('10m');
   const [{ usage, until, error }, setState] = useState<{
     usage?: UsageFragment | null;
@@ -107,6 +210,9 @@ export function Charts({ id }: { id: string }): ReactNode {
     );
     return () => void (wanted = false);
   }, [client, cluster, at, id, span]);
+  const limits = limitsOf(cluster, id);
+  const shared = { seconds: spans[span], limitName: limits.name, zoomed, marks };
+  const deployed = marks?.filter((m) => until && Date.parse(m.createdAt) > until - spans[span] * 1000).reverse() ?? [];
   return (
     <>
       <div className="row tools">
@@ -115,6 +221,23 @@ export function Charts({ id }: { id: string }): ReactNode {
           <option value="1h">1 hour</option>
           <option value="24h">1 day</option>
         </select>
+        {limits.cpu + limits.memory > 0 && (
+          <select aria-label="Scale" value={String(zoomed)} onChange={(e) => setZoomed(e.target.value === 'true')}>
+            <option value="false">Up to the {limits.name.toLowerCase()}</option>
+            <option value="true">Fit to the usage</option>
+          </select>
+        )}
+        {deployed.length > 0 && (
+          <span className="muted usage-mark">
+            Releases:{' '}
+            {deployed
+              .map(
+                (m) =>
+                  `#${m.number} ${clock.format(Date.parse(m.createdAt))}${m.status === 'FAILED' ? ' (failed)' : ''}`,
+              )
+              .join(', ')}
+          </span>
+        )}
       </div>
       {error && <p className="error">{sentence(error)}</p>}
       {usage?.points.length === 0 && (
@@ -125,8 +248,8 @@ export function Charts({ id }: { id: string }): ReactNode {
       )}
       {usage && until && usage.points.length > 0 && (
         <div className="charts">
-          <Chart {...cpu} usage={usage} until={until} seconds={spans[span]} />
-          <Chart {...memory} usage={usage} until={until} seconds={spans[span]} />
+          <Chart {...cpu} {...shared} usage={usage} until={until} limit={limits.cpu} />
+          <Chart {...memory} {...shared} usage={usage} until={until} limit={limits.memory} />
         </div>
       )}
     </>

@@ -1,0 +1,125 @@
+import { type ReactNode, useState } from 'react';
+import { useConsole } from '../context';
+import * as api from '../operations';
+import { Code } from '../parts/copy';
+import { Ask, Field, textOf } from '../parts/dialog';
+import { brief, Input } from '../parts/resource';
+
+export type AlertTarget = NonNullable<api.AlertListQuery['alerting']>['targets'][number];
+
+// The form of the URL of each service.
+const forms: Record<string, string> = {
+  Webhook: 'https://HOST/PATH',
+  Mail: 'smtp://USER:PASSWORD@HOST?from=ADDRESS&to=ADDRESS',
+  Discord: 'discord://TOKEN@WEBHOOK_ID',
+  'Google Chat': 'googlechat://HOST/v1/spaces/SPACE/messages?key=KEY&token=TOKEN',
+  Gotify: 'gotify://HOST/TOKEN',
+  Matrix: 'matrix://:ACCESS_TOKEN@HOST?rooms=ROOM',
+  Mattermost: 'mattermost://HOST/TOKEN',
+  ntfy: 'ntfy://USER:PASSWORD@HOST/TOPIC',
+  Pushover: 'pushover://:API_TOKEN@USER_KEY',
+  Slack: 'slack://hook:T000-B000-TOKEN@webhook',
+  Teams: 'teams://?host=WORKFLOW_URL',
+  Telegram: 'telegram://BOT_TOKEN@telegram?chats=CHAT_ID',
+  Heartbeat: 'https://HOST/PATH',
+};
+
+export function serviceOf({ service, heartbeatEvery }: AlertTarget): string {
+  if (heartbeatEvery !== '0s') return 'Heartbeat';
+  return Object.keys(forms).find((name) => forms[name]!.startsWith(service.replace(/s$/, ''))) ?? service;
+}
+
+export function AlertTargetDialog({ target }: { target?: AlertTarget }): ReactNode {
+  const { client, say } = useConsole();
+  const [service, setService] = useState(target ? serviceOf(target) : 'Webhook');
+  const beats = service === 'Heartbeat';
+  const services = Object.keys(forms).filter((name) => !target || (name === 'Heartbeat') === beats);
+  const submit = async (form: FormData): Promise<ReactNode> => {
+    const name = target?.name ?? textOf(form, 'name');
+    const input = {
+      name,
+      url: textOf(form, 'url'),
+      replace: Boolean(target),
+      [beats ? 'heartbeatEvery' : 'after']: textOf(form, 'time'),
+    };
+    const { signingKey } = (await client.run(api.AlertTargetSave, { input })).addAlertTarget!;
+    say(`Saved ${name}.`);
+    if (!signingKey) return null;
+    return (
+      <Ask title={`Signing key of ${name}`}>
+        <p>Your program can verify the messages with this key. It is shown only now.</p>
+        <Code text={signingKey} what="the key" />
+      </Ask>
+    );
+  };
+  return (
+    <Ask title={target ? `Edit ${target.name}` : 'Add a target'} submit="Save" onSubmit={submit}>
+      <div className="fields">
+        {!target && <Input label="Name" name="name" required autoFocus placeholder="on-call" />}
+        <Field label="Service">
+          <select value={service} onChange={(e) => setService(e.target.value)}>
+            {services.map((name) => (
+              <option key={name}>{name}</option>
+            ))}
+          </select>
+        </Field>
+      </div>
+      <Input
+        label="URL"
+        name="url"
+        required
+        hint={forms[service]}
+        placeholder={target && 'It cannot be read back: enter it again'}
+      />
+      {beats ? (
+        <Input
+          key="every"
+          label="Interval"
+          name="time"
+          required
+          defaultValue={brief(target?.heartbeatEvery ?? '1m')}
+          hint="The URL gets a request this often, so that a monitor notices when the server is down."
+        />
+      ) : (
+        <Input
+          key="after"
+          label="Send after"
+          name="time"
+          required
+          defaultValue={brief(target?.after ?? '30s')}
+          hint="How long a problem must last."
+        />
+      )}
+    </Ask>
+  );
+}
+
+export function SilenceDialog({ subject }: { subject?: string }): ReactNode {
+  const { client, say } = useConsole();
+  const submit = async (form: FormData): Promise<undefined> => {
+    const input = {
+      subject: textOf(form, 'subject'),
+      duration: textOf(form, 'duration'),
+      reason: textOf(form, 'reason'),
+    };
+    await client.run(api.AlertSilenceSet, { input });
+    say(`Silenced ${input.subject || 'everything'} for ${input.duration}.`);
+  };
+  return (
+    <Ask title="Silence alerts" submit="Silence" onSubmit={submit}>
+      <p>A problem that outlasts the silence is sent then.</p>
+      <div className="fields">
+        <Input
+          label="Subject"
+          name="subject"
+          autoFocus
+          defaultValue={subject}
+          placeholder="Everything"
+          hint="An app, project, machine or target."
+        />
+        <Input label="Duration" name="duration" required defaultValue="1h" hint="Such as 30m, 8h or 2d." />
+      </div>
+      <Input label="Note" name="reason" maxLength={200} placeholder="Planned maintenance" />
+    </Ask>
+  );
+}

@@ -1,0 +1,173 @@
+import type { ReactNode } from 'react';
+import { useConsole } from '../context';
+import { some } from '../format';
+import * as api from '../operations';
+import { Code } from '../parts/copy';
+import { Ask, Field, numberOf, textOf } from '../parts/dialog';
+import { Advanced, AppOptions, Check, download, Input, linesOf, wordsOf } from '../parts/resource';
+import { changeSetting } from '../parts/setting';
+
+export type Host = NonNullable<api.HostListQuery['hosts']>['edges'][number]['node'];
+
+// readHost returns the settings of a form that differ from those it began with. The server keeps the others.
+function readHost(form: FormData, before?: Host): api.HostInput {
+  const changed = <T,>(now: T, was: T): T | undefined => (String(now) === String(was) ? undefined : now);
+  return {
+    host: before ? before.name + before.path : textOf(form, 'host'),
+    port: changed(numberOf(form, 'port') ?? 0, before?.port ?? 0),
+    protocol: changed(textOf(form, 'protocol') as api.HostProtocol, before?.protocol ?? 'HTTP'),
+    redirectTo: changed(textOf(form, 'redirect'), before?.redirectTo ?? ''),
+    allowFrom: changed(wordsOf(form, 'from'), before?.allowFrom ?? []),
+    stripPath: changed(form.has('strip'), before?.stripPath ?? false),
+    allowHttp: changed(form.has('http'), before?.allowHttp ?? false),
+    logins: form.has('open') ? [] : changed(linesOf(form, 'logins'), []),
+    pinned: before ? undefined : true, // a Compose file that lacks the host would remove it
+  };
+}
+
+const Networks = ({ host }: { host?: Host }): ReactNode => (
+  <Input
+    label="Allowed addresses"
+    name="from"
+    defaultValue={host?.allowFrom.join(', ')}
+    placeholder="All"
+    hint="Addresses or networks, such as 192.0.2.0/24."
+  />
+);
+
+export function HostDialog({ host, project }: { host?: Host; project?: string }): ReactNode {
+  const context = useConsole();
+  const users = host?.users ?? [];
+  const submit = (form: FormData): Promise<ReactNode> => {
+    const input = readHost(form, host);
+    return changeSetting(context, host?.appName ?? textOf(form, 'app'), { hosts: [input] }, `Saved ${input.host}.`);
+  };
+  if (context.cluster.all('APP').length === 0)
+    return (
+      <Ask title="Add a host">
+        <p>A host leads to an app. Deploy one first.</p>
+      </Ask>
+    );
+  return (
+    <Ask title={host ? `Edit ${host.name}${host.path}` : 'Add a host'} submit={host ? 'Save' : 'Add'} onSubmit={submit}>
+      {!host && (
+        <Input
+          label="Host"
+          name="host"
+          required
+          autoFocus
+          placeholder="shop.example.com"
+          hint="It may have a path. A name that ends in .localhost or .internal needs no public DNS."
+        />
+      )}
+      <div className="fields">
+        {!host && (
+          <Field label="App">
+            <select name="app">
+              <AppOptions project={project} />
+            </select>
+          </Field>
+        )}
+        <Input
+          label="Port"
+          name="port"
+          type="number"
+          min={1}
+          max={65535}
+          defaultValue={host?.port || ''}
+          placeholder="That of the app"
+        />
+      </div>
+      <Advanced open={Boolean(host)}>
+        <div className="fields">
+          <Field label="Protocol of the app">
+            <select name="protocol" defaultValue={host?.protocol}>
+              <option>HTTP</option>
+              <option value="H2C">HTTP/2 without TLS</option>
+              <option>HTTPS</option>
+            </select>
+          </Field>
+          <Input label="Redirect to" name="redirect" defaultValue={host?.redirectTo} placeholder="No redirect" />
+        </div>
+        <Networks host={host} />
+        <Field
+          label="Logins"
+          hint={`One USER:PASSWORD a line.${users.length > 0 ? ` Leave it empty to keep ${some(users)}.` : ''}`}
+        >
+          <textarea name="logins" rows={2} spellCheck={false} />
+        </Field>
+        {users.length > 0 && <Check label="Remove all logins" name="open" />}
+        <Check label="Remove the path from requests" name="strip" defaultChecked={host?.stripPath} />
+        <Check label="Also serve plain HTTP" name="http" defaultChecked={host?.allowHttp} />
+      </Advanced>
+    </Ask>
+  );
+}
+
+export function RemoveHostDialog({ host }: { host: Host }): ReactNode {
+  const context = useConsole();
+  const name = host.name + host.path;
+  return (
+    <Ask
+      title={`Remove ${name}?`}
+      submit="Remove"
+      danger
+      onSubmit={() => changeSetting(context, host.appName, { removeHosts: [name] }, `Removed ${name}.`)}
+    >
+      <p>
+        Requests for this name no longer reach <bdi>{host.appName}</bdi>.
+      </p>
+    </Ask>
+  );
+}
+
+export function ConsoleHostDialog({ host }: { host?: Host }): ReactNode {
+  const { client, say } = useConsole();
+  const submit = async (form: FormData): Promise<undefined> => {
+    const name = textOf(form, 'host');
+    await client.run(api.HostSetConsole, { input: { name, allowFrom: name ? wordsOf(form, 'from') : undefined } });
+    say(name ? `Saved ${name}.` : 'The console has no host.');
+  };
+  return (
+    <Ask title="Host of the console" submit="Save" onSubmit={submit}>
+      {host?.name === location.hostname && <p>You are using this name now. A change may lock this page out.</p>}
+      <Input
+        label="Host"
+        name="host"
+        autoFocus
+        defaultValue={host?.name}
+        placeholder="None"
+        hint="The console and the API are served under this name. Both still need a key."
+      />
+      <Networks host={host} />
+    </Ask>
+  );
+}
+
+export function CertificateDialog(): ReactNode {
+  const { client, say } = useConsole();
+  const submit = async (form: FormData): Promise<undefined> => {
+    await client.run(api.CertificateAdd, { input: { chain: textOf(form, 'chain'), key: textOf(form, 'key') } });
+    say('Stored the certificate.');
+  };
+  return (
+    <Ask title="Upload a certificate" submit="Upload" onSubmit={submit}>
+      <p>Each host that it covers uses it. muster does not renew it.</p>
+      <Field label="Certificate" hint="As PEM, followed by its intermediates.">
+        <textarea name="chain" rows={5} required autoFocus spellCheck={false} />
+      </Field>
+      <Field label="Private key" hint="As PEM, without a passphrase.">
+        <textarea name="key" rows={5} required spellCheck={false} autoComplete="off" />
+      </Field>
+    </Ask>
+  );
+}
+
+export function RootDialog({ root }: { root: string }): ReactNode {
+  return (
+    <Ask title="Root certificate" submit="Download" leave="Close" onSubmit={() => download('muster-root.crt', root)}>
+      <p>Add it to your browser or system to trust the names that end in .localhost or .internal.</p>
+      <Code text={root} what="the certificate" />
+    </Ask>
+  );
+}

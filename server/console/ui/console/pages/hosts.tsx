@@ -1,0 +1,273 @@
+import { CalendarClock, Globe, Plus, ShieldCheck, TriangleAlert, Upload } from 'lucide-react';
+import type { ReactNode } from 'react';
+import { useCluster } from '../context';
+import {
+  CertificateDialog,
+  ConsoleHostDialog,
+  type Host,
+  HostDialog,
+  RemoveHostDialog,
+  RootDialog,
+} from '../dialogs/host';
+import { counted, quoted, some } from '../format';
+import * as api from '../operations';
+import { Action, Opens, WhoCan } from '../parts/action';
+import { Card, Empty } from '../parts/card';
+import { ExternalLink } from '../parts/link';
+import { Page, Trouble } from '../parts/page';
+import { Buttons, Note, pollEvery, Subject, Totals, useFilter } from '../parts/resource';
+import { Name, State, type Verdict } from '../parts/state';
+import { type Column, Table } from '../parts/table';
+import { Ago } from '../parts/time';
+import { ofKinds, usePages, useQuery } from '../query';
+
+type Certificate = NonNullable<api.CertificateListQuery['hostCertificates']>['edges'][number]['node'];
+type Entrance = NonNullable<api.HostIngressQuery['ingress']>['nodes'][number];
+
+const concerns = ofKinds('HOST', 'CERTIFICATE');
+const severities: Record<api.HostStatus, api.Severity> = { PENDING: 'BUSY', READY: 'OK', FAILING: 'CRITICAL' };
+const sources: Record<api.CertificateSource, string> = {
+  ACME: 'Automatic',
+  INTERNAL: 'Internal authority',
+  OWN: 'Uploaded',
+};
+const expiresSoon = 14 * 86_400_000; // milliseconds
+
+export function HostsPage(): ReactNode {
+  const loaded = usePages(api.HostList, {}, { pick: (r) => r.hosts, concerns, every: pollEvery, pages: 100 });
+  const issued = usePages(api.CertificateList, {}, { pick: (r) => r.hostCertificates, concerns, pages: 100 });
+  const ingress = useQuery(api.HostIngress, {}, concerns, 2 * pollEvery).data?.ingress;
+  const hosts = loaded.data?.map(({ node }) => node) ?? [];
+  const names = useFilter('hosts', hosts, (h) => `${h.url} ${h.appName} ${h.status}`);
+  const certificates = useFilter('certificates', issued.data?.map(({ node }) => node) ?? [], (c) => c.names.join(' '));
+  const machines = useFilter('machines', ingress?.nodes ?? [], (n) => `${n.node} ${n.addr} ${n.reason}`);
+  const failing = hosts.filter((h) => h.status === 'FAILING').length;
+  const expiry = issued.data?.flatMap(({ node }) => node.notAfter ?? []).sort()[0];
+  return (
+    <Page
+      title="Hosts"
+      below="The names under which your apps are served by HTTPS."
+      source={{ op: api.HostList, command: 'muster host list' }}
+      actions={
+        <>
+          <WhoCan whole what="change hosts and certificates" />
+          <Opens
+            label="Host of the console"
+            role="ADMIN"
+            whole
+            dialog={() => <ConsoleHostDialog host={hosts.find((h) => !h.appId)} />}
+          />
+          <Opens label="Add host" icon={Plus} look="primary" whole dialog={() => <HostDialog />} />
+        </>
+      }
+    >
+      <Trouble of={loaded} />
+      {hosts.length > 0 && (
+        <Totals
+          of={[
+            {
+              label: 'Ready',
+              icon: Globe,
+              value: `${hosts.filter((h) => h.status === 'READY').length} of ${hosts.length}`,
+            },
+            { label: 'Failing', icon: TriangleAlert, value: failing, severity: failing > 0 && 'CRITICAL' },
+            {
+              label: 'Certificates',
+              icon: ShieldCheck,
+              value: issued.data?.filter(({ node }) => node.notAfter).length,
+            },
+            { label: 'Next expiry', icon: CalendarClock, value: expiry ? <Ago at={expiry} /> : 'None' },
+          ]}
+        />
+      )}
+      {loaded.data && (
+        <Card title="Names" actions={names.box}>
+          <Table
+            columns={columns}
+            id={(h) => h.name + h.path}
+            empty={
+              <Empty icon={Globe} title="No hosts yet">
+                Give an app a name, and muster gets and renews its certificate.
+              </Empty>
+            }
+            {...names.table}
+          />
+        </Card>
+      )}
+      <Card
+        title="Certificates"
+        hint={ingress?.acmeDirectory === '' && 'This server orders no certificates for public names.'}
+        actions={
+          <>
+            {certificates.box}
+            {ingress?.internalRoot && (
+              <Opens label="Root certificate" role="VIEWER" dialog={() => <RootDialog root={ingress.internalRoot} />} />
+            )}
+            <Opens label="Upload certificate" icon={Upload} whole dialog={() => <CertificateDialog />} />
+          </>
+        }
+      >
+        <Trouble of={issued} />
+        {issued.data && (
+          <Table columns={certificateColumns} id={(c) => c.name} empty="No certificates." {...certificates.table} />
+        )}
+      </Card>
+      {hosts.length > 0 && ingress && (
+        <Card
+          title="Addresses for DNS"
+          hint="Point each name at one or more machines that serve."
+          actions={machines.box}
+        >
+          <Table columns={entranceColumns} id={(n) => n.node} empty="No machines." {...machines.table} />
+        </Card>
+      )}
+    </Page>
+  );
+}
+
+function Access({ users, allowFrom, allowHttp }: Host): ReactNode {
+  const limits = [users.length > 0 && 'Login', allowFrom.length > 0 && counted(allowFrom.length, 'network')];
+  return (
+    <>
+      {limits.filter(Boolean).join(', ') || 'Public'}
+      <Note>{allowHttp && 'Also plain HTTP'}</Note>
+    </>
+  );
+}
+
+const columns: Column<Host>[] = [
+  {
+    title: 'Host',
+    cell: (h) => (
+      <Subject icon={Globe} name={<ExternalLink url={h.url} />} note={h.redirectTo && `Redirects to ${h.redirectTo}`} />
+    ),
+  },
+  {
+    title: 'State',
+    cell: (h) => (
+      <>
+        <State of={{ state: h.status, severity: severities[h.status] }} />
+        <Note>{h.statusReason}</Note>
+      </>
+    ),
+  },
+  {
+    title: 'App',
+    cell: (h) => (
+      <>
+        <Name kind="APP" id={h.appId} name={h.appName || 'This console'} />
+        <Note>{h.port > 0 && `Port ${h.port}`}</Note>
+      </>
+    ),
+  },
+  { title: 'Access', wide: true, cell: (h) => <Access {...h} /> },
+  {
+    title: 'Actions',
+    cell: (h) =>
+      h.appId && (
+        <Buttons>
+          <Opens label="Edit" about={h.name + h.path} look="small" whole dialog={() => <HostDialog host={h} />} />
+          <Opens
+            label="Remove"
+            about={h.name + h.path}
+            look="small"
+            whole
+            dialog={() => <RemoveHostDialog host={h} />}
+          />
+        </Buttons>
+      ),
+  },
+];
+
+function judgeCertificate({ notAfter, problem, renewAt }: Certificate, now: number): Verdict {
+  if (!notAfter) return problem ? { state: 'FAILING', severity: 'CRITICAL' } : { state: 'ORDERED', severity: 'BUSY' };
+  const left = Date.parse(notAfter) - now;
+  if (left < 0) return { state: 'EXPIRED', severity: 'CRITICAL' };
+  if (problem) return { state: 'NOT_RENEWED', severity: 'WARNING' };
+  return !renewAt && left < expiresSoon
+    ? { state: 'EXPIRES_SOON', severity: 'WARNING' }
+    : { state: 'VALID', severity: 'OK' };
+}
+
+function Validity(c: Certificate): ReactNode {
+  return (
+    <>
+      <State of={judgeCertificate(c, useCluster().now())} />
+      <Note>{c.problem}</Note>
+      <Note>
+        {c.retryAt && (
+          <>
+            Next attempt <Ago at={c.retryAt} />
+          </>
+        )}
+      </Note>
+    </>
+  );
+}
+
+const certificateColumns: Column<Certificate>[] = [
+  {
+    title: 'Certificate',
+    cell: (c) => <Subject icon={ShieldCheck} name={c.name} note={some(c.names.filter((name) => name !== c.name))} />,
+  },
+  { title: 'State', cell: (c) => <Validity {...c} /> },
+  {
+    title: 'Source',
+    wide: true,
+    cell: (c) => (
+      <>
+        {sources[c.source]}
+        <Note>{c.source !== 'INTERNAL' && c.issuer}</Note>
+      </>
+    ),
+  },
+  {
+    title: 'Expires',
+    cell: (c) =>
+      c.notAfter && (
+        <>
+          <Ago at={c.notAfter} />
+          <Note>
+            {c.renewAt && (
+              <>
+                Renewal <Ago at={c.renewAt} />
+              </>
+            )}
+          </Note>
+        </>
+      ),
+  },
+  {
+    title: 'Actions',
+    cell: ({ name, source }) => {
+      const of = { about: `the certificate of ${name}`, look: 'small', whole: true, variables: { name } } as const;
+      return (
+        <Buttons>
+          {source !== 'OWN' && <Action label="Renew" op={api.CertificateRenew} {...of} />}
+          <Action
+            label="Delete"
+            op={api.CertificateRemove}
+            {...of}
+            command={`muster cert remove ${quoted(name)}`}
+            affects="the certificate and its key are deleted. Its hosts have no HTTPS until they get another one"
+          />
+        </Buttons>
+      );
+    },
+  },
+];
+
+const entranceColumns: Column<Entrance>[] = [
+  { title: 'Machine', cell: (n) => <Name kind="NODE" id={n.node} /> },
+  {
+    title: 'State',
+    cell: (n) => (
+      <>
+        <State of={n.serving ? { state: 'SERVING', severity: 'OK' } : { state: 'NOT_SERVING', severity: 'IDLE' }} />
+        <Note>{n.reason}</Note>
+      </>
+    ),
+  },
+  { title: 'Address', cell: (n) => <code>{n.addr}</code> },
+  { title: 'Ports', cell: (n) => [n.httpPort, n.httpsPort].filter(Boolean).join(', ') },
+];

@@ -1,0 +1,173 @@
+import { Clock, KeyRound, Play, Plus, RefreshCw } from 'lucide-react';
+import { type ReactNode, useState } from 'react';
+import { useConsole } from '../context';
+import { bytes, quoted, some } from '../format';
+import * as api from '../operations';
+import { Action, Opens, WhoCan } from '../parts/action';
+import { Card, Empty } from '../parts/card';
+import { Ask, Field, textOf } from '../parts/dialog';
+import { Page, Trouble } from '../parts/page';
+import { AppLinks, Buttons, Input, Note, pathOf, Subject, Totals, useFilter } from '../parts/resource';
+import { type Column, Table } from '../parts/table';
+import { Ago } from '../parts/time';
+import { ofKinds, usePages } from '../query';
+
+type Secret = NonNullable<api.SecretListQuery['secrets']>['edges'][number]['node'];
+
+const maxBytes = 2 ** 20;
+
+export function SecretsPage(): ReactNode {
+  const loaded = usePages(
+    api.SecretList,
+    {},
+    { pick: (r) => r.secrets, concerns: ofKinds('SECRET', 'APP', 'SERVICE', 'JOB'), pages: 100 },
+  );
+  const secrets = loaded.data?.map(({ node }) => node) ?? [];
+  const { box, table } = useFilter('secrets', secrets, (s) => `${pathOf(s)} ${s.users.join(' ')}`);
+  const outdated = secrets.filter((s) => s.outdated.length > 0).length;
+  return (
+    <Page
+      title="Secrets"
+      below="Passwords and keys for your apps. They are stored encrypted, and never shown again."
+      source={{ op: api.SecretList, command: 'muster secret list' }}
+      actions={
+        <>
+          <WhoCan whole what="set and delete secrets" />
+          <Opens label="Add secret" icon={Plus} look="primary" whole dialog={() => <SecretDialog />} />
+        </>
+      }
+    >
+      <Trouble of={loaded} />
+      {secrets.length > 0 && (
+        <Totals
+          of={[
+            { label: 'Secrets', icon: KeyRound, value: secrets.length },
+            { label: 'In use', icon: Play, value: secrets.filter((s) => s.users.length > 0).length },
+            { label: 'Not rolled out', icon: RefreshCw, value: outdated, severity: outdated > 0 && 'WARNING' },
+            {
+              label: 'Last change',
+              icon: Clock,
+              value: (
+                <Ago
+                  at={secrets
+                    .map((s) => s.updatedAt)
+                    .sort()
+                    .at(-1)}
+                />
+              ),
+            },
+          ]}
+        />
+      )}
+      {loaded.data && (
+        <Card title="Stored secrets" actions={box}>
+          <Table
+            columns={columns}
+            id={pathOf}
+            empty={
+              <Empty icon={KeyRound} title="No secrets yet">
+                An app gets a secret as a variable, or as a file in /run/secrets.
+              </Empty>
+            }
+            {...table}
+          />
+        </Card>
+      )}
+    </Page>
+  );
+}
+
+const columns: Column<Secret>[] = [
+  { title: 'Secret', cell: (s) => <Subject icon={KeyRound} name={pathOf(s)} note={`Version ${s.version}`} /> },
+  {
+    title: 'Used by',
+    cell: (s) => (
+      <>
+        <AppLinks names={s.users} />
+        <Note>{s.outdated.length > 0 && `With an earlier value: ${some(s.outdated)}`}</Note>
+      </>
+    ),
+  },
+  {
+    title: 'Changed',
+    cell: (s) => (
+      <>
+        <Ago at={s.updatedAt} />
+        <Note>{s.updatedBy}</Note>
+      </>
+    ),
+  },
+  {
+    title: 'Actions',
+    cell: (s) => (
+      <Buttons>
+        <Opens label="Change" about={pathOf(s)} look="small" whole dialog={() => <SecretDialog secret={s} />} />
+        {s.users.length === 0 && (
+          <Action
+            label="Delete"
+            about={pathOf(s)}
+            look="small"
+            whole
+            op={api.SecretRemove}
+            variables={{ name: pathOf(s) }}
+            command={`muster secret remove ${quoted(pathOf(s))}`}
+            affects={`all values of ${pathOf(s)} are deleted`}
+          />
+        )}
+      </Buttons>
+    ),
+  },
+];
+
+async function toBase64(value: FormDataEntryValue): Promise<string> {
+  const blob = new Blob([value]);
+  if (blob.size > maxBytes) throw new Error(`a secret has at most ${bytes(maxBytes)}`);
+  return btoa(Array.from(new Uint8Array(await blob.arrayBuffer()), (byte) => String.fromCharCode(byte)).join(''));
+}
+
+function SecretDialog({ secret }: { secret?: Secret }): ReactNode {
+  const { client, say } = useConsole();
+  const [source, setSource] = useState('text');
+  const submit = async (form: FormData): Promise<undefined> => {
+    const name = secret ? pathOf(secret) : textOf(form, 'name');
+    const value = source === 'random' ? { generate: true } : { value: await toBase64(form.get('value')!) };
+    const { changed, apps } = (await client.run(api.SecretSet, { input: { name, ifMissing: !secret, ...value } }))
+      .setSecret!;
+    if (!secret && !changed) throw new Error(`the secret ${name} exists already: change it in the list`);
+    say(
+      `${changed ? 'Saved' : 'The value is the same for'} ${name}.${apps.length > 0 ? ` Rolling out: ${some(apps)}.` : ''}`,
+    );
+  };
+  return (
+    <Ask title={secret ? `Change ${pathOf(secret)}` : 'Add a secret'} submit="Save" onSubmit={submit}>
+      {secret && secret.users.length > 0 && (
+        <p>
+          The new value is rolled out to the apps that use it: <bdi>{some(secret.users)}</bdi>.
+        </p>
+      )}
+      {!secret && (
+        <Input
+          label="Name"
+          name="name"
+          required
+          autoFocus
+          placeholder="shop/db_password"
+          hint="NAME, or PROJECT/NAME for the apps of a project."
+        />
+      )}
+      <Field label="Source">
+        <select value={source} onChange={(e) => setSource(e.target.value)}>
+          <option value="text">Text</option>
+          <option value="file">File</option>
+          <option value="random">Random, 64 digits</option>
+        </select>
+      </Field>
+      {source === 'text' && (
+        <Field label="Value" hint="Spaces and line breaks are part of the value.">
+          <textarea name="value" rows={3} required spellCheck={false} autoComplete="off" />
+        </Field>
+      )}
+      {source === 'file' && <Input label="File" name="value" type="file" required />}
+    </Ask>
+  );
+}

@@ -1,0 +1,200 @@
+import { History, type LucideIcon } from 'lucide-react';
+import { type InputHTMLAttributes, type ReactNode, useState } from 'react';
+import { useCluster, useConsole } from '../context';
+import type { Severity } from '../operations';
+import '../styles/resources.css';
+import { Empty } from './card';
+import { Field, textOf } from './dialog';
+import { Page } from './page';
+import { Name } from './state';
+
+// What the change log lacks is read again at this interval, in milliseconds.
+export const pollEvery = 2000;
+
+// pathOf returns [PROJECT/]NAME, and splitPath its parts.
+export const pathOf = ({ project, name }: { project: string; name: string }): string =>
+  project === 'main' ? name : `${project}/${name}`;
+
+export function splitPath(path: string): { project?: string; name: string } {
+  const slash = path.indexOf('/');
+  return slash < 0 ? { name: path } : { project: path.slice(0, slash), name: path.slice(slash + 1) };
+}
+
+// brief drops the zeros at the end of a duration of the API: 1h0m0s becomes 1h.
+export const brief = (duration: string): string => duration.replace(/m0s$/, 'm').replace(/h0m$/, 'h');
+
+export const wordsOf = (form: FormData, name: string): string[] =>
+  textOf(form, name)
+    .split(/[\s,]+/)
+    .filter(Boolean);
+
+export const linesOf = (form: FormData, name: string): string[] => textOf(form, name).split(/\r?\n/).filter(Boolean);
+
+// PresentOnly replaces a page that the server cannot answer for the past.
+export function PresentOnly({ title, children }: { title: string; children: ReactNode }): ReactNode {
+  if (!useConsole().at) return children;
+  return (
+    <Page title={title}>
+      <Empty icon={History} title={`${title} are not part of the past`}>
+        Return to the present to see them.
+      </Empty>
+    </Page>
+  );
+}
+
+interface Total {
+  label: string;
+  value: ReactNode;
+  icon: LucideIcon;
+  severity?: Severity | false;
+}
+
+// Totals is the row of figures above a list.
+export function Totals({ of }: { of: Total[] }): ReactNode {
+  return (
+    <dl className="res-totals">
+      {of.map((total) => (
+        <div key={total.label} className="card" data-severity={total.severity || undefined}>
+          <dt>
+            {total.label}
+            <total.icon />
+          </dt>
+          <dd>{total.value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+// Subject is the first cell of a row: an icon, a name, and a note below it.
+export function Subject({
+  icon: Icon,
+  name,
+  note,
+}: {
+  icon: LucideIcon;
+  name: ReactNode;
+  note?: ReactNode;
+}): ReactNode {
+  return (
+    <div className="res-subject">
+      <span className="emblem">
+        <Icon />
+      </span>
+      <div>
+        <bdi className="name">{name}</bdi>
+        <Note>{note}</Note>
+      </div>
+    </div>
+  );
+}
+
+export function Note({ children }: { children?: ReactNode }): ReactNode {
+  return (
+    Boolean(children) && (
+      <div className="res-note">
+        <bdi>{children}</bdi>
+      </div>
+    )
+  );
+}
+
+export const None = ({ text = 'None' }: { text?: string }): ReactNode => <span className="muted">{text}</span>;
+
+export const Buttons = ({ children }: { children: ReactNode }): ReactNode => (
+  <div className="res-buttons">{children}</div>
+);
+
+// AppLinks links to the first few of some apps, given as [PROJECT/]NAME.
+export function AppLinks({ names }: { names: string[] }): ReactNode {
+  const apps = useCluster().all('APP');
+  if (names.length === 0) return <None text="Not in use" />;
+  return (
+    <div className="res-list">
+      {names.slice(0, 4).map((name) => (
+        <Name key={name} kind="APP" id={apps.find((app) => app.name === name)?.id ?? ''} name={name} />
+      ))}
+      {names.length > 4 && <None text={`and ${names.length - 4} more`} />}
+    </div>
+  );
+}
+
+export function AppOptions({ project }: { project?: string }): ReactNode {
+  const names = useCluster()
+    .all('APP')
+    .map((app) => app.name);
+  return names
+    .filter((name) => !project || project === (splitPath(name).project ?? 'main'))
+    .sort()
+    .map((name) => <option key={name}>{name}</option>);
+}
+
+const pageSize = 50;
+
+interface Filtered<Row> {
+  box: ReactNode; // only for a long list
+  table: { label: string; rows: Row[]; more?: () => void; empty?: string };
+}
+
+// useFilter returns a search box for some rows, and the properties of the table that shows the matches.
+export function useFilter<Row>(label: string, all: Row[], text: (row: Row) => string): Filtered<Row> {
+  const [typed, setTyped] = useState('');
+  const [shown, setShown] = useState(pageSize);
+  const found = all.filter((row) => text(row).toLowerCase().includes(typed.trim().toLowerCase()));
+  return {
+    box: (all.length > 10 || typed) && (
+      <input
+        type="search"
+        aria-label={`Filter ${label}`}
+        placeholder="Filter"
+        value={typed}
+        onChange={(e) => setTyped(e.target.value)}
+      />
+    ),
+    table: {
+      label,
+      rows: found.slice(0, shown),
+      more: found.length > shown ? () => setShown(shown + pageSize) : undefined,
+      ...(all.length > 0 && { empty: 'Nothing matches the filter.' }),
+    },
+  };
+}
+
+type InputProps = InputHTMLAttributes<HTMLInputElement> & { label: string; hint?: string };
+
+export function Input({ label, hint, ...input }: InputProps): ReactNode {
+  const complete = input.type === 'password' ? 'new-password' : 'off'; // else a browser fills in the access key
+  return (
+    <Field label={label} hint={hint}>
+      <input spellCheck={false} autoComplete={complete} {...input} />
+    </Field>
+  );
+}
+
+export function Check({ label, ...input }: InputProps): ReactNode {
+  return (
+    <label className="res-check">
+      <input type="checkbox" {...input} />
+      <span>{label}</span>
+    </label>
+  );
+}
+
+export function Advanced({ open, children }: { open?: boolean; children: ReactNode }): ReactNode {
+  return (
+    <details className="res-advanced" open={open}>
+      <summary>More settings</summary>
+      {children}
+    </details>
+  );
+}
+
+// download has the browser save a text as a file.
+export function download(name: string, text: string): void {
+  const link = Object.assign(document.createElement('a'), {
+    download: name,
+    href: URL.createObjectURL(new Blob([text])),
+  });
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+}

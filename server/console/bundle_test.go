@@ -126,7 +126,7 @@ func unzip(t *testing.T, path string) []byte {
 func TestBundle_TheConsoleIsSmall(t *testing.T) {
 	const limit = 400_000
 	var size int64
-	for _, name := range []string{"console.html", "console.js", "console.css", "icon.svg"} {
+	for _, name := range []string{"console.html", "console.js", "console.css", "icon.svg", "inter-latin-wght-normal.woff2"} {
 		info, err := os.Stat("assets/" + name + ".gz")
 		if err != nil {
 			t.Fatal(err)

@@ -97,7 +97,7 @@ func (c *consoleSite) useApps(b *tab) {
 }
 
 func (c *consoleSite) useInstances(b *tab) {
-	b.press("Instances and services", "Launch an instance")
+	b.press("Instances", "Launch an instance")
 	b.fill("Name", "tool")
 	b.fill("Command", `sh -c "seq 3000; `+waits+`"`)
 	b.press("Launch")
@@ -327,7 +327,7 @@ func TestConsole_Sessions(t *testing.T) {
 		must(t, err)
 		began := time.Now()
 		must(t, syscall.Kill(*i.PID, syscall.SIGKILL))
-		b.shows(card(victim), "FAILED")
+		b.shows(card(victim), "has failed")
 		other.shows("tr", "victim Failed")
 		took := time.Since(began)
 		if t.Logf("both tabs show it after %s", took.Round(time.Millisecond)); took > timeLimit(time.Second) {
@@ -363,6 +363,8 @@ func TestConsole_Sessions(t *testing.T) {
 		b.shows("tr", "victim Stopped")
 		b.await(`document.querySelector(".live").dataset.gaps === "0"`)
 	})
+	c.step("the first page", b, func(*testing.T) { c.useFirstPage(b) })
+	c.step("search and menu", b, func(*testing.T) { c.useSearchAndMenu(b) })
 	c.step("hostile texts", b, func(*testing.T) { c.hostile(b) })
 	c.step("the session ends", b, func(t *testing.T) {
 		b.visit("access?tab=sessions")
@@ -374,6 +376,7 @@ func TestConsole_Sessions(t *testing.T) {
 		b.press("Sign out")
 		b.shows(".muster-panel", "muster console")
 	})
+	c.step("staying signed in", b, func(*testing.T) { c.staySignedIn(b) })
 }
 
 func (c *consoleSite) asViewer(failed string) {

@@ -118,7 +118,7 @@ func TestConsole_TenProblems(t *testing.T) {
 	for id, texts := range map[string][]string{
 		"light4":           {"no heartbeat for", "still run: far", "systemctl status muster-agent", "Remove light4"},
 		"light2":           {"is full", "du -xhd3", "Drain light2"},
-		ids["cache"]:       {"is CRITICAL", "/tmp/wedged", "Restart cache"},
+		ids["cache"]:       {"is critical", "/tmp/wedged", "Restart cache"},
 		ids["mailer"]:      {"has restarted it", "Read the output", "Stop mailer"},
 		plantedImage:       {"could not be pulled", "Pull again"},
 		"BRAKE":            {"light3, light4, light5", "Release the brake"},
@@ -142,7 +142,7 @@ func TestConsole_TenProblems(t *testing.T) {
 		b.visit("instances/" + ids["huge"])
 		said := c.mustCLI("why", "huge")
 		for _, reason := range evaluate[[]string](b, `[...document.querySelectorAll(".why .reasons li")].map(e => e.innerText)`) {
-			if !strings.Contains(said, "because "+reason+"\n") {
+			if !strings.Contains(strings.ToLower(said), "because "+strings.ToLower(reason)+"\n") {
 				t.Errorf("muster why lacks %q:\n%s", reason, said)
 			}
 		}
@@ -252,5 +252,5 @@ func (c *troubled) remedy(b *tab, ids map[string]string) {
 	c.light[2].start(c.t, "muster") // these hosts have no systemd
 	c.light[3].start(c.t, "muster")
 	b.lacks(".problem")
-	b.shows("h1", "Nothing is wrong with 1 app")
+	b.shows(".title", "Nothing is wrong", "1 app")
 }

@@ -61,7 +61,8 @@ func TestConsole_Scale(t *testing.T) {
 	}
 	link, began := c.link(), time.Now()
 	b.do(chromedp.Navigate(link))
-	b.shows("h1", fmt.Sprintf("%d instances on %d machines", size.apps*size.replicas, size.nodes))
+	counts := fmt.Sprintf("%d instances on %d machines", size.apps*size.replicas, size.nodes)
+	b.await(`document.querySelector(".title")?.innerText.replaceAll(",", "").includes(%q)`, counts)
 	t.Logf("the first page is shown after %s", time.Since(began).Round(time.Millisecond))
 	start, err := c.api.ServerInfo(t.Context())
 	must(t, err)

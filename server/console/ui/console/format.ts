@@ -34,6 +34,11 @@ export const cores = (percent: number): string => counted(inCores(percent), 'cor
 
 export const counted = (n: number, thing: string): string => `${n.toLocaleString()} ${thing}${n === 1 ? '' : 's'}`;
 
+const short = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
+
+// compact is counted for large numbers, such as 12.4K.
+export const compact = (n: number, thing = ''): string => short.format(n) + (thing && ` ${thing}${n === 1 ? '' : 's'}`);
+
 // word turns a constant of the API into a word: ROLLED_BACK becomes "Rolled back".
 export const word = (constant: string): string =>
   constant.charAt(0) + constant.slice(1).toLowerCase().replaceAll('_', ' ');

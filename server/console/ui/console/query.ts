@@ -80,7 +80,12 @@ export interface Pages<Edge> extends Loaded<Edge[]> {
 export function usePages<R, V extends { after?: string | null }, Edge>(
   op: Operation<R, V>,
   variables: V,
-  options: { pick: (result: R) => Connection<Edge> | null | undefined; concerns?: Concerns; pages?: number },
+  options: {
+    pick: (result: R) => Connection<Edge> | null | undefined;
+    concerns?: Concerns;
+    pages?: number;
+    every?: number;
+  },
 ): Pages<Edge> {
   const { client, at } = useConsole();
   const key = op.text + JSON.stringify(variables);
@@ -97,7 +102,7 @@ export function usePages<R, V extends { after?: string | null }, Edge>(
     }
     return { edges, more: true };
   };
-  const { data, error } = useLoaded(key, load, { concerns: options.concerns, extent: pages });
+  const { data, error } = useLoaded(key, load, { concerns: options.concerns, every: options.every, extent: pages });
   const more = (): void => setExtra({ key, pages: pages - (options.pages ?? 1) + 1 });
   return { data: data?.edges, error, more: data?.more ? more : undefined };
 }

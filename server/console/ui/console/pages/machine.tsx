@@ -1,6 +1,7 @@
 import type { ReactNode } from 'react';
 import { useCluster, useConsole } from '../context';
 import { cores, mebibytes, quoted, some } from '../format';
+import { Load } from '../home/machines';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';
@@ -19,7 +20,8 @@ import { href } from '../route';
 type Node = NonNullable<api.MachinePageQuery['node']>;
 
 export function MachinePage({ id }: { id: string }): ReactNode {
-  const line = useCluster().lines.NODE.get(id);
+  const { at, lines } = useCluster();
+  const line = lines.NODE.get(id);
   const loaded = useQuery(api.MachinePage, { id }, about(id));
   const { node, why } = loaded.data ?? {};
   const above = <a href={href('machines')}>Machines</a>;
@@ -32,7 +34,12 @@ export function MachinePage({ id }: { id: string }): ReactNode {
       actions={node && <Actions node={node} />}
       source={{ op: api.MachinePage, variables: { id }, command: `muster node show ${quoted(id)}` }}
     >
-      <Why of={why} loaded={loaded.at} />
+      <Why of={why} />
+      {node && !at && !why.stale && (
+        <div className="card">
+          <Load id={id} />
+        </div>
+      )}
       {node && line && (
         <Facts
           of={{

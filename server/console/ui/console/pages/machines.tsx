@@ -1,3 +1,4 @@
+import { Plus } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { base } from '../../session';
 import { useConsole } from '../context';
@@ -27,7 +28,7 @@ export function MachinesPage(): ReactNode {
 export function AddMachine(): ReactNode {
   return (
     <>
-      <Opens label="Add a machine" role="ADMIN" look="primary" dialog={() => <JoinDialog />} />
+      <Opens label="Add a machine" icon={Plus} role="ADMIN" look="primary" dialog={() => <JoinDialog />} />
       <WhoCan role="ADMIN" what="add machines" />
     </>
   );

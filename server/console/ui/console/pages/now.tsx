@@ -1,18 +1,18 @@
-import { type MouseEvent, type ReactNode, useLayoutEffect, useMemo, useRef } from 'react';
-import { useCluster, useConsole } from '../context';
-import { sentence } from '../format';
-import { type ChangeKind, ClusterProblems } from '../operations';
-import { Opens } from '../parts/action';
-import { DeployDialog } from '../parts/deploy';
-import { Page } from '../parts/page';
-import { State } from '../parts/state';
-import { Timeline } from '../parts/timeline';
+import { CircleCheck } from 'lucide-react';
+import { type MouseEvent, type ReactNode, useLayoutEffect, useRef } from 'react';
+import { useCluster, useConsole, useMay } from '../context';
+import { counted, sentence } from '../format';
+import { Deployments } from '../home/deployments';
+import { Figures } from '../home/figures';
+import { Machines } from '../home/machines';
+import { Projects } from '../home/projects';
+import { DeployLinks, FirstSteps } from '../home/start';
+import { type Period, periods, useTraffic } from '../home/traffic';
+import { ClusterProblems } from '../operations';
+import { Page, Trouble } from '../parts/page';
 import { Problem } from '../parts/why';
-import { href } from '../route';
-import { AddMachine } from './machines';
-
-const kinds: ChangeKind[] = ['NODE', 'INSTANCE', 'SERVICE', 'APP', 'CLUSTER', 'IMAGE', 'VOLUME_JOB'];
-const minute = 60_000;
+import { href, setParam, useRoute } from '../route';
+import '../styles/home.css';
 
 // Settled ignores a click on a button that has just moved up under the pointer, as it was meant for another problem.
 function Settled({ position, children }: { position: number; children: ReactNode }): ReactNode {
@@ -30,30 +30,79 @@ function Settled({ position, children }: { position: number; children: ReactNode
   return <div onClickCapture={guard}>{children}</div>;
 }
 
+// NowPage is the first page: the problems, and then what runs.
 export function NowPage(): ReactNode {
-  const cluster = useCluster();
-  const why = cluster.why!;
-  const since = Math.floor(cluster.now() / (5 * minute)) * 5 * minute - 60 * minute; // in steps, to keep the list
-  const changes = useMemo(
-    () => <Timeline filter={{ kinds, since: new Date(since).toISOString() }} first={10} empty="Nothing has changed." />,
-    [since],
-  );
-  const more = why.problemCount - why.problems.length;
+  const { why, lines, at } = useCluster();
+  const asked = useRoute().params.get('span');
+  const period = periods.find((p) => p.span === asked) ?? periods[1];
+  const seesApps = useMay('VIEWER', true);
+  const hasApps = lines.APP.size > 0;
+  const well = why!.problemCount === 0;
   return (
     <Page
-      title={`${sentence(why.summary)}.`}
-      beside={<State of={why} />}
+      title={well ? 'Nothing is wrong' : sentence(why!.summary)}
+      beside={well && <CircleCheck className="all-well" />}
+      below={
+        lines.NODE.size === 0
+          ? 'No machine has joined yet.'
+          : `${counted(lines.APP.size, 'app')} and ${counted(lines.INSTANCE.size, 'instance')} on ${counted(lines.NODE.size, 'machine')}`
+      }
       source={{ op: ClusterProblems, command: 'muster why' }}
       actions={
-        cluster.lines.NODE.size === 0 ? (
-          <AddMachine />
-        ) : (
-          cluster.lines.APP.size === 0 && (
-            <Opens label="Deploy an app" look="primary" whole dialog={() => <DeployDialog />} />
-          )
+        hasApps &&
+        !at && (
+          <>
+            <select aria-label="Period" value={period.span} onChange={(event) => setParam('span', event.target.value)}>
+              {periods.map((p) => (
+                <option key={p.span} value={p.span}>
+                  {p.title}
+                </option>
+              ))}
+            </select>
+            <DeployLinks project="New project" />
+          </>
         )
       }
     >
+      <Problems />
+      {hasApps && <Running period={period} />}
+      {!hasApps && (
+        <div className="home">
+          {seesApps && <FirstSteps />}
+          <div>
+            <Machines />
+          </div>
+        </div>
+      )}
+    </Page>
+  );
+}
+
+function Running({ period }: { period: Period }): ReactNode {
+  const { at } = useConsole();
+  const traffic = useTraffic(period);
+  return (
+    <>
+      {traffic.error && <Trouble of={traffic} />}
+      {!at && <Figures traffic={traffic.data?.total} period={period} />}
+      <div className="home">
+        <div>
+          <Projects reach={traffic.data?.apps} />
+        </div>
+        <div>
+          <Machines />
+          <Deployments />
+        </div>
+      </div>
+    </>
+  );
+}
+
+function Problems(): ReactNode {
+  const why = useCluster().why!;
+  const more = why.problemCount - why.problems.length;
+  return (
+    <>
       <p className="unseen" role="status">
         {why.summary}
       </p>
@@ -74,8 +123,6 @@ export function NowPage(): ReactNode {
           <a href={href('instances')}>instances and services</a> begin with them.
         </p>
       )}
-      <h2>The last hour</h2>
-      {changes}
-    </Page>
+    </>
   );
 }

@@ -35,7 +35,7 @@ export function ServicePage({ id }: { id: string }): ReactNode {
       }
       source={{ op: api.ServicePage, variables: { id }, command: `muster service show ${s.id}` }}
     >
-      <Why of={s.why} loaded={loaded.at} />
+      <Why of={s.why} />
       <Facts
         of={{
           Id: s.id,

@@ -29,10 +29,16 @@ export function Name({ kind, id, name = id }: { kind: string; id: string; name?:
 export function Meter({ used, of, text }: { used: number; of: number; text: string }): ReactNode {
   return (
     <span className="meter">
-      <span className="bar" aria-hidden>
-        <span style={{ width: `${Math.min(100, (100 * used) / Math.max(of, 1))}%` }} />
-      </span>
+      <Bar used={used} of={of} />
       {text}
+    </span>
+  );
+}
+
+export function Bar({ used, of }: { used: number; of: number }): ReactNode {
+  return (
+    <span className="bar" aria-hidden>
+      <span style={{ width: `${Math.min(100, (100 * used) / Math.max(of, 1))}%` }} />
     </span>
   );
 }

@@ -2,6 +2,7 @@ import type { ReactNode } from 'react';
 import { useConsole } from '../context';
 import { word } from '../format';
 import { type EntryFragment, Timeline as TimelineOp, type TimelineFilter, type TimelineQuery } from '../operations';
+import { prose } from '../prose';
 import { about, usePages } from '../query';
 import { Trouble } from './page';
 import { Name } from './state';
@@ -14,10 +15,24 @@ const nouns: Record<string, string> = { NODE: 'machine', CLUSTER: 'condition', R
 
 // Changed names the object of a change.
 export function Changed({ of }: { of: EntryFragment }): ReactNode {
+  const { cluster } = useConsole();
+  if (of.kind === 'RELEASE') {
+    const [app = '', number] = of.objectId.split('/');
+    return (
+      <>
+        <span className="muted">release {number} of </span>
+        <Name kind="APP" id={app} name={cluster.lines.APP.get(app)?.name} />
+      </>
+    );
+  }
   return (
     <>
       <span className="muted">{nouns[of.kind] ?? word(of.kind).toLowerCase()} </span>
-      <Name kind={of.kind} id={of.kind === 'NODE' ? of.objectName : of.objectId} name={of.objectName} />
+      <Name
+        kind={of.kind}
+        id={['NODE', 'PROJECT'].includes(of.kind) ? of.objectName : of.objectId}
+        name={of.objectName}
+      />
     </>
   );
 }
@@ -28,8 +43,14 @@ function transition({ deleted, status, previousStatus }: EntryFragment): string 
   return previousStatus ? `${word(previousStatus)} → ${word(status).toLowerCase()}` : word(status);
 }
 
-function outcome({ action, outcome, count }: NonNullable<Edge['node']['audit']>): string {
-  return action + (outcome === 'DONE' ? '' : `: refused as ${outcome}`) + (count > 1 ? `, ${count} times` : '');
+function outcome({ action, outcome, count }: NonNullable<Edge['node']['audit']>): ReactNode {
+  return (
+    <>
+      <code>{action}</code>
+      {outcome !== 'DONE' && ` · refused: ${word(outcome).toLowerCase()}`}
+      {count > 1 && ` · ${count} times`}
+    </>
+  );
 }
 
 const columns: Column<Edge>[] = [
@@ -53,7 +74,7 @@ const columns: Column<Edge>[] = [
     long: true,
     cell: ({ node }) => {
       const reason = node.change?.reason ?? node.audit?.reason;
-      return reason && <bdi className="clamp">{reason}</bdi>;
+      return reason && <bdi className="clamp">{prose(reason)}</bdi>;
     },
   },
 ];

@@ -1,19 +1,20 @@
+import { CircleCheck, CirclePause, Loader, OctagonAlert, TriangleAlert } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { useConsole, useMay } from '../context';
-import { sentence, word } from '../format';
+import { sentence } from '../format';
 import type { AccountFragment, ExplanationFragment } from '../operations';
+import { distinct, headline, prose } from '../prose';
 import { hrefOf, kindOf } from '../route';
 import { RawAction, WhoCan } from './action';
 import { Code } from './copy';
-import { Name, State } from './state';
-import { Time } from './time';
+import { Ago } from './time';
 
 type Remedy = ExplanationFragment['remedies'][number];
 
 function Reason({ text }: { text: string }): ReactNode {
-  const [first, ...output] = text.split('\n');
+  const [first, ...output] = prose(text).split('\n');
   return (
-    <li>
+    <li className={/^(the|its?|an?|all|no|release|run|these) /.test(text) ? 'sentence' : undefined}>
       <bdi>{first}</bdi>
       {output.length > 0 && <pre>{output.join('\n')}</pre>}
     </li>
@@ -77,61 +78,57 @@ function Remedies({ of }: { of: ExplanationFragment }): ReactNode {
   );
 }
 
-// Problem is an entry of the first page.
-export function Problem({ of }: { of: ExplanationFragment }): ReactNode {
-  const page = hrefOf(of.kind, of.id);
-  const title = <bdi>{sentence(of.summary)}</bdi>;
+const icons = { OK: CircleCheck, IDLE: CirclePause, BUSY: Loader, WARNING: TriangleAlert, CRITICAL: OctagonAlert };
+
+function Explanation({ of, children }: { of: ExplanationFragment; children: ReactNode }): ReactNode {
+  const Icon = icons[of.severity];
   return (
-    <article className={`card problem ${of.severity.toLowerCase()}`} data-id={of.id}>
-      <div className="row heading">
-        <State of={of} />
-        <h3>{page ? <a href={page}>{title}</a> : title}</h3>
-      </div>
+    <>
+      <span className={`emblem ${of.severity.toLowerCase()}`} role="img" aria-label={of.severity.toLowerCase()}>
+        <Icon />
+      </span>
+      <div className="row heading">{children}</div>
       <ul className="reasons">
-        {of.because.map((text, k) => (
+        {distinct(of.because).map((text, k) => (
           <Reason key={k} text={text} />
         ))}
       </ul>
       <Remedies of={of} />
+    </>
+  );
+}
+
+// Problem is an entry of the first page.
+export function Problem({ of }: { of: ExplanationFragment }): ReactNode {
+  const page = hrefOf(of.kind, of.id);
+  const [text, detail] = headline(of.summary);
+  const title = <bdi>{sentence(text)}</bdi>;
+  return (
+    <article className={`card problem ${of.severity.toLowerCase()}`} data-id={of.id}>
+      <Explanation of={of}>
+        <h3>{page ? <a href={page}>{title}</a> : title}</h3>
+        <span className="muted">{detail}</span>
+      </Explanation>
     </article>
   );
 }
 
 // Why explains the object of a page.
-export function Why({ of, loaded }: { of: AccountFragment; loaded?: number }): ReactNode {
-  const { at } = useConsole();
-  const { cause } = of;
+export function Why({ of }: { of: AccountFragment; loaded?: number }): ReactNode {
+  const [title, detail] = headline(of.summary);
   return (
     <section className={`card why ${of.severity.toLowerCase()}`} aria-label="Why" data-id={of.id}>
-      <p>
+      <Explanation of={of}>
         <b>
-          <bdi>{sentence(of.summary)}</bdi>
+          <bdi>{sentence(title)}</bdi>
         </b>
-        {loaded && !at && (
-          <span className="muted">
-            {' '}
-            · as of <Time at={new Date(loaded).toISOString()} />
-          </span>
+        <span className="muted">{detail}</span>
+        {of.cause && (
+          <small className="muted since">
+            Changed <Ago at={of.cause.at} />
+          </small>
         )}
-      </p>
-      <ul className="reasons">
-        {of.because.map((text, k) => (
-          <Reason key={k} text={text} />
-        ))}
-      </ul>
-      {cause && (
-        <p className="muted">
-          Since <Time at={cause.at} />, when {cause.kind.toLowerCase()}{' '}
-          <Name
-            kind={cause.kind}
-            id={cause.kind === 'NODE' ? cause.objectName : cause.objectId}
-            name={cause.objectName}
-          />{' '}
-          {cause.status === cause.previousStatus ? 'changed' : `became ${word(cause.status).toLowerCase()}`}, by{' '}
-          <bdi>{cause.actor}</bdi>: <bdi>{cause.reason}</bdi>
-        </p>
-      )}
-      <Remedies of={of} />
+      </Explanation>
     </section>
   );
 }

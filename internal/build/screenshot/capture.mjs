@@ -1,0 +1,44 @@
+// Signs in with a link, and saves a picture of the console's first page. It speaks the DevTools protocol over a pipe.
+//
+//   node capture.mjs LINK FILE
+import { spawn } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const [link, file] = process.argv.slice(2);
+const flags = ['no-sandbox', 'disable-gpu', 'hide-scrollbars', 'font-render-hinting=none', 'remote-debugging-pipe'];
+const stdio = ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'];
+const browser = spawn('chromium-headless-shell', flags.map((flag) => `--${flag}`), { stdio });
+const chunks = browser.stdio[4].setEncoding('utf8')[Symbol.asyncIterator]();
+let unread = '';
+let sessionId;
+
+// call sends a command and returns its result. It skips the events before that.
+async function call(method, params) {
+  browser.stdio[3].write(`${JSON.stringify({ id: 1, method, params, sessionId })}\0`);
+  for (;;) {
+    const { value, done } = await chunks.next();
+    if (done) throw new Error('Chromium has ended');
+    const messages = (unread + value).split('\0');
+    unread = messages.pop();
+    const answer = messages.map((text) => JSON.parse(text)).find((message) => message.id);
+    if (answer) return answer.result;
+  }
+}
+
+async function waitFor(expression) {
+  for (let attempt = 0; attempt < 60; attempt++) {
+    await sleep(1000);
+    if ((await call('Runtime.evaluate', { expression: `Boolean(${expression})` }))?.result.value) return;
+  }
+  throw new Error(`this never holds: ${expression}`);
+}
+
+const { targetId } = await call('Target.createTarget', { url: link });
+({ sessionId } = await call('Target.attachToTarget', { targetId, flatten: true }));
+await call('Emulation.setDeviceMetricsOverride', { width: 1440, height: 860, deviceScaleFactor: 2, mobile: false });
+await waitFor(`document.querySelector('.home-load b')`);
+await call('Runtime.evaluate', { expression: `location.hash = '#/?span=10m'` });
+await waitFor(`document.querySelector('.home-traffic')`);
+writeFileSync(file, (await call('Page.captureScreenshot')).data, 'base64');
+browser.stdio[3].end();

@@ -1,0 +1,31 @@
+// The server writes its explanations for a terminal, with ids and constants that can be typed into a command.
+
+const states =
+  'HEALTHY UNHEALTHY DEGRADED CRITICAL PASSING RUNNING DEPLOYING STARTING RESTARTING STOPPING STOPPED PAUSED ' +
+  'PENDING QUEUED WAITING PROVISIONING TERMINATING TERMINATED REMOVING REMOVED UNREACHABLE UNKNOWN STUCK LOST PRUNED ' +
+  'CORDONED DRAINING DRAINED DOWN UNSTABLE WITHHELD IDLE';
+const constant = new RegExp(`\\b(?:is|are|was|still|been) (?:${states.replaceAll(' ', '|')})\\b`, 'g');
+
+// prose writes the states in a sentence of the server as words. It leaves the output on further lines as it is.
+export const prose = (text: string): string =>
+  text.replace(/.*/, (line) =>
+    line
+      .replace(/\bis (FAILED|COMPLETED|EXITED)\b/g, (_, state: string) => `has ${state.toLowerCase()}`)
+      .replace('is ROLLED_BACK', 'was rolled back')
+      .replace(constant, (words) => words.toLowerCase()),
+  );
+
+// headline splits a summary into what has happened and a detail, and leaves out the ids.
+export function headline(summary: string): [title: string, detail?: string] {
+  const [title = '', detail] = prose(summary)
+    .replace(/ is [A-Z_]{4,}\b/, (words) => words.toLowerCase().replaceAll('_', ' '))
+    .replace(/ \((?:app|svc|i)-\d+\)| in i-\d+$/g, '')
+    .replace(/^instance i-\d+ \((.+?)\)/, 'instance $1')
+    .replace(/^node /, 'machine ')
+    .split(/ with (?=\d+ of \d+ replicas)| (?=for \d\w*$)/);
+  return [title, detail];
+}
+
+// distinct leaves out the reasons that another one contains.
+export const distinct = (reasons: string[]): string[] =>
+  [...new Set(reasons)].filter((reason) => !reasons.some((other) => other !== reason && other.includes(reason)));

@@ -55,5 +55,5 @@ export function Gate({ command, note, start = resume, children }: Props): ReactN
 
   if (session) return children({ session, onEnd, onSignOut: () => void leave(session) });
   if (reason === undefined) return 'Loading…';
-  return <Panel reason={reason} command={command} note={note} onKey={(key) => enter(signIn(key))} />;
+  return <Panel reason={reason} command={command} note={note} onKey={(key, stay) => enter(signIn(key, stay))} />;
 }

@@ -12,8 +12,7 @@ import { applyTheme } from './theme';
 applyTheme();
 
 const note =
-  'It is exchanged for a session of at most 12 hours, which only the open tabs of the console know, and which ends ' +
-  'when you sign out.';
+  'The browser keeps a session, not the key. Unless you stay signed in, it ends after 12 hours or with the last tab.';
 
 createRoot(document.getElementById('console')!).render(
   <Gate command="muster console" note={note} start={shareSession}>

@@ -4,7 +4,7 @@ import { useConsole, useMay } from '../context';
 import { sentence } from '../format';
 import type { AccountFragment, ExplanationFragment } from '../operations';
 import { distinct, headline, prose } from '../prose';
-import { hrefOf, kindOf } from '../route';
+import { href, hrefOf, kindOf } from '../route';
 import { RawAction, WhoCan } from './action';
 import { Code } from './copy';
 import { Ago } from './time';
@@ -100,7 +100,7 @@ function Explanation({ of, children }: { of: ExplanationFragment; children: Reac
 
 // Problem is an entry of the first page.
 export function Problem({ of }: { of: ExplanationFragment }): ReactNode {
-  const page = hrefOf(of.kind, of.id);
+  const page = of.kind === 'JOB' ? href('jobs', of.name) : hrefOf(of.kind, of.id);
   const [text, detail] = headline(of.summary);
   const title = <bdi>{sentence(text)}</bdi>;
   return (

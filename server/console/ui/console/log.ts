@@ -1,42 +1,73 @@
+import { parseColours, type Span, type Style } from './ansi';
+
 export interface LogSource {
-  id: string; // of an instance or a service
+  id: string; // of an app, an instance or a service
   name: string;
 }
 
-export interface LogLine {
-  number: number;
-  source: string;
+// Recorded is a line of an app or a job, as the API has it.
+export interface Recorded {
+  time: string;
+  replica: string;
+  service?: string;
+  release: number;
+  stream: string;
   text: string;
 }
 
+export interface LogLine extends Partial<Recorded> {
+  number: number;
+  text: string; // without control characters
+  spans: Span[];
+  at?: number; // its time in milliseconds
+}
+
 const kept = 10_000; // lines in memory
-const longest = 4000; // characters of a line
+const longest = 8000; // characters of a line
 
-// Escape sequences (CSI, OSC and the short ones), and other control characters.
-// eslint-disable-next-line no-control-regex -- these are the characters to remove
-const controls = /\x1b(?:\[[0-?]*[ -/]*[@-~]?|\][^\x07\x1b]*|[ -/]*[0-~])|[\x00-\x08\x0b-\x1f\x7f]/g;
+// Text after a carriage return replaces the line, as in a progress bar.
+const lastOverwrite = (raw: string): string => raw.replace(/^.*\r(?=[^\r])/s, '');
 
-// LogBuffer collects the lines of several sources. The last line of each may be incomplete.
+function parseLine(raw: string, before?: Style): { text: string; spans: Span[]; style: Style } {
+  const { spans, style } = parseColours(raw.slice(0, longest), before);
+  const cut = raw.length > longest;
+  if (cut) spans.push({ text: ' […]' });
+  return { text: spans.map((span) => span.text).join(''), spans, style: cut ? {} : style };
+}
+
+// LogBuffer collects either the output of one source, or recorded lines.
 export class LogBuffer {
   lines: LogLine[] = [];
   private count = 0;
-  private readonly open = new Map<string, { line: LogLine; raw: string }>();
+  private open = ''; // the last line, if it is incomplete
+  private readonly styles = new Map<string, Style>(); // a colour lasts beyond its line
 
-  add({ id, name }: LogSource, text: string): void {
-    const parts = text.split('\n');
-    parts.forEach((part, k) => {
-      const last = k === parts.length - 1;
-      if (last && part === '') return;
-      const open = this.open.get(id);
-      const line = open?.line ?? { number: this.count++, source: `${id} ${name}`, text: '' };
-      if (!open) this.lines.push(line);
-      // Text after a carriage return replaces the line, as in a progress bar.
-      const raw = ((open?.raw ?? '') + part).replace(/^.*\r(?=[^\r])/s, '').slice(0, 2 * longest);
-      line.text = raw.replace(controls, '');
-      if (line.text.length > longest) line.text = `${line.text.slice(0, longest)} […]`;
-      if (last) this.open.set(id, { line, raw });
-      else this.open.delete(id);
-    });
+  addOutput(text: string): void {
+    if (this.open) this.lines.pop();
+    const parts = (this.open + text).split('\n').map(lastOverwrite);
+    this.open = parts.pop()!.slice(0, longest + 1);
+    for (const part of parts) {
+      const line = parseLine(part, this.styles.get(''));
+      this.styles.set('', line.style);
+      this.lines.push({ ...line, number: this.count++ });
+    }
+    if (this.open) this.lines.push({ ...parseLine(this.open, this.styles.get('')), number: this.count });
+    this.dropOldest();
+  }
+
+  // addRecorded merges lines by their times. Between lines that a search has found, colours do not last.
+  addRecorded(lines: Recorded[], found = false): void {
+    for (const recorded of lines) {
+      const writer = `${recorded.service} ${recorded.stream}`;
+      const line = parseLine(lastOverwrite(recorded.text), this.styles.get(writer));
+      if (!found) this.styles.set(writer, line.style);
+      this.lines.push({ ...recorded, ...line, number: this.count++, at: Date.parse(recorded.time) });
+    }
+    this.lines.sort((a, b) => a.at! - b.at!);
+    this.dropOldest();
+  }
+
+  private dropOldest(): void {
     if (this.lines.length > kept * 1.1) this.lines = this.lines.slice(-kept);
   }
 }

@@ -33,10 +33,10 @@ terminal.textarea?.addEventListener('input', (event) => {
 
 const note = (text: string): void => terminal.write(`\r\n[${text.replace(/\p{Cc}/gu, ' ')}]\r\n`);
 
-async function run(instance: string, request: object): Promise<void> {
+async function run(path: string, request: object): Promise<void> {
   const key = storedKey();
   const encoded = btoa(key).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
-  const socket = new WebSocket(await socketOf(`exec/${encodeURIComponent(instance)}`, key), [
+  const socket = new WebSocket(await socketOf(path, key), [
     'muster-exec.2',
     'muster-exec',
     ...(key ? [`muster-key.${encoded}`] : []), // a browser cannot set the header Authorization
@@ -96,6 +96,6 @@ async function run(instance: string, request: object): Promise<void> {
   socket.onclose = ({ reason }) => ended || note(reason || 'the connection to the server has ended');
 }
 
-const { instance, request } = (frameElement as HTMLElement | null)?.dataset ?? {};
-if (instance && request) void run(instance, JSON.parse(request) as object);
-else note('open a terminal on the page of an instance in the console');
+const { path, request } = (frameElement as HTMLElement | null)?.dataset ?? {};
+if (path?.startsWith('exec/') && request) void run(path, JSON.parse(request) as object);
+else note('open a terminal on the page of an app or an instance in the console');

@@ -1,78 +1,124 @@
+import { Package, Play, Rocket, RotateCw, Scaling, Square, Trash2 } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { useCluster, useConsole } from '../context';
-import { shownCommand, cores, counted, mebibytes, quoted, some } from '../format';
+import { counted, quoted, some } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
-import { Charts } from '../parts/charts';
-import { DeployDialog } from '../parts/deploy';
+import { DeployImageDialog } from '../parts/deploy';
 import { Ask, Field, numberOf } from '../parts/dialog';
 import { Missing } from '../parts/gone';
-import { Lines } from '../parts/lines';
-import { Logs } from '../parts/logs';
-import { Facts, Page, Sections } from '../parts/page';
-import { Meter, State } from '../parts/state';
-import { Table } from '../parts/table';
-import { Ago } from '../parts/time';
+import { ExternalLink } from '../parts/link';
+import { AppLogs } from '../parts/logs';
+import { More } from '../parts/more';
+import { Page, Sections, Trouble } from '../parts/page';
+import { Meter, Name, State } from '../parts/state';
+import { Terminal } from '../parts/terminal';
 import { Timeline } from '../parts/timeline';
 import { warningsDialog } from '../parts/warnings';
 import { Why } from '../parts/why';
-import { about, useQuery } from '../query';
+import { about, ofKinds, useQuery } from '../query';
 import { href } from '../route';
+import { SettingsEditor } from '../settings/editor';
+import '../styles/app.css';
+import { Overview } from './app-overview';
+import { Releases } from './app-releases';
 
-type App = NonNullable<api.AppPageQuery['app']>;
+export type App = NonNullable<api.AppPageQuery['app']>;
+export type Release = App['releases'][number];
 
 export function AppPage({ id }: { id: string }): ReactNode {
-  const loaded = useQuery(api.AppPage, { id }, about(id));
+  const { at } = useConsole();
+  const known =
+    useCluster()
+      .all('APP')
+      .find((line) => line.name === id)?.id ?? id;
+  const loaded = useQuery(api.AppPage, { id }, about(known));
+  const present = useQuery(api.AppTraffic, { id }, ofKinds('HOST'), 5000);
+  const traffic = at ? undefined : present.data?.app;
   const app = loaded.data?.app;
   const above = <a href={href('apps')}>Apps</a>;
   if (!app) return <Missing id={id} above={above} of={loaded} />;
   const release = app.releases.find((r) => r.number === app.targetRelease) ?? app.releases[0];
+  const replicas = rankReplicas(app);
   return (
     <Page
       title={app.why.name}
-      above={above}
+      above={
+        <>
+          {above}
+          {app.project !== 'main' && (
+            <>
+              {' '}
+              / <Name kind="PROJECT" id={app.project} />
+            </>
+          )}
+        </>
+      }
       beside={<State of={app.why} />}
-      actions={<Actions app={app} />}
+      below={
+        <div className="row app-links">
+          <span>
+            <Package /> <bdi>{release?.spec.image}</bdi>
+          </span>
+          {traffic?.hosts.slice(0, 3).map((h) => (
+            <ExternalLink key={h.name + h.path} url={h.url} />
+          ))}
+        </div>
+      }
+      actions={<Actions app={app} image={release?.spec.image ?? ''} />}
       source={{ op: api.AppPage, variables: { id }, command: `muster app show ${quoted(app.why.name)}` }}
     >
-      <Why of={app.why} loaded={loaded.at} />
       <Rollout app={app} />
-      {release && (
-        <Facts
-          of={{
-            Image: release.spec.image,
-            Command: shownCommand(release.spec.command),
-            Port: release.spec.port,
-            'Each replica': [
-              release.spec.cpuLimit < 0 ? 'No CPU limit' : cores(release.spec.cpuLimit),
-              release.spec.memLimitMb < 0 ? 'no memory limit' : mebibytes(release.spec.memLimitMb),
-            ].join(', '),
-            Reserves: `${cores(release.reservation.cpuPercent)}, ${mebibytes(release.reservation.memoryMb)}`,
-            Volumes: release.spec.volumes.map((v) => v.name).join(', '),
-            Variables: release.envNames.join(', '),
-          }}
-        />
-      )}
       <Sections
         label="Parts of the app"
         parts={{
-          Replicas: (
-            <Lines
-              kind="SERVICE"
-              noun="replica"
-              replicas
-              where={(l) => l.appId === app.id}
-              empty="It has no replicas."
-            />
+          Overview: (
+            <>
+              <Why of={app.why} />
+              {release && <Overview app={app} release={release} traffic={traffic} />}
+            </>
           ),
+          Logs: <AppLogs apps={[app]} releases={app.releases} replicas={replicas} />,
           Releases: <Releases app={app} />,
-          Logs: <AppLogs id={app.id} />,
-          Charts: <Charts id={app.id} />,
+          Settings: at ? <p className="empty">Go back to now to see the settings.</p> : <Settings app={app} />,
+          Terminal: <Terminal services={replicas} />,
           Changes: <Timeline filter={{ objectId: app.id }} logId={app.id} />,
         }}
       />
     </Page>
   );
+}
+
+// rankReplicas returns the replicas in the order in which `muster exec` prefers them.
+function rankReplicas(app: App): { id: string; name: string }[] {
+  const rank = ({ health, reportedHealth, status, replica }: App['services'][number]): number => {
+    const healthy = health === 'HEALTHY' || health === 'WARNING';
+    if (!healthy && reportedHealth === 'HEALTHY') return 4; // its machine or its instance is away
+    if (status !== 'RUNNING') return ['REMOVING', 'PENDING', 'LOST'].includes(status) ? 3 : 2;
+    return healthy && replica?.serving ? 0 : 1;
+  };
+  return app.services
+    .filter((s) => s.replica?.number)
+    .sort((a, b) => rank(a) - rank(b))
+    .map(({ id, name, replica }) => ({ id, name: rollsOut(app) ? `${name}, release ${replica?.release}` : name }));
+}
+
+function ProjectNote({ app }: { app: App }): ReactNode {
+  if (!app.member) return null;
+  return (
+    <p className="app-note">
+      Applying the Compose file of <Name kind="PROJECT" id={app.project} /> again replaces these settings. Hosts that
+      you add here stay, and so do backup settings that the file lacks.
+    </p>
+  );
+}
+
+function Settings({ app }: { app: App }): ReactNode {
+  const { id } = app;
+  const loaded = useQuery(api.AppSettings, { id }, (update) => about(id)(update) || ofKinds('HOST', 'RELEASE')(update));
+  const stored = loaded.data?.appSettings;
+  if (!stored) return <Trouble of={loaded} />;
+  return <SettingsEditor app={{ id, path: `${app.project}/${app.name}`, stored }} note={<ProjectNote app={app} />} />;
 }
 
 const rollsOut = (app: App): boolean => app.targetRelease !== app.currentRelease && app.targetRelease > 0;
@@ -94,7 +140,7 @@ function Rollout({ app }: { app: App }): ReactNode {
   );
 }
 
-function Actions({ app }: { app: App }): ReactNode {
+function Actions({ app, image }: { app: App; image: string }): ReactNode {
   const { name } = app.why;
   const cluster = useCluster();
   const replicas = some(cluster.all('SERVICE').flatMap((l) => (l.appId === app.id ? [l.name] : []))) || 'it has none';
@@ -103,35 +149,45 @@ function Actions({ app }: { app: App }): ReactNode {
   if (app.desired === 'TERMINATED') return null;
   return (
     <>
-      <Opens label="Deploy" look="primary" dialog={() => <DeployDialog app={app} />} />
-      <Opens label="Scale" dialog={() => <ScaleDialog app={app} />} />
+      <Opens
+        label="Deploy"
+        look="primary"
+        icon={Rocket}
+        dialog={() => <DeployImageDialog app={app} image={image} note={<ProjectNote app={app} />} />}
+      />
+      <Opens label="Scale" icon={Scaling} dialog={() => <ScaleDialog app={app} />} />
       {app.desired === 'STOPPED' ? (
-        <Action label="Start" op={api.StartApp} {...of} />
+        <Action label="Start" icon={Play} op={api.StartApp} {...of} />
       ) : (
-        <>
-          <Action
-            label="Restart"
-            op={api.RestartApp}
-            {...of}
-            command={command('restart')}
-            affects={`its replicas are replaced by equal ones, as in a rollout: ${replicas}`}
-          />
+        <Action
+          label="Restart"
+          icon={RotateCw}
+          op={api.RestartApp}
+          {...of}
+          command={command('restart')}
+          affects={`its replicas are replaced by equal ones, as in a rollout: ${replicas}`}
+        />
+      )}
+      <More>
+        {app.desired !== 'STOPPED' && (
           <Action
             label="Stop"
+            icon={Square}
             op={api.StopApp}
             {...of}
             command={command('stop')}
             affects={`it answers no requests until it is started again. Its replicas end: ${replicas}`}
           />
-        </>
-      )}
-      <Action
-        label="Remove"
-        op={api.RemoveApp}
-        {...of}
-        command={command('remove')}
-        affects={`the app is deleted with its releases; volumes stay. Its replicas end: ${replicas}`}
-      />
+        )}
+        <Action
+          label="Remove"
+          icon={Trash2}
+          op={api.RemoveApp}
+          {...of}
+          command={command('remove')}
+          affects={`the app is deleted with its releases; volumes stay. Its replicas end: ${replicas}`}
+        />
+      </More>
       <WhoCan what="deploy, scale and roll back" />
     </>
   );
@@ -162,62 +218,4 @@ function ScaleDialog({ app }: { app: App }): ReactNode {
       </Field>
     </Ask>
   );
-}
-
-const severities: Record<api.ReleaseStatus, api.Severity> = {
-  ROLLING_OUT: 'BUSY',
-  CURRENT: 'BUSY', // whether its replicas are healthy is the state of the app
-  REPLACED: 'IDLE',
-  SUPERSEDED: 'IDLE',
-  FAILED: 'CRITICAL',
-};
-
-function Releases({ app }: { app: App }): ReactNode {
-  return (
-    <Table
-      label="releases"
-      rows={app.releases}
-      id={(r) => r.id}
-      empty="It has no releases."
-      columns={[
-        { title: 'Release', cell: (r) => r.number },
-        { title: 'State', cell: (r) => <State of={{ state: r.status, severity: severities[r.status] }} /> },
-        { title: 'Image', cell: (r) => <bdi className="clamp">{r.spec.image}</bdi> },
-        { title: 'Created', cell: (r) => <Ago at={r.createdAt} /> },
-        { title: 'By', wide: true, cell: (r) => <bdi className="name">{r.actor}</bdi> },
-        {
-          title: 'Reason',
-          long: true,
-          cell: (r) => (
-            <>
-              <bdi>{r.statusReason || (r.restartOf > 0 && `a restart of release ${r.restartOf}`)}</bdi>
-              {r.output && <pre>{r.output}</pre>}
-            </>
-          ),
-        },
-        {
-          title: 'Actions',
-          cell: (r) =>
-            r.number !== app.targetRelease &&
-            r.status !== 'FAILED' && (
-              <Action
-                label="Roll back"
-                about={`to release ${r.number}`}
-                look="small"
-                op={api.RollbackApp}
-                variables={{ id: app.id, release: r.number }}
-                affects={`the replicas of ${app.why.name} are replaced by those of release ${r.number}, with the image ${r.spec.image}`}
-              />
-            ),
-        },
-      ]}
-    />
-  );
-}
-
-function AppLogs({ id }: { id: string }): ReactNode {
-  const replicas = useCluster()
-    .all('SERVICE')
-    .filter((line) => line.appId === id);
-  return <Logs named sources={replicas} />;
 }

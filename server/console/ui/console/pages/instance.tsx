@@ -34,7 +34,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
       }
       source={{ op: api.InstancePage, variables: { id }, command: `muster instance show ${i.id}` }}
     >
-      <Why of={i.why} loaded={loaded.at} />
+      <Why of={i.why} />
       <Facts
         of={{
           Id: i.id,
@@ -59,7 +59,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
           Services: Boolean(line?.count) && (
             <Lines kind="SERVICE" noun="service" where={(l) => l.instanceId === i.id} empty="It has no services." />
           ),
-          Logs: <Logs key={i.status} sources={[i]} />,
+          Logs: <Logs key={i.status} source={i} />,
           Terminal: i.status === 'RUNNING' && <Terminal instance={i.id} />,
           Charts: <Charts id={i.id} />,
           Changes: <Timeline filter={{ objectId: i.id }} logId={i.id} />,

@@ -52,9 +52,11 @@ export function ServicePage({ id }: { id: string }): ReactNode {
       <Sections
         label="Parts of the service"
         parts={{
-          Logs: <Logs key={s.desired} sources={[s.announced ? { id: s.instanceId, name: s.name } : s]} />,
+          Logs: <Logs key={s.desired} source={s.announced ? { id: s.instanceId, name: s.name } : s} />,
           Checks: <Checks of={s} />,
-          Terminal: s.status !== 'REMOVED' && <Terminal instance={s.instanceId} />,
+          Terminal:
+            s.status !== 'REMOVED' &&
+            (s.announced ? <Terminal instance={s.instanceId} /> : <Terminal services={[s]} />),
           Charts: <Charts id={s.id} />,
           Changes: <Timeline filter={{ objectId: s.id }} logId={s.id} />,
         }}

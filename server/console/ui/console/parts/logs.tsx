@@ -1,162 +1,193 @@
-import { type ReactNode, useDeferredValue, useEffect, useLayoutEffect, useRef, useState } from 'react';
+import { type ReactNode, useEffect, useMemo, useRef, useState } from 'react';
 import { useConsole } from '../context';
-import { bytes, counted, some } from '../format';
-import { LogBuffer, type LogLine, type LogSource } from '../log';
-import { InstanceLogs, ServiceLogs } from '../operations';
-import { Copy } from './copy';
-import { useSeconds } from './time';
+import { bytes, sentence, word } from '../format';
+import { LogBuffer, type LogLine, type LogSource, type Recorded } from '../log';
+import { AppLog, InstanceLogs, type LogFilterInput, ServiceLogs } from '../operations';
+import { setParam, useRoute } from '../route';
+import { firstLines, LogView } from './log-view';
 
-const drawn = 1000; // lines on the page; a search looks through all
-
-// useLog follows the output of some sources, and resumes after a lost connection. `waiting` has the sources that the
-// server refuses for now.
-function useLog(sources: LogSource[]): { lines: LogLine[]; waiting: LogSource[] } {
-  const { client, present } = useConsole();
-  const [buffer] = useState(() => new LogBuffer());
-  const [, setVersion] = useState(0);
-  const following = useRef(new Map<string, () => void>());
-  const timer = useRef(0);
-  const [refusedAt] = useState(() => new Map<string, number>());
-  useSeconds();
-  useEffect(() => {
-    const add = (source: LogSource, text: string): void => {
-      buffer.add(source, text);
-      timer.current ||= setTimeout(() => {
-        timer.current = 0;
-        setVersion((v) => v + 1);
-      }, 100);
-    };
-    for (const [id, stop] of following.current) {
-      if (sources.some((s) => s.id === id)) continue;
-      stop();
-      following.current.delete(id);
-    }
-    for (const source of sources.filter((s) => !following.current.has(s.id))) {
-      let after: string | undefined;
-      const stop = client.follow(source.id.startsWith('svc-') ? ServiceLogs : InstanceLogs, {
-        variables: () => ({ id: source.id, after, tail: after ? undefined : Math.floor(drawn / sources.length) }),
-        next: ({ piece }) => {
-          if (!piece) return;
-          refusedAt.delete(source.id);
-          after = piece.place;
-          add(source, (piece.skipped > 0 ? `[${bytes(piece.skipped)} are no longer kept]\n` : '') + piece.text);
-        },
-        waits: () => refusedAt.set(source.id, present.now()),
-        end: (error) => error && add(source, `[${error}]\n`),
-      });
-      following.current.set(source.id, stop);
-    }
-  });
-  useEffect(() => {
-    const all = following.current;
-    return () => all.forEach((stop) => stop());
-  }, []);
-  return { lines: buffer.lines, waiting: sources.filter((s) => present.now() - (refusedAt.get(s.id) ?? 0) < 3000) };
+// Sink receives a log. A note replaces the earlier one about the same subject, and an empty one removes it.
+interface Sink {
+  buffer: LogBuffer;
+  setNote: (subject: string, text: string) => void; // also draws the lines that were added
 }
 
-function Marked({ text, search }: { text: string; search: string }): ReactNode {
-  const at = search ? text.toLowerCase().indexOf(search) : -1;
-  if (at < 0) return text;
-  return (
-    <>
-      {text.slice(0, at)}
-      <mark>{text.slice(at, at + search.length)}</mark>
-      {text.slice(at + search.length)}
-    </>
-  );
-}
-
-function Output({ sources, named, tools }: { sources: LogSource[]; named: boolean; tools?: ReactNode }): ReactNode {
-  const { lines, waiting } = useLog(sources);
-  const [typed, setTyped] = useState('');
-  const [frozen, setFrozen] = useState<LogLine[] | null>(null); // null: it follows
-  const search = useDeferredValue(typed).toLowerCase();
-  const found = (frozen ?? lines).filter((line) => line.text.toLowerCase().includes(search));
-  const view = useRef<HTMLDivElement>(null);
-  useLayoutEffect(() => {
-    if (!frozen) view.current?.scrollTo(0, view.current.scrollHeight);
-  });
-  const scrolled = ({ scrollTop, scrollHeight, clientHeight }: HTMLElement): void => {
-    const below = scrollHeight - scrollTop - clientHeight;
-    if (!frozen && below > 40) setFrozen([...lines]);
-    if (frozen && below < 2 && scrollTop > 0 && !search) setFrozen(null);
-  };
-  return (
-    <>
-      <div className="row tools">
-        {tools}
-        <input
-          type="search"
-          aria-label="Search the output"
-          placeholder="Search"
-          value={typed}
-          onChange={(e) => setTyped(e.target.value)}
-        />
-        <label className="row">
-          <input type="checkbox" checked={!frozen} onChange={() => setFrozen(frozen ? null : [...lines])} />
-          Follow
-        </label>
-        <Copy what="the output" text={() => found.map((l) => `${named ? `${l.source} ` : ''}${l.text}\n`).join('')} />
-        <span className="muted">
-          {found.length > drawn && `the last ${drawn.toLocaleString()} of `}
-          {counted(found.length, 'line')}
-        </span>
-      </div>
-      {waiting.length > 0 && (
-        <p className="error" role="status">
-          The output of {some(waiting.map((s) => s.name))} is missing, because too many logs are open. It follows when
-          others are closed.
-        </p>
-      )}
-      {sources.length > 1 && (
-        <p className="muted">Earlier output is grouped by replica. New output follows as it arrives.</p>
-      )}
-      <div
-        className="log"
-        role="log"
-        aria-live="off"
-        aria-label="Output"
-        tabIndex={0}
-        ref={view}
-        onScroll={(e) => scrolled(e.currentTarget)}
-      >
-        {found.slice(-drawn).map((line) => (
-          <div key={line.number}>
-            {named && <span className="muted">{line.source} </span>}
-            <bdi>
-              <Marked text={line.text} search={search} />
-            </bdi>
-          </div>
-        ))}
-      </div>
-    </>
-  );
-}
-
-const together = 5; // sources that are followed at once; by default a node serves 16
-
-// Logs shows the output of one source, or of several together.
-export function Logs({ sources, named = false }: { sources: LogSource[]; named?: boolean }): ReactNode {
+// useLog calls follow, which returns what ends its subscriptions, whenever the selection changes.
+function useLog(
+  selection: string,
+  follow: (sink: Sink) => (() => void)[],
+): { lines: LogLine[]; notes: ReactNode; selection: string } {
   const { at } = useConsole();
-  const [chosen, choose] = useState('');
-  if (at) return <p className="empty">The change log has no output. Go back to now to read it.</p>;
-  const one = sources.filter((s) => s.id === chosen);
-  const tools = named && (
-    <select
-      aria-label="Replica"
-      value={one[0]?.id ?? ''}
-      onChange={(e) => choose(e.target.value)}
-      autoFocus={chosen !== ''}
-    >
-      <option value="">{sources.length > together ? `The first ${together} replicas` : 'All replicas'}</option>
-      {sources.map((s) => (
-        <option key={s.id} value={s.id}>
-          {s.name} ({s.id})
+  const [shown, setShown] = useState({ selection, lines: [] as LogLine[], notes: [] as string[] });
+  const latest = useRef(follow);
+  useEffect(() => {
+    latest.current = follow;
+  });
+  useEffect(() => {
+    if (at) return;
+    const buffer = new LogBuffer();
+    const notes = new Map<string, string>();
+    const draw = (): void => {
+      timer = 0;
+      setShown({ selection, lines: buffer.lines, notes: [...notes.values()].filter(Boolean).slice(-5) });
+    };
+    let timer = setTimeout(draw, 200);
+    const setNote = (subject: string, text: string): void => {
+      notes.set(subject, text);
+      timer ||= setTimeout(draw, 100);
+    };
+    const stops = latest.current({ buffer, setNote });
+    return () => {
+      stops.forEach((stop) => stop());
+      clearTimeout(timer);
+    };
+  }, [selection, at]);
+  const notes = shown.notes.map((text, k) => (
+    <p className="log-note" role="status" key={k}>
+      <bdi>{sentence(text)}</bdi>
+    </p>
+  ));
+  return { ...shown, notes };
+}
+
+const tooMany = ({ name }: LogSource): string =>
+  `The output of ${name} is missing, because too many logs are open. It follows when others are closed.`;
+
+const inThePast = <p className="empty">The change log has no output. Go back to now to read it.</p>;
+
+// Logs shows the output of an instance or a service, and resumes after a lost connection.
+export function Logs({ source }: { source: LogSource }): ReactNode {
+  const { client, at } = useConsole();
+  const { id } = source;
+  const log = useLog(id, ({ buffer, setNote }) => {
+    let after: string | undefined;
+    const stop = client.follow(id.startsWith('svc-') ? ServiceLogs : InstanceLogs, {
+      variables: () => ({ id, after, tail: after ? undefined : firstLines }),
+      next: ({ piece }) => {
+        if (!piece) return;
+        after = piece.place;
+        buffer.addOutput((piece.skipped > 0 ? `[${bytes(piece.skipped)} are no longer kept]\n` : '') + piece.text);
+        setNote(id, '');
+      },
+      waits: () => setNote(id, tooMany(source)),
+      end: (error) => error && setNote(id, error),
+    });
+    return [stop];
+  });
+  return at ? inThePast : <LogView {...log} />;
+}
+
+// RecordedLines shows lines that the caller has loaded.
+export function RecordedLines({ lines }: { lines: Recorded[] }): ReactNode {
+  const parsed = useMemo(() => {
+    const buffer = new LogBuffer();
+    buffer.addRecorded(lines);
+    return buffer.lines;
+  }, [lines]);
+  return <LogView lines={parsed} />;
+}
+
+// useGrep returns the pattern for a search, once the typing has paused. It allows colours between the words.
+function useGrep(search: string): string {
+  const [grep, setGrep] = useState('');
+  useEffect(() => {
+    const parts = search.match(/[\p{L}\p{N}]{1,20}|\S/gu)?.slice(0, 12);
+    const pattern = parts?.map((part) => part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('.*');
+    const timer = setTimeout(() => setGrep(pattern ? `(?i)${pattern}` : ''), 400);
+    return () => clearTimeout(timer);
+  }, [search]);
+  return grep;
+}
+
+// Choice selects a parameter of the address. The first option is the default.
+function Choice({ name, label, options }: { name: string; label: string; options: string[][] }): ReactNode {
+  const value = useRoute().params.get(name) ?? '';
+  const all = options.some(([option]) => option === value) ? options : [...options, [value, value]];
+  return (
+    <select aria-label={label} value={value} onChange={(e) => setParam(name, e.target.value)}>
+      {all.map(([option, text]) => (
+        <option key={option} value={option}>
+          {text}
         </option>
       ))}
     </select>
   );
+}
+
+const together = 8; // apps that are followed at once; by default a node serves 16 logs
+const moreLines = 5000;
+
+interface Props {
+  apps: LogSource[];
+  releases?: { number: number; status: string }[]; // of a single app
+  replicas?: LogSource[];
+}
+
+function Choices({ apps, releases, replicas = [] }: Props): ReactNode {
+  const { params } = useRoute();
+  const named = (all: LogSource[]): string[][] => all.map((s) => [s.id, s.name]);
+  const allApps = apps.length > together ? `The first ${together} apps` : 'All apps';
+  const numbered = releases?.map((r) => [`${r.number}`, `Release ${r.number}, ${word(r.status).toLowerCase()}`]);
   return (
-    <Output key={one[0]?.id} sources={one.length > 0 ? one : sources.slice(0, together)} named={named} tools={tools} />
+    <>
+      {apps.length > 1 && <Choice name="app" label="App" options={[['', allApps], ...named(apps)]} />}
+      {numbered && <Choice name="release" label="Release" options={[['', 'All releases'], ...numbered]} />}
+      {(replicas.length > 1 || params.has('replica')) && (
+        <Choice name="replica" label="Replica" options={[['', 'All replicas'], ...named(replicas)]} />
+      )}
+      <Choice
+        name="stream"
+        label="Kind of lines"
+        options={[
+          ['', 'All output'],
+          ['stderr', 'Standard error'],
+          ['requests', 'Requests'],
+        ]}
+      />
+      <Choice
+        name="lines"
+        label="Number of lines"
+        options={[
+          ['', `Last ${firstLines.toLocaleString()}`],
+          ['more', `Last ${moreLines.toLocaleString()}`],
+        ]}
+      />
+    </>
   );
+}
+
+// AppLogs shows the logs of some apps, merged by time, with the lines of former replicas. The machines do the search.
+export function AppLogs(props: Props): ReactNode {
+  const { client, at } = useConsole();
+  const { params } = useRoute();
+  const [search, setSearch] = useState('');
+  const apps = props.apps.filter((app) => app.id === (params.get('app') ?? app.id)).slice(0, together);
+  const tail = params.has('lines') ? moreLines : firstLines;
+  const filter: LogFilterInput = {
+    grep: useGrep(search),
+    release: Number(params.get('release')) || 0,
+    service: params.get('replica') ?? '',
+    stream: params.get('stream') === 'stderr' ? 'STDERR' : undefined,
+    access: params.get('stream') === 'requests',
+  };
+  const log = useLog(JSON.stringify([apps.map((app) => app.id).sort(), filter, tail]), ({ buffer, setNote }) =>
+    apps.map((app) => {
+      let after: string | undefined;
+      return client.follow(AppLog, {
+        variables: () => ({ id: app.id, filter, after, tail }),
+        next: ({ piece }) => {
+          if (!piece) return;
+          after = piece.place;
+          buffer.addRecorded(piece.lines, Boolean(filter.grep));
+          for (const note of piece.notes) setNote(note, note);
+          for (const id of piece.unrecorded)
+            setNote(id, `An older version started the replica ${id}. Its output is on its own page.`);
+          setNote(app.id, '');
+        },
+        waits: () => setNote(app.id, tooMany(app)),
+        end: (error) => error && setNote(app.id, error),
+      });
+    }),
+  );
+  return at ? inThePast : <LogView {...log} drawn={tail} tools={<Choices {...props} />} onSearch={setSearch} />;
 }

@@ -1,20 +1,41 @@
-import { type ReactNode, useState } from 'react';
+import { SquareTerminal } from 'lucide-react';
+import { type ReactNode, useRef, useState } from 'react';
 import { messageOf } from '../../session';
 import { useConsole, useMay } from '../context';
 import { splitWords } from '../format';
+import '../styles/log.css';
 import { WhoCan } from './action';
+import { Empty } from './card';
 import { textOf } from './dialog';
+import { useRestOfWindow } from './fill';
 
-// Terminal runs a command in an instance. The terminal is a page of its own, which loads when it is opened.
-export function Terminal({ instance }: { instance: string }): ReactNode {
+// An instance, or services with the preferred one first.
+type Props =
+  { instance: string; services?: undefined } | { instance?: undefined; services: { id: string; name: string }[] };
+
+// Terminal runs a command: in a service with its user, directory and variables, and in an instance as root. The
+// terminal is a page of its own, which loads when it is opened.
+export function Terminal({ instance, services }: Props): ReactNode {
   const { at, say } = useConsole();
-  const [request, setRequest] = useState<{ text: string; number: number } | null>(null);
+  const [session, setSession] = useState<{ path: string; request: string; number: number } | null>(null);
+  const frame = useRef<HTMLIFrameElement>(null);
+  useRestOfWindow(frame);
   if (!useMay('OPERATOR')) return <WhoCan what="open a terminal" />;
   if (at) return <p className="empty">Go back to now to open a terminal.</p>;
   const open = (form: FormData): void => {
     try {
-      const text = JSON.stringify({ command: splitWords(textOf(form, 'command')), tools: form.has('tools') });
-      setRequest({ text, number: (request?.number ?? 0) + 1 });
+      const service = textOf(form, 'replica') || services?.[0]?.id;
+      if (!instance && !service) throw new Error('The app has no replica in which to open a terminal.');
+      const request = {
+        command: splitWords(textOf(form, 'command')),
+        user: textOf(form, 'user'),
+        tools: form.has('tools'),
+      };
+      setSession({
+        path: instance ? `exec/${instance}` : `exec/services/${service}`,
+        request: JSON.stringify(request),
+        number: (session?.number ?? 0) + 1,
+      });
     } catch (cause) {
       say(messageOf(cause), true);
     }
@@ -28,27 +49,45 @@ export function Terminal({ instance }: { instance: string }): ReactNode {
           open(new FormData(event.currentTarget));
         }}
       >
-        <input name="command" aria-label="Command" defaultValue="sh" required spellCheck={false} />
+        {services && services.length > 1 && (
+          <select name="replica" aria-label="Replica">
+            <option value="">First healthy replica</option>
+            {services.map((s) => (
+              <option key={s.id} value={s.id}>
+                {s.name}
+              </option>
+            ))}
+          </select>
+        )}
+        <input name="command" aria-label="Shell or command" defaultValue="sh" size={14} required spellCheck={false} />
+        <input name="user" aria-label="Run as user" placeholder="As another user" size={14} spellCheck={false} />
         <label className="row">
           <input type="checkbox" name="tools" />
           Add busybox, for images without a shell
         </label>
         <button className="primary">Open a terminal</button>
-        {request && (
-          <span className="muted">
-            Shift+Tab leaves the terminal, Ctrl+Shift+V pastes. Leaving this page ends the command.
-          </span>
-        )}
       </form>
-      {request && (
-        <iframe
-          key={request.number}
-          className="terminal"
-          title="Terminal"
-          src="console/terminal.html"
-          data-instance={instance}
-          data-request={request.text}
-        />
+      {session ? (
+        <>
+          <p className="muted">
+            Shift+Tab leaves the terminal, Ctrl+Shift+V pastes. Leaving this page ends the command.
+          </p>
+          <iframe
+            key={session.number}
+            ref={frame}
+            className="terminal log-terminal"
+            title="Terminal"
+            src="console/terminal.html"
+            data-path={session.path}
+            data-request={session.request}
+          />
+        </>
+      ) : (
+        <Empty icon={SquareTerminal} title="No terminal is open">
+          {instance
+            ? 'The command runs as root, unless you name another user.'
+            : 'The command gets the user, the directory and the variables of the program.'}
+        </Empty>
       )}
     </>
   );

@@ -1,8 +1,16 @@
-import { Box } from 'lucide-react';
+import { Box, Plus } from 'lucide-react';
 import { AppPage } from '../pages/app';
-import { AppsPage } from '../pages/apps';
+import { AppsPage, NewAppPage } from '../pages/apps';
 import type { Section } from './section';
 
 export const appSections: Section[] = [
   { page: 'apps', title: 'Apps', icon: Box, render: ({ id }) => (id ? <AppPage key={id} id={id} /> : <AppsPage />) },
+  {
+    page: 'new-app',
+    title: 'Deploy an app',
+    icon: Plus,
+    under: 'apps',
+    keywords: 'new create image',
+    render: () => <NewAppPage />,
+  },
 ];

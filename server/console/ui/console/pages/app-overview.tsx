@@ -1,0 +1,138 @@
+import { Activity, Box, Boxes, Cpu, Globe, type LucideIcon, Rocket } from 'lucide-react';
+import type { ReactNode } from 'react';
+import { useConsole, useMay } from '../context';
+import { cores, counted, mebibytes, sentence, shownCommand, some } from '../format';
+import type { AppTrafficQuery } from '../operations';
+import { Card } from '../parts/card';
+import { Charts } from '../parts/charts';
+import { Lines } from '../parts/lines';
+import { ExternalLink } from '../parts/link';
+import { Facts } from '../parts/page';
+import { State } from '../parts/state';
+import { Ago } from '../parts/time';
+import { hrefOf } from '../route';
+import type { App, Release } from './app';
+
+interface Props {
+  app: App;
+  release: Release;
+  traffic?: AppTrafficQuery['app']; // undefined in the past
+}
+
+function Figure(props: { icon: LucideIcon; label: string; value: ReactNode; children: ReactNode }): ReactNode {
+  return (
+    <div className="card">
+      <dt>
+        <props.icon /> {props.label}
+      </dt>
+      <dd>
+        <b>{props.value}</b>
+        <span className="muted">{props.children}</span>
+      </dd>
+    </div>
+  );
+}
+
+function Figures({ app, release, traffic }: Props): ReactNode {
+  const { cpuLimit, memLimitMb } = release.spec;
+  const requests = traffic?.hosts.length ? traffic.requests : undefined;
+  return (
+    <dl className="app-figures">
+      <Figure icon={Boxes} label="Replicas" value={`${app.readyReplicas} of ${app.replicas}`}>
+        ready
+      </Figure>
+      <Figure icon={Rocket} label="Release" value={release.number}>
+        <Ago at={release.createdAt} /> · <bdi>{release.actor}</bdi>
+      </Figure>
+      <Figure icon={Activity} label="Requests in 5 min" value={requests?.count.toLocaleString() ?? '–'}>
+        {requests
+          ? `${counted(requests.serverErrors, 'error')} · median ${Math.round(requests.medianMs)} ms`
+          : traffic && 'no host'}
+      </Figure>
+      <Figure icon={Cpu} label="Memory limit" value={memLimitMb < 0 ? 'None' : mebibytes(memLimitMb)}>
+        {cpuLimit < 0 ? 'no CPU limit' : `CPU limit ${cores(cpuLimit)}`}
+      </Figure>
+    </dl>
+  );
+}
+
+function EditLink({ app, group, children }: { app: App; group: string; children: ReactNode }): ReactNode {
+  const { at } = useConsole();
+  if (!useMay('OPERATOR', true) || at) return null;
+  return (
+    <a className="button small" href={hrefOf('APP', app.id, { tab: 'settings', group })}>
+      {children}
+    </a>
+  );
+}
+
+function Addresses({ app, release: { spec }, traffic }: Props): ReactNode {
+  const range = (first: number, count: number): string => (count > 1 ? `${first}–${first + count - 1}` : `${first}`);
+  const hosts = traffic?.hosts.map((h) => (
+    <div key={h.name + h.path}>
+      <ExternalLink url={h.url} />{' '}
+      {h.status !== 'READY' && (
+        <State of={{ state: h.status, severity: h.status === 'PENDING' ? 'BUSY' : 'CRITICAL' }} />
+      )}
+      {h.statusReason && <bdi className="muted clamp">{sentence(h.statusReason)}</bdi>}
+    </div>
+  ));
+  const ports = spec.ports.map(
+    (p) => `${p.port ? range(p.port, p.count) : 'any'} → ${range(p.target, p.count)} ${p.protocol}`,
+  );
+  return (
+    <Card
+      title="Addresses"
+      icon={Globe}
+      actions={
+        <EditLink app={app} group="network">
+          Edit hosts and ports
+        </EditLink>
+      }
+    >
+      <Facts
+        of={{
+          Hosts: hosts?.length === 0 ? 'None' : hosts,
+          'Published ports': some(ports) || 'None',
+          'In the cluster': <code>{app.domainName + (spec.port ? `:${spec.port}` : '')}</code>,
+        }}
+      />
+    </Card>
+  );
+}
+
+export function Overview(props: Props): ReactNode {
+  const { app, release } = props;
+  const { spec, reservation } = release;
+  return (
+    <>
+      <Figures {...props} />
+      <div className="cards app-facts">
+        <Addresses {...props} />
+        <Card
+          title="Program"
+          icon={Box}
+          actions={
+            <EditLink app={app} group="general">
+              Edit settings
+            </EditLink>
+          }
+        >
+          <Facts
+            of={{
+              Image: spec.image,
+              Command: spec.command.length > 0 && <code className="clamp">{shownCommand(spec.command)}</code>,
+              Variables: some(release.envNames),
+              Volumes: some(spec.volumes.map((v) => `${v.name || v.hostPath} at ${v.path}`)),
+              Reserves: `${cores(reservation.cpuPercent)}, ${mebibytes(reservation.memoryMb)}`,
+            }}
+          />
+        </Card>
+      </div>
+      <Card title="Replicas" icon={Boxes}>
+        <Lines kind="SERVICE" noun="replica" replicas where={(l) => l.appId === app.id} empty="It has no replicas." />
+      </Card>
+      <Charts id={app.id} />
+    </>
+  );
+}

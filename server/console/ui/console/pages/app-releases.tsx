@@ -1,0 +1,132 @@
+import { ScrollText, Undo2 } from 'lucide-react';
+import { type ReactNode, useState } from 'react';
+import { plainText } from '../ansi';
+import { useConsole } from '../context';
+import { sentence } from '../format';
+import * as api from '../operations';
+import { Opens } from '../parts/action';
+import { AppPlan } from '../parts/app-plan';
+import { Ask } from '../parts/dialog';
+import { FieldChanges } from '../parts/diff';
+import { Trouble } from '../parts/page';
+import { State } from '../parts/state';
+import { Ago } from '../parts/time';
+import { about, ofKinds, useQuery } from '../query';
+import { hrefOf } from '../route';
+import type { App, Release } from './app';
+
+const severities: Record<api.ReleaseStatus, api.Severity> = {
+  ROLLING_OUT: 'BUSY',
+  CURRENT: 'BUSY', // whether its replicas are healthy is the state of the app
+  REPLACED: 'IDLE',
+  SUPERSEDED: 'IDLE',
+  FAILED: 'CRITICAL',
+};
+
+function RollbackDialog({ app, release }: { app: App; release: number }): ReactNode {
+  const { client, say } = useConsole();
+  const variables = { id: app.id, release };
+  const loaded = useQuery(api.PlanAppRollback, variables, about(app.id));
+  const plan = loaded.error ? undefined : loaded.data?.planRollback;
+  const title = `Roll back to release ${release}`;
+  const rollBack = async (): Promise<undefined> => {
+    await client.run(api.RollbackApp, variables);
+    say(`${title}: accepted.`);
+    location.assign(hrefOf('APP', app.id));
+  };
+  return (
+    <Ask title={`${title}?`} submit={plan ? 'Roll back' : undefined} danger onSubmit={rollBack}>
+      <p>
+        The replicas of <bdi>{app.why.name}</bdi> are replaced by those of release {release}. Hosts and the data in
+        volumes stay as they are.
+      </p>
+      <Trouble of={loaded} />
+      {plan && <AppPlan plan={plan} />}
+    </Ask>
+  );
+}
+
+function Entry({ app, release, children }: { app: App; release: Release; children: ReactNode }): ReactNode {
+  const { number, status } = release;
+  return (
+    <li className="card" data-id={release.id} data-status={status}>
+      <div className="card-head">
+        <div>
+          <h2>
+            Release {number} <State of={{ state: status, severity: severities[status] }} />
+          </h2>
+          <p className="muted">
+            <bdi>{release.spec.image}</bdi> · <bdi>{release.actor}</bdi> · <Ago at={release.createdAt} />
+            {release.restartOf > 0 && ` · restart of release ${release.restartOf}`}
+          </p>
+        </div>
+        <div className="row">
+          <a className="button small" href={hrefOf('APP', app.id, { tab: 'logs', release: String(number) })}>
+            <ScrollText />
+            Log<span className="unseen"> of release {number}</span>
+          </a>
+          {number !== app.targetRelease && status !== 'FAILED' && (
+            <Opens
+              label="Roll back"
+              icon={Undo2}
+              about={`to release ${number}`}
+              look="small"
+              dialog={() => <RollbackDialog app={app} release={number} />}
+            />
+          )}
+        </div>
+      </div>
+      {status === 'FAILED' && (
+        <p className="error">
+          <bdi>{sentence(release.statusReason)}</bdi>
+        </p>
+      )}
+      {release.output && <pre>{plainText(release.output)}</pre>}
+      {children}
+    </li>
+  );
+}
+
+// Releases lists the releases of an app, each with what it has changed.
+export function Releases({ app }: { app: App }): ReactNode {
+  const { at } = useConsole();
+  const [from, setFrom] = useState(0);
+  const loaded = useQuery(api.AppReleaseChanges, { id: app.id, from }, ofKinds('RELEASE'));
+  return (
+    <>
+      {app.releases.length > 2 && (
+        <label className="row tools">
+          <span>Compare with</span>
+          <select value={from} onChange={(e) => setFrom(Number(e.target.value))}>
+            <option value={0}>The release before</option>
+            {app.releases.map((r) => (
+              <option key={r.id} value={r.number}>
+                Release {r.number}
+              </option>
+            ))}
+          </select>
+        </label>
+      )}
+      {loaded.error && <Trouble of={loaded} />}
+      <ol className="app-releases" aria-label="Releases">
+        {app.releases.map((release) => {
+          const changes = loaded.data?.app?.releases.find((r) => r.number === release.number)?.changes;
+          const other = from || app.releases.find((r) => r.number < release.number && r.status !== 'FAILED')?.number;
+          return (
+            <Entry key={release.id} app={app} release={release}>
+              {changes && other !== release.number && (
+                <>
+                  <p className="muted">
+                    {changes.length > 0 ? 'Compared with' : 'The same settings as'} release {other}
+                    {at && ', apart from the values of variables'}
+                  </p>
+                  <FieldChanges changes={changes} />
+                </>
+              )}
+            </Entry>
+          );
+        })}
+      </ol>
+    </>
+  );
+}

@@ -1,0 +1,56 @@
+import type { ReactNode } from 'react';
+import { word } from '../format';
+import type { SettingChangeFragment as Change } from '../operations';
+import { names, settings } from '../settings/catalog';
+import '../styles/app.css';
+
+const otherLabels: Record<string, string> = { host: 'Host', publish: 'Published port', desired: 'State' };
+
+function labelOf(field: string): string {
+  const name = names.find((known) => known === field);
+  if (name) return settings[name].label;
+  return otherLabels[field] ?? field.replace(/^env\./, 'Variable ').replace(/^secret\./, 'Secret ');
+}
+
+// entriesOf returns what a change removes and adds. Of a list, these are the entries that differ.
+function entriesOf({ field, from, to }: Change): [string[], string[]] {
+  if (field === 'desired') return [[word(from)], [word(to)]];
+  if (/^(env|secret)\./.test(field)) return to ? [[], [from ? 'new value' : 'added']] : [['removed'], []];
+  const isList = names.some((name) => name === field && settings[name].kind === 'list') && !/["']/.test(from + to);
+  const split = (text: string): string[] => (isList ? text.split('; ') : [text]).filter(Boolean);
+  const [before, after] = [split(from), split(to)];
+  const removed = before.filter((entry) => !after.includes(entry));
+  const added = after.filter((entry) => !before.includes(entry));
+  return removed.length + added.length > 0 ? [removed, added] : [before, after];
+}
+
+// FieldChanges shows changed settings under the labels of the form, with their old and new values.
+export function FieldChanges({ changes }: { changes: Change[] }): ReactNode {
+  if (changes.length === 0) return null;
+  return (
+    <dl className="app-diff">
+      {changes.map((change, k) => {
+        const [removed, added] = entriesOf(change);
+        return (
+          <div key={k} data-field={change.field}>
+            <dt>
+              <bdi>{labelOf(change.field)}</bdi>
+            </dt>
+            <dd>
+              {removed.map((text, n) => (
+                <del key={n}>
+                  <bdi>{text}</bdi>
+                </del>
+              ))}
+              {added.map((text, n) => (
+                <ins key={n}>
+                  <bdi>{text}</bdi>
+                </ins>
+              ))}
+            </dd>
+          </div>
+        );
+      })}
+    </dl>
+  );
+}

@@ -1,0 +1,107 @@
+// Settings as the form holds them, and the edits that the user has made to them.
+import { commandLine } from '../format';
+import type { AppSettingsQuery } from '../operations';
+import { type Name, names, settings } from './catalog';
+import type { Setting } from './setting';
+
+export type Stored = NonNullable<AppSettingsQuery['appSettings']>;
+export type Values = Record<string, unknown>;
+
+export interface Row {
+  cells: Record<string, string>;
+  stored?: Values; // undefined for a new row
+  key: string;
+}
+
+// Draft is the text of a field, or the rows of a list. Either is empty for the default; null is an empty list.
+export type Draft = string | Row[] | null;
+export type Drafts = Record<Name, Draft>;
+
+export interface Edit {
+  from: Draft; // what was stored when the user made the edit
+  to: Draft;
+  conflict?: boolean; // somebody else has changed the same since
+}
+
+export type Edits = Partial<Record<Name, Edit>>;
+
+export const hidden = '••••••••';
+
+export const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
+
+export const rowsOf = (draft: Draft | undefined): Row[] => (Array.isArray(draft) ? draft : []);
+
+export const flatten = (input: Values = {}): Values => ({ ...input, ...(input.runtime as Values | undefined) });
+
+// A value with a line break, or in quotes, is written as JSON.
+const formatPair = ([name, value]: [string, string]): string =>
+  `${name}=${/[\r\n]|^".*"$/.test(value) ? JSON.stringify(value) : value}`;
+
+export function formatValue(setting: Setting, value: unknown): string {
+  if (value === undefined || value === null) return '';
+  if (setting.kind === 'map') return Object.entries(value).map(formatPair).join('\n');
+  const text = `${value as string}`;
+  switch (setting.kind) {
+    case 'command':
+      return commandLine(value as string[]);
+    case 'lines':
+      return (value as string[]).join('\n');
+    case 'flag':
+      return value === Boolean(setting.on) ? '' : text;
+    case 'choice':
+      return text in setting.options! ? text : '';
+    case 'limit':
+      return Number(value) < 0 ? 'none' : text;
+    default:
+      return text;
+  }
+}
+
+export function makeRow({ fields }: Setting, stored: Values): Row {
+  const cells = Object.entries(fields!).map(([name, field]) => [name, formatValue(field, stored[name])] as const);
+  return { cells: Object.fromEntries(cells), stored, key: JSON.stringify(stored) };
+}
+
+function makeDraft(setting: Setting, value: unknown): Draft {
+  if (setting.none && same(value, [])) return null;
+  if (!setting.fields) return formatValue(setting, value);
+  return ([value ?? []].flat() as Values[]).map((stored) => makeRow(setting, stored));
+}
+
+// makeDrafts returns the form of an app without edits. stored is undefined for a new app.
+export function makeDrafts(stored?: Stored): Drafts {
+  const values = flatten(stored?.given);
+  if (values.publish && !(values.ports as Values[] | undefined)?.length) {
+    values.ports = [{ ...values.publish, target: stored?.effective.port }];
+  }
+  values.variables = stored?.envNames.map((name) => ({ name }));
+  values.hosts = stored?.hosts.map(({ name, path, users, port, ...others }) => ({
+    ...others,
+    host: name + path,
+    port: port || undefined,
+    logins: users.map((user) => `${user}:${hidden}`),
+  }));
+  return Object.fromEntries(names.map((name) => [name, makeDraft(settings[name], values[name])])) as Drafts;
+}
+
+// rebaseEdit applies an edit to what is stored now. Edits of different rows of a list do not conflict.
+function rebaseEdit(setting: Setting, { from, to }: Edit, now: Draft): Edit {
+  if (same(from, now)) return { from: now, to };
+  const conflict = { from, to, conflict: true };
+  if (setting.kind !== 'list' || [from, to, now].includes(null)) return conflict;
+  const find = (draft: Draft, row: Row): Row | undefined => rowsOf(draft).find((other) => other.key === row.key);
+  if (rowsOf(from).some((row) => !find(now, row) && !same(row, find(to, row)))) return conflict;
+  const kept = rowsOf(now).flatMap((row) => find(to, row) ?? (find(from, row) ? [] : row));
+  return { from: now, to: [...kept, ...rowsOf(to).filter((row) => !find(from, row) && !find(now, row))] };
+}
+
+// rebaseEdits applies edits to what is stored now, and omits those that change nothing.
+export function rebaseEdits(edits: Edits, now: Drafts): Edits {
+  const rebased: Edits = {};
+  for (const name of names) {
+    const edit = edits[name];
+    if (!edit || same(edit.from, edit.to) || same(edit.to, now[name])) continue;
+    rebased[name] = rebaseEdit(settings[name], edit, now[name]);
+  }
+  return rebased;
+}

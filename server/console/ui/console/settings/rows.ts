@@ -1,0 +1,133 @@
+// The fields of the settings that are lists. Their types make the compiler refuse a field of the schema that is missing.
+import type * as api from '../operations';
+import { choice, command, content, flag, limit, lines, map, number, type Setting, text } from './setting';
+
+type Fields<Input, Without = never, With extends string = never> = Record<
+  Exclude<keyof Input, Without> | With,
+  Setting
+>;
+
+const rare = { rare: true };
+const required = { required: true };
+
+export const variable = {
+  name: text('Variable', 'NAME', { required: true, fixed: true }),
+  value: content('Value'),
+};
+
+export const host: Fields<api.HostInput> = {
+  host: text('Host name', 'shop.example, or shop.example/api', required),
+  port: number('Leads to port', 'That of the app'),
+  protocol: choice('The app speaks', { '': 'HTTP', H2C: 'HTTP/2 without TLS', HTTPS: 'HTTPS' }, rare),
+  redirectTo: text('Redirect to', 'No redirect', rare),
+  logins: lines('Logins', 'No login', { rare: true, hint: 'One USER:PASSWORD per line.' }),
+  allowFrom: lines('Allowed networks', 'All', { rare: true, hint: 'One address or network per line.' }),
+  stripPath: flag('Remove the path from requests', rare),
+  allowHttp: flag('Serve plain HTTP too', rare),
+  pinned: flag('Keep it when a file is applied', rare),
+};
+
+export const port: Fields<api.PortMappingInput> = {
+  port: number('Port of the machine', 'Any free port'),
+  target: number('Port in the replica', 'That of the app'),
+  protocol: choice('Protocol', { '': 'TCP', UDP: 'UDP' }),
+  count: number('Consecutive ports', '1', rare),
+  address: text('Address of the machine', 'As the machine is set up', rare),
+};
+
+export const volume: Fields<api.VolumeMountInput> = {
+  name: text('Volume', 'Created on first use'),
+  path: text('Mounted at', '/data', required),
+  hostPath: text('Directory of the machine', '', { rare: true, hint: 'In place of a volume.' }),
+  subpath: text('Part of the volume', 'All of it', rare),
+  tmpfs: text('In memory, with options', 'On disk', { rare: true, hint: 'Such as size=64m.' }),
+  readOnly: flag('Read-only', rare),
+  shared: flag('Shared with other writers', rare),
+  noCopy: flag('Do not fill it from the image', rare),
+  createHostPath: flag('Create a missing directory', rare),
+};
+
+const ownership = {
+  uid: number('Owner id', '0', rare),
+  gid: number('Group id', '0', rare),
+  mode: text('Permissions in octal', '', rare),
+};
+const upload: Setting = { kind: 'file', label: 'Or upload a file' };
+
+export const file: Fields<api.FileMountInput, 'id' | 'sha256', 'content' | 'upload'> = {
+  path: text('Path of the file', '/etc/app.conf', required),
+  content: content('Content'),
+  upload,
+  ...ownership,
+  writable: flag('A replica may change its copy', rare),
+};
+
+export const secretFile: Fields<api.SecretMountInput, 'id' | 'value', 'content' | 'upload'> = {
+  path: text('Path of the secret file', '/run/secrets/password', required),
+  content: content('Secret content'),
+  upload,
+  ...ownership,
+};
+
+const secret = text('Secret', 'NAME, or PROJECT/NAME', required);
+
+export const namedSecret: Fields<api.NamedSecretInput, 'id'> = {
+  name: secret,
+  path: text('Mounted at', '/run/secrets/NAME'),
+  ...ownership,
+};
+
+export const secretVariable: Fields<api.SecretVariableInput, 'id'> = {
+  variable: text('Variable', 'NAME', required),
+  name: secret,
+};
+
+export const fill: Fields<api.VolumeFillInput, 'ids' | 'checksums'> = { volume: text('Filled volume', '', required) };
+
+const http = { kinds: ['HTTP'], rare: true };
+
+export const check: Fields<api.CheckInput> = {
+  name: text('Name of the check', '', required),
+  kind: choice('Kind', {
+    HTTP: 'HTTP request',
+    TCP: 'TCP connection',
+    HEALTHCHECK: 'Command',
+    EXEC: 'Command, 1 is a warning',
+    TTL: 'Reported by the app',
+  }),
+  path: text('Path', '/', { kinds: ['HTTP'] }),
+  command: command('Check command', '', { kinds: ['EXEC', 'HEALTHCHECK'], required: true }),
+  interval: text('Interval', '10s'),
+  port: number('Checked port', 'That of the app', { kinds: ['HTTP', 'TCP'], rare: true }),
+  status: number('Expected status', '200 to 399', http),
+  body: text('Expected text', 'Any', http),
+  timeout: text('Timeout', '5s', rare),
+  tries: number('Attempts per run', '1', rare),
+  pause: text('Pause between attempts', '0s', rare),
+  initialDelay: text('Initial delay', '0s', rare),
+  startPeriod: text('Start period', '0s', rare),
+  failAfter: number('Runs until it fails', '1', rare),
+  passAfter: number('Runs until it passes', '1', rare),
+  tls: flag('Use HTTPS', http),
+  skipVerify: flag('Accept any certificate', http),
+};
+
+export const restart: Fields<api.RestartPolicyInput> = {
+  when: choice('Restart', { ALWAYS: 'Always', '': 'After a failure', NEVER: 'Never' }),
+  attempts: limit('Limit of restarts', '5'),
+  window: text('Counted within', '10m'),
+  backoff: text('First pause', '1s', rare),
+  longest: text('Longest pause', '1m', rare),
+  onCheck: flag('Also when a check keeps failing', rare),
+};
+
+export const entry: Fields<api.RegistrationSpecInput> = {
+  cluster: text('Cluster', '', required),
+  protocol: text('Protocol', 'http', required),
+  service: text('Service', 'The name of the app'),
+  address: text('Address', 'That of the replica', rare),
+  port: number('Announced port', 'That of the replica', rare),
+  priority: number('Priority', '100', rare),
+  ttl: text('Expires after', 'The maximum of the feed', rare),
+  annotations: map('Annotations', 'NAME=VALUE', rare),
+};

@@ -1,0 +1,63 @@
+export type Kind =
+  | 'text'
+  | 'number'
+  | 'limit' // a number, or "none" for -1
+  | 'flag'
+  | 'choice'
+  | 'command'
+  | 'lines'
+  | 'map'
+  | 'content' // text that is sent with its blanks and line breaks
+  | 'file' // as base64
+  | 'list'
+  | 'object'; // edited as a list of at most one row
+
+// Setting says how a field of the API's input is edited.
+export interface Setting {
+  kind: Kind;
+  label: string;
+  placeholder?: string; // the default; the value in effect replaces it
+  hint?: string;
+  required?: boolean;
+  on?: boolean; // flag: its default is true
+  options?: Record<string, string>; // choice: the labels of the values; '' is the default
+  none?: string; // an empty list differs from the default, and is chosen under this label
+
+  fields?: Record<string, Setting>; // of each row
+  add?: string; // the label of the button that adds a row
+  initial?: Record<string, string>; // the cells of a new row
+
+  rare?: boolean; // in a row: it is folded away
+  fixed?: boolean; // in a row: only a new row can have another value
+  kinds?: string[]; // in a row: it applies only if the cell `kind` is one of these
+}
+
+type Maker = (label: string, placeholder?: string, more?: Partial<Setting>) => Setting;
+
+const maker =
+  (kind: Kind): Maker =>
+  (label, placeholder, more) => ({ kind, label, placeholder, ...more });
+
+export const text = maker('text');
+export const number = maker('number');
+export const limit = maker('limit');
+export const command = maker('command');
+export const lines = maker('lines');
+export const map = maker('map');
+export const content = maker('content');
+
+export const flag = (label: string, more?: Partial<Setting>): Setting => ({ kind: 'flag', label, ...more });
+
+export const choice = (label: string, options: Record<string, string>, more?: Partial<Setting>): Setting => ({
+  kind: 'choice',
+  label,
+  options,
+  ...more,
+});
+
+export const list = (label: string, fields: Record<string, Setting>, more: Partial<Setting>): Setting => ({
+  kind: 'list',
+  label,
+  fields,
+  ...more,
+});

@@ -1,3 +1,14 @@
+import { FilePlus2, Layers } from 'lucide-react';
+import { ComposePage } from '../project/compose';
+import { ProjectsPage } from '../project/list';
+import { ProjectPage } from '../project/page';
+import '../styles/compose.css';
+import '../styles/project.css';
 import type { Section } from './section';
 
-export const projectSections: Section[] = [];
+export const projectSections: Section[] = [
+  { page: 'projects', title: 'Projects', icon: Layers, keywords: 'stacks compose',
+    render: ({ id }) => (id ? <ProjectPage key={id} name={id} /> : <ProjectsPage />) },
+  { page: 'new-project', title: 'New project', icon: FilePlus2, under: 'projects', keywords: 'paste docker compose file stack yaml deploy',
+    render: ({ id }) => <ComposePage key={id} project={id} /> },
+];

@@ -1,0 +1,111 @@
+import { useEffect, useRef, useState } from 'react';
+import { messageOf } from '../../session';
+import type { Client } from '../client';
+import { useConsole } from '../context';
+import { bytes } from '../format';
+import * as api from '../operations';
+import { href } from '../route';
+
+export type Result = NonNullable<api.PlanComposeQuery['planCompose']>;
+
+export interface Input {
+  name: string;
+  file: string;
+  variables: string;
+  removeVariables: string[];
+  hosts: { service: string; host: { host: string; port?: number } }[];
+  prune: boolean;
+  pull: boolean;
+  close?: boolean;
+}
+
+// Draft is a Compose file on its way through plan and deployment.
+export interface Draft {
+  input: Input;
+  version: number; // of the project, when the editing began
+  result?: Result;
+  current: boolean; // the result is that of the input
+  progress: string;
+  error: string;
+  edit: (change: Partial<Input>) => void;
+  plan: (change?: Partial<Input>) => void;
+  deploy: () => void;
+  discard?: () => void; // undefined without edits
+}
+
+// Edits outlive a visit to another page, but not the session: they may have passwords.
+const unsent = new WeakMap<Client, Map<string, { input: Input; version: number }>>();
+
+async function pullImage(client: Client, reference: string, report: (text: string) => void): Promise<void> {
+  for (let id = ''; ; ) {
+    const pull = (await client.run(api.PullComposeImage, { reference, id })).pullImage?.pull;
+    if (!pull || pull.image) return;
+    id = pull.id;
+    report(`Pulling ${reference}: ${pull.problem || `${bytes(pull.bytes)} of ${bytes(pull.total)}`}`);
+  }
+}
+
+export function useDraft(name: string, file: string, version: number): Draft {
+  const { client, say } = useConsole();
+  const blank = { input: { name, file, variables: '', removeVariables: [], hosts: [], prune: false, pull: false }, version };
+  const [state, setState] = useState(unsent.get(client)?.get(name) ?? blank);
+  const [planned, setPlanned] = useState<{ input?: Input; result?: Result }>({});
+  const [status, setStatus] = useState({ progress: '', error: '' });
+  const newest = useRef(0);
+  const { input } = state;
+  const edited = JSON.stringify(input) !== JSON.stringify(blank.input);
+  useEffect(() => {
+    const warn = (event: Event): void => event.preventDefault();
+    if (edited) addEventListener('beforeunload', warn);
+    return () => removeEventListener('beforeunload', warn);
+  }, [edited]);
+
+  const report = (progress: string): void => setStatus({ progress, error: '' });
+  const fail = (cause: unknown): void => {
+    setStatus({ progress: '', error: messageOf(cause) });
+    setPlanned({});
+  };
+  const edit = (change?: Partial<Input>): Input => {
+    const next = { ...state, input: { ...input, ...change } };
+    if (!unsent.has(client)) unsent.set(client, new Map());
+    if (change) unsent.get(client)!.set(name, next);
+    setState(next);
+    return next.input;
+  };
+  const plan = async (input: Input): Promise<void> => {
+    const turn = ++newest.current;
+    report('Planning…');
+    const { planCompose } = await client.run(api.PlanCompose, { input });
+    if (turn !== newest.current) return;
+    setPlanned({ input, result: planCompose ?? undefined });
+    report('');
+  };
+  const deploy = async (result: Result, page: string): Promise<void> => {
+    const { baseVersion, takesOver, closes } = result.plan!;
+    report('Deploying…');
+    for (const image of result.missingImages) await pullImage(client, image, report);
+    const consents = { baseVersion, takeOver: takesOver !== '', close: input.close ?? (closes ? true : undefined) };
+    const applied = (await client.run(api.ApplyCompose, { input: { ...input, ...consents } })).applyCompose?.plan;
+    unsent.get(client)?.delete(name);
+    say(applied?.changed ? `Deploying version ${applied.version} of ${result.name}.` : 'Nothing has changed.');
+    if (location.hash === page) location.assign(href('projects', result.name));
+  };
+  const discard = (): void => {
+    unsent.get(client)?.delete(name);
+    setState(blank);
+    setPlanned({});
+  };
+  return {
+    ...state,
+    ...status,
+    result: planned.result,
+    current: planned.input === input,
+    edit,
+    plan: (change) => void plan(edit(change)).catch(fail),
+    deploy: () => {
+      const page = location.hash;
+      deploy(planned.result!, page).catch((cause: unknown) => (location.hash === page ? fail(cause) : say(messageOf(cause), true)));
+    },
+    discard: edited ? discard : undefined,
+  };
+}

@@ -1,0 +1,118 @@
+import { Archive, Clock, FileCode2, Layers, LifeBuoy, Lock, Undo2 } from 'lucide-react';
+import type { ReactNode } from 'react';
+import { useConsole } from '../context';
+import { quoted, sentence, some } from '../format';
+import { projectOf } from '../line';
+import * as api from '../operations';
+import { Volumes } from '../pages/data';
+import { Action, Opens } from '../parts/action';
+import { Empty } from '../parts/card';
+import { AppLogs } from '../parts/logs';
+import { Page, Sections, Trouble } from '../parts/page';
+import { Name, State } from '../parts/state';
+import { Ago } from '../parts/time';
+import { type Concerns, ofKinds, usePages, useQuery } from '../query';
+import { href } from '../route';
+import { Actions } from './actions';
+import { PastApps } from './past';
+import { Picture } from './picture';
+import { type App, isProblem, type Project, verdictOf, volumeNamesOf } from './project';
+import { hasDrifted, RollbackDialog, Versions } from './versions';
+
+// The states of hosts and the sizes of volumes can change without an event.
+const pollEvery = 5000;
+
+export function ProjectPage({ name }: { name: string }): ReactNode {
+  const { at, present } = useConsole();
+  const isOwn = (id: string): boolean => {
+    const app = present.lines.APP.get(id);
+    return app !== undefined && projectOf(app).toLowerCase() === name.toLowerCase();
+  };
+  const concerns: Concerns = (update) =>
+    ofKinds('PROJECT', 'PROJECT_VERSION', 'HOST', 'CERTIFICATE')(update) ||
+    update.updated.some((line) => isOwn(line.appId || line.id)) ||
+    update.removed.some((line) => line.kind === 'APP');
+  const loaded = useQuery(api.ProjectPage, { name }, concerns, pollEvery);
+  const stored = usePages(api.ProjectVolumes, {}, { pick: (result) => result.volumes, concerns: ofKinds('VOLUME', 'PROJECT'), pages: Infinity, every: pollEvery });
+  const project = loaded.data?.project;
+  const above = <a href={href('projects')}>Projects</a>;
+  if (at) return <PastApps project={name} />;
+  if (!project) {
+    return (
+      <Page title={name} above={above}>
+        <Trouble of={loaded} />
+        {loaded.data && <Empty icon={Layers} title="No such project">It was removed, or this key cannot see it.</Empty>}
+      </Page>
+    );
+  }
+  const volumes = stored.data?.map((edge) => edge.node) ?? [];
+  const volumeNames = volumeNamesOf(project, volumes);
+  const hasApps = project.apps.length > 0;
+  return (
+    <Page title={project.name} above={above} beside={<State of={verdictOf(project)} />} below={<Origin project={project} />} actions={<Actions project={project} />}
+      source={{ op: api.ProjectPage, variables: { name }, command: `muster project show ${quoted(name)}` }}>
+      <Trouble of={{ ...loaded, error: loaded.error ?? stored.error }} />
+      <Problems project={project} />
+      <Sections label="Parts of the project" parts={{
+        Overview: hasApps ? <Picture project={project} volumes={volumes} /> : (
+          <Empty icon={Layers} title="No apps">{volumeNames.length > 0 && 'Its volumes are kept, and the next deployment uses them again.'}</Empty>
+        ),
+        Logs: hasApps && <AppLogs apps={project.apps} />,
+        Versions: project.versions.length > 0 && <Versions project={project} />,
+        Data: volumeNames.length > 0 && (
+          <>
+            {hasApps && <div className="row project-bar">
+              <span className="muted">A backup of the project takes the volumes of each machine at the same moment.</span>
+              <Action label="Back up all" icon={Archive} whole op={api.BackUpProject} variables={{ name }} />
+            </div>}
+            <Volumes only={volumeNames} />
+          </>
+        ),
+      }} />
+    </Page>
+  );
+}
+
+function Origin({ project: { applied, versions: [latest], closed, allowed } }: { project: Project }): ReactNode {
+  return (
+    <div className="project-facts">
+      {latest && <span><Clock /> Version {latest.number} · <Ago at={latest.createdAt} /></span>}
+      {applied?.source && <span><FileCode2 /> From <bdi>{applied.source}</bdi></span>}
+      {closed && <span><Lock /> Closed to other projects{allowed.length > 0 && `, except ${some(allowed)}`}</span>}
+    </div>
+  );
+}
+
+function reasonOf(app: App): string {
+  const failed = app.releases.find((release) => release.number === app.latestRelease && release.status === 'FAILED');
+  return failed && app.state === 'ROLLED_BACK' ? `release ${failed.number} has failed: ${failed.statusReason}` : app.statusReason;
+}
+
+function Problems({ project }: { project: Project }): ReactNode {
+  const { name, applied, versions: [latest] } = project;
+  const apps = project.apps.filter(isProblem);
+  if (apps.length === 0) return null;
+  const former = applied?.status === 'FAILED' && !latest?.completed ? applied.formerVersion : 0;
+  const good = latest?.completed && hasDrifted(project) ? latest.number : former;
+  const recover = `muster project recover ${name}`;
+  return (
+    <section className={`card project-problems ${verdictOf(project).severity.toLowerCase()}`} aria-label="Problems">
+      <ul>
+        {apps.slice(0, 5).map((app) => (
+          <li key={app.id}>
+            <State of={app} /> <Name kind="APP" id={app.id} name={app.name} />
+            <bdi className="clamp">{sentence(reasonOf(app))}</bdi>
+          </li>
+        ))}
+      </ul>
+      <div className="row">
+        <a className="button" href={href('projects', name, { tab: 'logs' })}>Read the log</a>
+        {good > 0 && <Opens label={`Roll back to version ${good}`} icon={Undo2} whole dialog={() => <RollbackDialog name={name} version={good} />} />}
+        {apps.some((app) => app.statusReason.includes(recover)) && (
+          <Action label="Recover" about={name} icon={LifeBuoy} whole op={api.RecoverProject} variables={{ name }} command={recover}
+            affects="the lost apps start on another machine, without what they wrote after their last backups. Keep the lost machine off until it can reach the server" />
+        )}
+      </div>
+    </section>
+  );
+}

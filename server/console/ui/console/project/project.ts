@@ -1,0 +1,56 @@
+import type { ProjectPageQuery, ProjectSummaryFragment, ProjectVolumesQuery } from '../operations';
+import type { Verdict } from '../parts/state';
+
+export type Project = NonNullable<ProjectPageQuery['project']>;
+export type App = Project['apps'][number];
+export type Volume = NonNullable<ProjectVolumesQuery['volumes']>['edges'][number]['node'];
+
+export const isProblem = ({ severity }: Verdict): boolean => severity === 'CRITICAL' || severity === 'WARNING';
+
+// verdictOf returns the state of a project. One whose apps were deployed one by one has no status of its own.
+export function verdictOf({ applied, apps }: ProjectSummaryFragment): Verdict {
+  const state = applied?.status;
+  if (state === 'FAILED') return { state, severity: 'CRITICAL' };
+  if (state === 'DEPLOYING' || state === 'REMOVING') return { state, severity: 'BUSY' };
+  if (state === 'DEGRADED' || apps.some(isProblem)) return { state: 'DEGRADED', severity: 'WARNING' };
+  if (apps.some((app) => app.severity === 'BUSY')) return { state: 'DEPLOYING', severity: 'BUSY' };
+  if (apps.some((app) => app.severity === 'OK')) return { state: 'RUNNING', severity: 'OK' };
+  return { state: state ?? (apps.length > 0 ? 'STOPPED' : 'EMPTY'), severity: 'IDLE' };
+}
+
+export const specOf = (app: App): App['releases'][number]['spec'] | undefined =>
+  (app.releases.find((release) => release.number === app.targetRelease) ?? app.releases[0])?.spec;
+
+export const dependenciesOf = (app: App): string[] => app.member?.dependsOn.map((d) => d.app) ?? [];
+
+// inOrder puts each app before its dependencies, and those with hosts first.
+export function inOrder(apps: App[]): App[] {
+  const byName = new Map(apps.map((app) => [app.name, app]));
+  const needed = new Set(apps.flatMap(dependenciesOf));
+  const rank = (app: App): number => (needed.has(app.name) ? 2 : Math.sign(app.hosts.length));
+  const ordered: App[] = [];
+  const visit = (name: string): void => {
+    const app = byName.get(name);
+    if (!app) return;
+    byName.delete(name);
+    dependenciesOf(app).reverse().forEach(visit);
+    ordered.unshift(app);
+  };
+  for (const app of [...apps].sort((a, b) => rank(a) - rank(b) || b.name.localeCompare(a.name))) visit(app.name);
+  return ordered;
+}
+
+// isMounted reports whether an app mounts a volume, also one that its image declares.
+export const isMounted = (volume: Volume, project: Project, app: App): boolean =>
+  volume.apps.some((path) => (path.includes('/') ? path : `main/${path}`).toLowerCase() === `${project.name}/${app.name.toLowerCase()}`);
+
+// volumeNamesOf returns the volumes that a project uses, or has left behind.
+export function volumeNamesOf(project: Project, volumes: Volume[]): string[] {
+  const names = [
+    ...volumes.filter((v) => project.apps.some((app) => isMounted(v, project, app))).map((v) => v.name),
+    ...project.apps.flatMap((app) => specOf(app)?.volumes.map((mount) => mount.name) ?? []),
+    ...(project.applied?.volumes ?? []),
+    ...(project.applied?.binds.map((bind) => bind.volume) ?? []),
+  ];
+  return [...new Set(names.filter(Boolean))];
+}

@@ -1,0 +1,119 @@
+import { CircleX, Globe, Info, ListChecks, Rocket, X } from 'lucide-react';
+import { type ReactNode, useState } from 'react';
+import { counted, sentence, some } from '../format';
+import { Opens } from '../parts/action';
+import { Card, Empty } from '../parts/card';
+import { Ask, Field, numberOf, textOf } from '../parts/dialog';
+import type { Draft, Result } from './draft';
+import { selectLine } from './editor';
+import { Choice, Effect } from './effect';
+
+// questionsOf returns the effects that need consent.
+function questionsOf({ result, version }: Draft): string[] {
+  if (!result?.plan) return [];
+  const { takesOver, closes, baseVersion, changed } = result.plan;
+  const replaces = version === 0
+    ? `the project ${result.name} exists already, and this file replaces its settings`
+    : `version ${baseVersion} was deployed while you were editing, and this file replaces it`;
+  return [takesOver || (changed && baseVersion > version ? replaces : ''), closes, ...result.risks].filter(Boolean);
+}
+
+function summarize({ result, current, progress }: Draft): string {
+  if (progress || !result) return progress;
+  if (!current) return 'The input has changed since this plan.';
+  if (!result.plan) return `${counted(result.findings.filter((f) => f.refused).length, 'problem')} to correct`;
+  return result.plan.changed ? `Version ${result.plan.version} of ${result.name}` : 'No changes';
+}
+
+// Review shows the plan of a draft. Only a plan that the user has seen can be deployed.
+export function Review({ draft }: { draft: Draft }): ReactNode {
+  const { result, progress, error } = draft;
+  const [accepted, setAccepted] = useState('');
+  const questions = questionsOf(draft);
+  const consents = questions.length === 0 || accepted === questions.join();
+  const deploys = draft.current && result?.plan && (result.plan.changed || result.staleImages.length > 0);
+  const blocked = progress !== '' || !consents;
+  return (
+    <div className="plan">
+      <Card title="Plan" icon={ListChecks} hint={<span role="status">{summarize(draft)}</span>}
+        actions={<button className={deploys ? undefined : 'primary'} aria-disabled={progress !== ''} onClick={() => progress || draft.plan()}>Show the plan</button>}>
+        {error && <p className="error" role="alert">{sentence(error)}</p>}
+        {!result && !error && <Empty icon={ListChecks} title="Nothing changes until you deploy">The plan lists each app and volume, where it goes, and what in the file needs attention.</Empty>}
+        {result && <Findings findings={result.findings} />}
+        {result?.plan && <Effect plan={result.plan} services={result.services} asked={result.risks} />}
+        <Options draft={draft} />
+        {questions.length > 0 && (
+          <div className="plan-consent">
+            {questions.map((text) => <p key={text}><bdi>{sentence(text)}.</bdi></p>)}
+            <Choice checked={consents} onChange={(on) => setAccepted(on ? questions.join() : '')}>I accept this</Choice>
+          </div>
+        )}
+        {deploys && (
+          <div className="plan-deploy">
+            <button className="primary" aria-disabled={blocked} onClick={() => blocked || draft.deploy()}><Rocket />{progress || 'Deploy'}</button>
+          </div>
+        )}
+      </Card>
+    </div>
+  );
+}
+
+function Findings({ findings }: Pick<Result, 'findings'>): ReactNode {
+  return [...findings].sort((a, b) => Number(b.refused) - Number(a.refused)).map((f, k) => (
+    <div key={k} className={f.refused ? 'plan-finding refused' : 'plan-finding'}>
+      {f.refused ? <CircleX /> : <Info />}
+      <div>
+        <span className="unseen">{f.refused ? 'Refused: ' : 'Note: '}</span>
+        {f.key && <code><bdi>{f.key}</bdi></code>}
+        <bdi>{sentence(f.message).split('`').map((part, n) => (n % 2 === 1 ? <code key={n}>{part}</code> : part))}</bdi>
+      </div>
+      <button className="small" onClick={() => selectLine(f.file, f.line)}>
+        {f.line === 0 ? f.file : `${f.file === '.env' ? 'Variables, line' : 'Line'} ${f.line}`}
+      </button>
+    </div>
+  ));
+}
+
+function Options({ draft }: { draft: Draft }): ReactNode {
+  const { input, result } = draft;
+  const plan = result?.plan;
+  const pulls = [...(result?.missingImages ?? []), ...(result?.staleImages ?? [])];
+  const mayHaveOrphans = plan ? plan.apps.some((app) => app.action === 'ORPHAN') : draft.version > 0 && Boolean(result?.services.length || draft.error);
+  return (
+    <>
+      <div className="row">
+        {input.hosts.map((given, k) => (
+          <button key={k} className="small" aria-label={`Remove ${given.host.host}`} onClick={() => draft.plan({ hosts: input.hosts.filter((other) => other !== given) })}>
+            <bdi>{given.host.host}</bdi><X />
+          </button>
+        ))}
+        {plan && <Opens label="Add host" icon={Globe} look="small" dialog={() => <HostDialog draft={draft} services={result.services} />} />}
+      </div>
+      {(input.prune || mayHaveOrphans) && <Choice checked={input.prune} onChange={(prune) => draft.plan({ prune })}>Remove the apps that are not in the file</Choice>}
+      {plan && plan.baseVersion > 0 && <Choice checked={input.pull} onChange={(pull) => draft.plan({ pull })}>Pull the images again</Choice>}
+      {plan?.baseVersion === 0 && <Choice checked={input.close === false} onChange={(open) => draft.plan({ close: open ? false : undefined })}>Let other projects connect to its apps</Choice>}
+      {pulls.length > 0 && <p className="muted">Images to pull first: <bdi>{some(pulls)}</bdi></p>}
+    </>
+  );
+}
+
+function HostDialog({ draft, services }: { draft: Draft; services: Result['services'] }): ReactNode {
+  const add = (form: FormData): void => {
+    const host = { host: textOf(form, 'host').replace(/^https?:\/\/|\/$/gi, ''), port: numberOf(form, 'port') };
+    draft.plan({ hosts: [...draft.input.hosts, { service: textOf(form, 'app'), host }] });
+  };
+  const outer = services.filter((s) => !services.some((other) => other.dependsOn.includes(s.app)));
+  return (
+    <Ask title="Add a host" submit="Add" onSubmit={add}>
+      <Field label="Host" hint="Point this name at a machine of the cluster. It gets a certificate for HTTPS.">
+        <input name="host" required autoFocus autoCapitalize="off" placeholder="shop.example.com" />
+      </Field>
+      <div className="fields">
+        <Field label="App">
+          <select name="app" defaultValue={(outer.find((s) => s.ports.length > 0) ?? outer[0])?.app}>{services.map((s) => <option key={s.app}>{s.app}</option>)}</select>
+        </Field>
+        <Field label="Port"><input name="port" type="number" min={1} max={65535} placeholder="Its first port" /></Field>
+      </div>
+    </Ask>
+  );
+}

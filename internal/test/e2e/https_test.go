@@ -140,30 +140,32 @@ func (s *httpsSite) serveConsole() {
 }
 
 // openInChromium puts the roots into the browser's store. It shows no page whose certificate would cause a warning.
-func (s *httpsSite) openInChromium() {
-	t, home := s.t, s.t.TempDir()
-	open := func(url string) string {
-		ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
-		defer cancel()
-		browser := exec.CommandContext(ctx, "chromium-headless-shell", "--no-sandbox", "--disable-gpu", "--disable-quic",
-			"--disable-background-networking", "--disable-component-update", "--no-proxy-server",
-			"--host-resolver-rules=MAP * "+addressOf(1), "--user-data-dir="+t.TempDir(), "--dump-dom", url)
-		browser.Env = append(os.Environ(), "HOME="+home, "TMPDIR=/tmp")
-		out, _ := browser.CombinedOutput()
-		return string(out)
-	}
-	if load.IsFull() && strings.Contains(open("https://shop.example/"), "web-1") {
-		t.Error("the browser shows the page without the root")
-	}
+// browse returns a page as Chromium shows it, if it trusts these roots.
+func browse(t *testing.T, url string, roots ...string) string {
+	home := t.TempDir()
 	store := filepath.Join(home, ".pki/nssdb")
 	check(t, os.MkdirAll(store, 0o700))
-	for k, root := range s.roots {
+	for k, root := range roots {
 		file := filepath.Join(home, fmt.Sprint(k, ".crt"))
 		check(t, os.WriteFile(file, []byte(root), 0o600))
 		command(t, "certutil", "-d", "sql:"+store, "-A", "-t", "C,,", "-n", fmt.Sprint("root", k), "-i", file)
 	}
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
+	defer cancel()
+	browser := exec.CommandContext(ctx, "chromium-headless-shell", "--no-sandbox", "--disable-gpu", "--disable-quic",
+		"--disable-background-networking", "--disable-component-update", "--no-proxy-server",
+		"--host-resolver-rules=MAP * "+addressOf(1), "--user-data-dir="+t.TempDir(), "--dump-dom", url)
+	browser.Env = append(os.Environ(), "HOME="+home, "TMPDIR=/tmp")
+	out, _ := browser.CombinedOutput()
+	return string(out)
+}
+
+func (s *httpsSite) openInChromium() {
+	if load.IsFull() && strings.Contains(browse(s.t, "https://shop.example/"), "web-1") {
+		s.t.Error("the browser shows the page without the root")
+	}
 	s.deploy("--host", "old.internal,redirect-to=shop.example")
-	says(t, open("https://old.internal/"), "1 web-1")
+	says(s.t, browse(s.t, "https://old.internal/", s.roots...), "1 web-1")
 }
 
 func (s *httpsSite) correctNameWithoutPort80() {

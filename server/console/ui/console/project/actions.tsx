@@ -4,7 +4,7 @@ import { messageOf } from '../../session';
 import { useConsole, useMay } from '../context';
 import { some } from '../format';
 import * as api from '../operations';
-import { AddHostDialog } from '../pages/hosts';
+import { HostDialog } from '../dialogs/host';
 import { Opens, WhoCan } from '../parts/action';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { More } from '../parts/more';
@@ -24,7 +24,7 @@ export function Actions({ project }: { project: Project }): ReactNode {
   return (
     <>
       {stopped.length > 0 && <Opens label="Start" about={name} icon={Play} dialog={() => <SwitchDialog verb="Start" name={name} apps={stopped} />} />}
-      {apps.length > 0 && <Opens label="Add host" icon={Globe} dialog={() => <AddHostDialog project={name} />} />}
+      {apps.length > 0 && <Opens label="Add host" icon={Globe} dialog={() => <HostDialog project={name} />} />}
       <a className="button primary" href={href('new-project', name)}><FilePenLine />{project.versions.length > 0 ? 'Edit and deploy' : 'Paste a Compose file'}</a>
       <More>
         {running.length > 0 && <Opens label="Stop" about={name} icon={Square} dialog={() => <SwitchDialog verb="Stop" name={name} apps={running} />} />}

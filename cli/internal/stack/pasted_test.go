@@ -107,6 +107,7 @@ func TestApplyCompose_StoresFileAndVariablesWithTheVersion(t *testing.T) {
 	c.send(`mutation { rollbackProject(input: {name: "shop", version: 1}) { plan { version } } }`, first, "version:3")
 	c.send(composeFile, first, "not # new", "variableNames:[A,PASSWORD]")
 	c.send(planCompose, model.ComposeInput{File: pastedShop}, "changed:false")
+	c.until(func() bool { return strings.Contains(c.muster(0, "volume list"), "shop.data") })
 	renamed := strings.NewReplacer(`"data:`, `"rows:`, "{data:", "{rows:").Replace(pastedShop)
 	c.send(planCompose, model.ComposeInput{File: renamed}, "not risks:[]", "shop.data")
 }

@@ -193,7 +193,7 @@ func (f *Files) addDocument(d *document) {
 func (f *Files) addBase(file place) []*document {
 	path := resolve(file.in.dir, file.text())
 	known := slices.DeleteFunc(slices.Clone(f.documents), func(d *document) bool { return d.path != path })
-	if len(known) > 0 {
+	if len(known) > 0 && f.source.Dir != "" {
 		return known
 	}
 	return f.addNamedFile(file, scope{dir: filepath.Dir(path), lookup: file.in.lookup, isBase: true})

@@ -23,11 +23,28 @@ export function Actions({ project }: { project: Project }): ReactNode {
   if (applied?.status === 'REMOVING') return null;
   return (
     <>
-      {stopped.length > 0 && <Opens label="Start" about={name} icon={Play} dialog={() => <SwitchDialog verb="Start" name={name} apps={stopped} />} />}
+      {stopped.length > 0 && (
+        <Opens
+          label="Start"
+          about={name}
+          icon={Play}
+          dialog={() => <SwitchDialog verb="Start" name={name} apps={stopped} />}
+        />
+      )}
       {apps.length > 0 && <Opens label="Add host" icon={Globe} dialog={() => <HostDialog project={name} />} />}
-      <a className="button primary" href={href('new-project', name)}><FilePenLine />{project.versions.length > 0 ? 'Edit and deploy' : 'Paste a Compose file'}</a>
+      <a className="button primary" href={href('new-project', name)}>
+        <FilePenLine />
+        {project.versions.length > 0 ? 'Edit and deploy' : 'Paste a Compose file'}
+      </a>
       <More>
-        {running.length > 0 && <Opens label="Stop" about={name} icon={Square} dialog={() => <SwitchDialog verb="Stop" name={name} apps={running} />} />}
+        {running.length > 0 && (
+          <Opens
+            label="Stop"
+            about={name}
+            icon={Square}
+            dialog={() => <SwitchDialog verb="Stop" name={name} apps={running} />}
+          />
+        )}
         {applied && <Opens label="Remove" about={name} icon={Trash2} dialog={() => <RemoveDialog name={name} />} />}
       </More>
     </>
@@ -40,14 +57,18 @@ function SwitchDialog({ verb, name, apps }: { verb: 'Start' | 'Stop'; name: stri
   const submit = async (): Promise<undefined> => {
     const failures: string[] = [];
     for (const app of apps) {
-      await client.send((stops ? api.StopApp : api.StartApp).text, { id: app.id }).catch((cause: unknown) => failures.push(`${app.name}: ${messageOf(cause)}`));
+      await client
+        .send((stops ? api.StopApp : api.StartApp).text, { id: app.id })
+        .catch((cause: unknown) => failures.push(`${app.name}: ${messageOf(cause)}`));
     }
     if (failures.length > 0) throw new Error(`these apps are unchanged: ${some(failures)}`);
     say(`${verb} ${name}: accepted.`);
   };
   return (
     <Ask title={`${verb} ${name}?`} submit={verb} danger={stops} onSubmit={submit}>
-      <p>These apps {verb.toLowerCase()}: <b>{some(apps.map((app) => app.name))}</b>.</p>
+      <p>
+        These apps {verb.toLowerCase()}: <b>{some(apps.map((app) => app.name))}</b>.
+      </p>
       {stops && <p>They answer no requests until you start them again. Settings and data stay.</p>}
     </Ask>
   );
@@ -66,12 +87,24 @@ function RemoveDialog({ name }: { name: string }): ReactNode {
     location.assign(href('projects'));
   };
   return (
-    <Ask title={`Remove ${name}?`} submit={plan ? 'Remove' : undefined} leave="Cancel" danger onSubmit={plan ? submit : undefined}>
+    <Ask
+      title={`Remove ${name}?`}
+      submit={plan ? 'Remove' : undefined}
+      leave="Cancel"
+      danger
+      onSubmit={plan ? submit : undefined}
+    >
       <p>Its apps and versions are deleted, with a pasted file and its variables. Backups stay.</p>
-      <Choice checked={volumes} onChange={setVolumes}>Also delete its volumes</Choice>
+      <Choice checked={volumes} onChange={setVolumes}>
+        Also delete its volumes
+      </Choice>
       <Trouble of={loaded} />
       {plan && <Effect plan={plan} />}
-      {volumes && <Field label={`Type ${name} to confirm`}><input name="name" autoComplete="off" autoCapitalize="off" /></Field>}
+      {volumes && (
+        <Field label={`Type ${name} to confirm`}>
+          <input name="name" autoComplete="off" autoCapitalize="off" />
+        </Field>
+      )}
     </Ask>
   );
 }

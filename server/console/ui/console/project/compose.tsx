@@ -32,9 +32,16 @@ export function ComposePage({ project }: { project: string }): ReactNode {
   const { at } = useConsole();
   const may = useMay('OPERATOR', true) && !at;
   return (
-    <Page title={project ? `Deploy ${project}` : 'New project'} above={<a href={href('projects', project)}>{project || 'Projects'}</a>}>
+    <Page
+      title={project ? `Deploy ${project}` : 'New project'}
+      above={<a href={href('projects', project)}>{project || 'Projects'}</a>}
+    >
       {may && (project ? <StoredForm project={project} /> : <Form project="" />)}
-      {!may && <Empty icon={Lock} title="Read only">{at ? 'Return to the present to deploy.' : <WhoCan whole what="deploy projects" />}</Empty>}
+      {!may && (
+        <Empty icon={Lock} title="Read only">
+          {at ? 'Return to the present to deploy.' : <WhoCan whole what="deploy projects" />}
+        </Empty>
+      )}
     </Page>
   );
 }
@@ -50,22 +57,68 @@ function Form({ project, stored }: { project: string; stored?: ComposeSourceQuer
   const findings = (draft.current && draft.result?.findings) || [];
   const names = stored?.composeFile?.variableNames ?? [];
   return (
-    <div className="compose" onKeyDown={(event) => event.key === 'Enter' && (event.ctrlKey || event.metaKey) && !draft.progress && draft.plan()}>
+    <div
+      className="compose"
+      onKeyDown={(event) =>
+        event.key === 'Enter' && (event.ctrlKey || event.metaKey) && !draft.progress && draft.plan()
+      }
+    >
       <div>
         {!project && (
           <Field label="Project name">
-            <input value={input.name} placeholder={draft.result?.name || 'As in the file'} autoCapitalize="off" spellCheck={false} onChange={(event) => edit({ name: event.target.value.trim().toLowerCase() })} />
+            <input
+              value={input.name}
+              placeholder={draft.result?.name || 'As in the file'}
+              autoCapitalize="off"
+              spellCheck={false}
+              onChange={(event) => edit({ name: event.target.value.trim().toLowerCase() })}
+            />
           </Field>
         )}
-        <Editor file="compose.yaml" label="Compose file" icon={FileCode2} rows={16} value={input.file} findings={findings} onChange={(file) => edit({ file })}
-          placeholder={stored?.composeFile === null ? 'The server has no file of this project. Paste it here.' : 'Paste a compose.yaml or docker-compose.yml here.'}
-          tools={project
-            ? draft.discard && <button className="small quiet" onClick={draft.discard}>Discard edits</button>
-            : !input.file && <button className="small quiet" onClick={() => draft.plan({ file: example })}>Use an example</button>}>
+        <Editor
+          file="compose.yaml"
+          label="Compose file"
+          icon={FileCode2}
+          rows={16}
+          value={input.file}
+          findings={findings}
+          onChange={(file) => edit({ file })}
+          placeholder={
+            stored?.composeFile === null
+              ? 'The server has no file of this project. Paste it here.'
+              : 'Paste a compose.yaml or docker-compose.yml here.'
+          }
+          tools={
+            project
+              ? draft.discard && (
+                  <button className="small quiet" onClick={draft.discard}>
+                    Discard edits
+                  </button>
+                )
+              : !input.file && (
+                  <button className="small quiet" onClick={() => draft.plan({ file: example })}>
+                    Use an example
+                  </button>
+                )
+          }
+        >
           Operators can read this file later. Put passwords into the variables.
         </Editor>
-        <Editor file=".env" label="Variables" icon={Braces} rows={3} value={input.variables} findings={findings} placeholder="NAME=value" onChange={(variables) => edit({ variables })}>
-          {names.length > 0 ? <StoredVariables names={names} draft={draft} /> : 'They replace ${NAME} in the file, and are stored for the next deployment.'}
+        <Editor
+          file=".env"
+          label="Variables"
+          icon={Braces}
+          rows={3}
+          value={input.variables}
+          findings={findings}
+          placeholder="NAME=value"
+          onChange={(variables) => edit({ variables })}
+        >
+          {names.length > 0 ? (
+            <StoredVariables names={names} draft={draft} />
+          ) : (
+            'They replace ${NAME} in the file, and are stored for the next deployment.'
+          )}
         </Editor>
       </div>
       <Review draft={draft} />
@@ -81,8 +134,14 @@ function StoredVariables({ names, draft }: { names: string[]; draft: Draft }): R
       {names.map((name) => {
         const gone = removed.includes(name);
         return (
-          <button key={name} className="small" aria-label={`${gone ? 'Keep' : 'Remove'} ${name}`}
-            onClick={() => draft.edit({ removeVariables: gone ? removed.filter((other) => other !== name) : [...removed, name] })}>
+          <button
+            key={name}
+            className="small"
+            aria-label={`${gone ? 'Keep' : 'Remove'} ${name}`}
+            onClick={() =>
+              draft.edit({ removeVariables: gone ? removed.filter((other) => other !== name) : [...removed, name] })
+            }
+          >
             {gone ? <del>{name}</del> : name}
             {gone ? <Undo2 /> : <X />}
           </button>

@@ -33,11 +33,13 @@ export interface Draft {
   discard?: () => void; // undefined without edits
 }
 
+type Edits = Pick<Draft, 'input' | 'version'>;
+
 // Edits outlive a visit to another page, but not the session: they may have passwords.
-const unsent = new WeakMap<Client, Map<string, { input: Input; version: number }>>();
+const unsent = new WeakMap<Client, Map<string, Edits>>();
 
 async function pullImage(client: Client, reference: string, report: (text: string) => void): Promise<void> {
-  for (let id = ''; ; ) {
+  for (let id = ''; ;) {
     const pull = (await client.run(api.PullComposeImage, { reference, id })).pullImage?.pull;
     if (!pull || pull.image) return;
     id = pull.id;
@@ -47,7 +49,10 @@ async function pullImage(client: Client, reference: string, report: (text: strin
 
 export function useDraft(name: string, file: string, version: number): Draft {
   const { client, say } = useConsole();
-  const blank = { input: { name, file, variables: '', removeVariables: [], hosts: [], prune: false, pull: false }, version };
+  const blank: Edits = {
+    input: { name, file, variables: '', removeVariables: [], hosts: [], prune: false, pull: false },
+    version,
+  };
   const [state, setState] = useState(unsent.get(client)?.get(name) ?? blank);
   const [planned, setPlanned] = useState<{ input?: Input; result?: Result }>({});
   const [status, setStatus] = useState({ progress: '', error: '' });
@@ -104,7 +109,9 @@ export function useDraft(name: string, file: string, version: number): Draft {
     plan: (change) => void plan(edit(change)).catch(fail),
     deploy: () => {
       const page = location.hash;
-      deploy(planned.result!, page).catch((cause: unknown) => (location.hash === page ? fail(cause) : say(messageOf(cause), true)));
+      deploy(planned.result!, page).catch((cause: unknown) =>
+        location.hash === page ? fail(cause) : say(messageOf(cause), true),
+      );
     },
     discard: edited ? discard : undefined,
   };

@@ -45,10 +45,20 @@ const CodeLine = memo(function CodeLine({ text, mark }: { text: string; mark?: s
   const parts = text.slice(key.length).split(/(\$\$|\$\{[^${}]*\}|\$\w+)/);
   return (
     <div className={mark}>
-      {text.trimStart().startsWith('#') ? <span className="muted">{text}</span> : (
+      {text.trimStart().startsWith('#') ? (
+        <span className="muted">{text}</span>
+      ) : (
         <>
           <span className="editor-key">{key}</span>
-          {parts.map((part, k) => (k % 2 === 1 && part !== '$$' ? <span key={k} className="editor-variable">{part}</span> : part))}
+          {parts.map((part, k) =>
+            k % 2 === 1 && part !== '$$' ? (
+              <span key={k} className="editor-variable">
+                {part}
+              </span>
+            ) : (
+              part
+            ),
+          )}
         </>
       )}
     </div>
@@ -64,29 +74,54 @@ export function Editor({ file, label, icon: Icon, value, findings, onChange, ...
   };
   const lines = value.split('\n');
   const marks = new Map<number, string>();
-  for (const f of findings) if (f.file === file && (f.refused || !marks.has(f.line))) marks.set(f.line, f.refused ? 'refused' : 'noted');
+  for (const f of findings)
+    if (f.file === file && (f.refused || !marks.has(f.line))) marks.set(f.line, f.refused ? 'refused' : 'noted');
   return (
-    <div className="card editor" onDrop={(event) => {
-      if (event.dataTransfer.files.length > 0) event.preventDefault();
-      open(event.dataTransfer.files[0]);
-    }}>
+    <div
+      className="card editor"
+      onDrop={(event) => {
+        if (event.dataTransfer.files.length > 0) event.preventDefault();
+        open(event.dataTransfer.files[0]);
+      }}
+    >
       <div className="row editor-head">
-        <label htmlFor={file}><Icon /> {label}</label>
+        <label htmlFor={file}>
+          <Icon /> {label}
+        </label>
         {props.tools}
-        <button type="button" className="small" onClick={() => picker.current!.click()}><FolderOpen />Open {file}</button>
-        <input ref={picker} type="file" hidden onChange={({ target }) => {
-          open(target.files?.[0]);
-          target.value = '';
-        }} />
+        <button type="button" className="small" onClick={() => picker.current!.click()}>
+          <FolderOpen />
+          Open {file}
+        </button>
+        <input
+          ref={picker}
+          type="file"
+          hidden
+          onChange={({ target }) => {
+            open(target.files?.[0]);
+            target.value = '';
+          }}
+        />
       </div>
       <div className="editor-window">
         <div className="editor-sheet" style={{ minHeight: `${props.rows + 1}lh` }}>
           <div className="editor-lines" aria-hidden>
-            {lines.slice(0, mostLines).map((text, k) => <CodeLine key={k} text={text} mark={marks.get(k + 1)} />)}
+            {lines.slice(0, mostLines).map((text, k) => (
+              <CodeLine key={k} text={text} mark={marks.get(k + 1)} />
+            ))}
             {lines.length > mostLines && <div>{lines.slice(mostLines).join('\n') + '\n'}</div>}
           </div>
-          <textarea id={file} value={value} placeholder={props.placeholder} spellCheck={false} autoCapitalize="off" autoComplete="off" autoCorrect="off"
-            aria-invalid={[...marks.values()].includes('refused')} onChange={(event) => onChange(event.target.value)} />
+          <textarea
+            id={file}
+            value={value}
+            placeholder={props.placeholder}
+            spellCheck={false}
+            autoCapitalize="off"
+            autoComplete="off"
+            autoCorrect="off"
+            aria-invalid={[...marks.values()].includes('refused')}
+            onChange={(event) => onChange(event.target.value)}
+          />
         </div>
       </div>
       <div className="editor-foot">{props.children}</div>

@@ -31,13 +31,27 @@ export function Effect({ plan, services, asked }: Props): ReactNode {
   return (
     <>
       <ul className="plan-list" aria-label="Planned changes">
-        {plan.apps.map((app) => <AppEffect key={app.name} app={app} service={services?.find((s) => s.app === app.name)} />)}
+        {plan.apps.map((app) => (
+          <AppEffect key={app.name} app={app} service={services?.find((s) => s.app === app.name)} />
+        ))}
         {plan.jobs.map(({ name, action, nextTimes: [next] }) => (
-          <Item key={name} icon={CalendarClock} name={name} verdict={verdicts[action]} hint={next ? `Next run: ${moment(next)}` : 'Job'} />
+          <Item
+            key={name}
+            icon={CalendarClock}
+            name={name}
+            verdict={verdicts[action]}
+            hint={next ? `Next run: ${moment(next)}` : 'Job'}
+          />
         ))}
         <VolumeEffects plan={plan} />
         {plan.volumes.map((v) => (
-          <Item key={v.name} icon={HardDrive} name={v.name} hint={sentence(v.reason)} verdict={v.deleted ? { state: 'DELETE_WITH_ITS_DATA', severity: 'CRITICAL' } : kept} />
+          <Item
+            key={v.name}
+            icon={HardDrive}
+            name={v.name}
+            hint={sentence(v.reason)}
+            verdict={v.deleted ? { state: 'DELETE_WITH_ITS_DATA', severity: 'CRITICAL' } : kept}
+          />
         ))}
       </ul>
       <Warnings warnings={warnings} />
@@ -45,14 +59,28 @@ export function Effect({ plan, services, asked }: Props): ReactNode {
   );
 }
 
-function Item(props: { icon: LucideIcon; name: string; hint?: string; verdict: Verdict; children?: ReactNode }): ReactNode {
+function Item(props: {
+  icon: LucideIcon;
+  name: string;
+  hint?: string;
+  verdict: Verdict;
+  children?: ReactNode;
+}): ReactNode {
   return (
     <li data-id={props.name}>
       <div className="project-head">
-        <span className="emblem"><props.icon /></span>
+        <span className="emblem">
+          <props.icon />
+        </span>
         <div>
-          <b><bdi>{props.name}</bdi></b>
-          {props.hint && <small><bdi>{props.hint}</bdi></small>}
+          <b>
+            <bdi>{props.name}</bdi>
+          </b>
+          {props.hint && (
+            <small>
+              <bdi>{props.hint}</bdi>
+            </small>
+          )}
         </div>
         <State of={props.verdict} />
       </div>
@@ -66,7 +94,11 @@ function AppEffect({ app, service }: { app: Plan['apps'][number]; service?: Serv
   const machines = new Set(placements.filter((p) => p.node && p.action !== 'REMOVE').map((p) => p.node));
   const waits = placements.find((p) => p.action === 'WAIT');
   const fact = (Icon: LucideIcon, label: string, names: string[] = []): ReactNode =>
-    names.length > 0 && <span><Icon /> {label} <bdi>{some(names)}</bdi></span>;
+    names.length > 0 && (
+      <span>
+        <Icon /> {label} <bdi>{some(names)}</bdi>
+      </span>
+    );
   return (
     <Item icon={Box} name={app.name} hint={service?.image} verdict={verdicts[app.action]}>
       {app.action !== 'KEEP' && (
@@ -79,7 +111,9 @@ function AppEffect({ app, service }: { app: Plan['apps'][number]; service?: Serv
       )}
       {app.action !== 'CREATE' && changes.length > 0 && <FieldChanges changes={changes} />}
       {app.reason && app.action !== 'ORPHAN' && <p className="muted">{sentence(app.reason)}</p>}
-      {placements.some((p) => p.action === 'STOP_FIRST') && <p className="muted">It stops before its replacement starts.</p>}
+      {placements.some((p) => p.action === 'STOP_FIRST') && (
+        <p className="muted">It stops before its replacement starts.</p>
+      )}
       {waits && <p className="error">It has to wait: {waits.reason}</p>}
     </Item>
   );
@@ -91,8 +125,15 @@ function VolumeEffects({ plan }: { plan: Plan }): ReactNode {
     const own = mounts.filter((mount) => mount.volume === name);
     const used: Verdict = own.some((mount) => mount.use === 'NEW') ? { state: 'NEW_AND_EMPTY', severity: 'OK' } : kept;
     return (
-      <Item key={name} icon={HardDrive} name={name} hint={some([...new Set(own.map((mount) => `${mount.path} in ${mount.app}`))])}
-        verdict={own.every((mount) => mount.use === 'LEFT_BEHIND') ? { state: 'LEFT_BEHIND', severity: 'WARNING' } : used} />
+      <Item
+        key={name}
+        icon={HardDrive}
+        name={name}
+        hint={some([...new Set(own.map((mount) => `${mount.path} in ${mount.app}`))])}
+        verdict={
+          own.every((mount) => mount.use === 'LEFT_BEHIND') ? { state: 'LEFT_BEHIND', severity: 'WARNING' } : used
+        }
+      />
     );
   });
 }

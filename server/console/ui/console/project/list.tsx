@@ -18,20 +18,38 @@ import { isProblem, verdictOf } from './project';
 const mostApps = 5; // of a card
 const fewProjects = 6; // need no filter
 
-const concerns: Concerns = (update) => ofKinds('PROJECT', 'APP')(update) || update.updated.some((line) => line.kind === 'APP');
+const concerns: Concerns = (update) =>
+  ofKinds('PROJECT', 'APP')(update) || update.updated.some((line) => line.kind === 'APP');
 
 export function ProjectsPage(): ReactNode {
   const { at } = useConsole();
   const may = useMay('OPERATOR', true);
   const [filter, setFilter] = useState('');
-  const loaded = usePages(ProjectList, {}, { pick: (result) => result.projects, concerns, pages: filter ? Infinity : 3 });
+  const loaded = usePages(
+    ProjectList,
+    {},
+    { pick: (result) => result.projects, concerns, pages: filter ? Infinity : 3 },
+  );
   const reach = useTraffic(periods[0]).data?.apps;
   if (at) return <PastApps />;
   const all = loaded.data?.map((edge) => edge.node) ?? [];
-  const shown = all.filter((p) => [p, ...p.apps].some(({ name }) => name.toLowerCase().includes(filter.trim().toLowerCase())));
-  const create = may ? <a className="button primary" href={href('new-project')}><Plus />New project</a> : <WhoCan whole what="deploy projects" />;
+  const shown = all.filter((p) =>
+    [p, ...p.apps].some(({ name }) => name.toLowerCase().includes(filter.trim().toLowerCase())),
+  );
+  const create = may ? (
+    <a className="button primary" href={href('new-project')}>
+      <Plus />
+      New project
+    </a>
+  ) : (
+    <WhoCan whole what="deploy projects" />
+  );
   return (
-    <Page title="Projects" actions={all.length > 0 && create} source={{ op: ProjectList, command: 'muster project list' }}>
+    <Page
+      title="Projects"
+      actions={all.length > 0 && create}
+      source={{ op: ProjectList, command: 'muster project list' }}
+    >
       <Trouble of={loaded} />
       {loaded.data?.length === 0 && (
         <Empty icon={Layers} title="No projects yet" actions={create}>
@@ -40,29 +58,52 @@ export function ProjectsPage(): ReactNode {
       )}
       {(all.length > fewProjects || filter) && (
         <div className="row tools">
-          <input type="search" aria-label="Filter projects" placeholder="Filter by project or app" value={filter} onChange={(event) => setFilter(event.target.value)} />
-          <span className="muted" role="status">{counted(shown.length, 'project')}</span>
+          <input
+            type="search"
+            aria-label="Filter projects"
+            placeholder="Filter by project or app"
+            value={filter}
+            onChange={(event) => setFilter(event.target.value)}
+          />
+          <span className="muted" role="status">
+            {counted(shown.length, 'project')}
+          </span>
         </div>
       )}
       <div className="project-cards">
-        {shown.map((p) => <ProjectCard key={p.name} project={p} urls={p.apps.flatMap((app) => reach?.get(app.id)?.urls ?? [])} />)}
+        {shown.map((p) => (
+          <ProjectCard key={p.name} project={p} urls={p.apps.flatMap((app) => reach?.get(app.id)?.urls ?? [])} />
+        ))}
       </div>
-      {loaded.more && <p><button onClick={loaded.more}>Show more</button></p>}
+      {loaded.more && (
+        <p>
+          <button onClick={loaded.more}>Show more</button>
+        </p>
+      )}
     </Page>
   );
 }
 
 function ProjectCard({ project, urls }: { project: ProjectSummaryFragment; urls: string[] }): ReactNode {
-  const apps = [...project.apps].sort((a, b) => Number(isProblem(b)) - Number(isProblem(a)) || a.name.localeCompare(b.name));
+  const apps = [...project.apps].sort(
+    (a, b) => Number(isProblem(b)) - Number(isProblem(a)) || a.name.localeCompare(b.name),
+  );
   const [url] = [...urls].sort((a, b) => a.length - b.length);
   const [latest] = project.versions;
   return (
     <article className="card project-card" data-id={project.name}>
       <div className="project-head">
-        <span className="emblem"><Layers /></span>
+        <span className="emblem">
+          <Layers />
+        </span>
         <div>
-          <h2><Name kind="PROJECT" id={project.name} /></h2>
-          <small>{url ? <ExternalLink url={url} /> : 'No host'}{urls.length > 1 && ` +${urls.length - 1}`}</small>
+          <h2>
+            <Name kind="PROJECT" id={project.name} />
+          </h2>
+          <small>
+            {url ? <ExternalLink url={url} /> : 'No host'}
+            {urls.length > 1 && ` +${urls.length - 1}`}
+          </small>
         </div>
         <State of={verdictOf(project)} />
       </div>
@@ -71,13 +112,23 @@ function ProjectCard({ project, urls }: { project: ProjectSummaryFragment; urls:
           <li key={app.id}>
             <Box />
             <Name kind="APP" id={app.id} name={app.name} />
-            {app.severity === 'OK' ? <small><i className="project-dot ok" /> {app.readyReplicas}/{app.replicas} ready</small> : <State of={app} />}
+            {app.severity === 'OK' ? (
+              <small>
+                <i className="project-dot ok" /> {app.readyReplicas}/{app.replicas} ready
+              </small>
+            ) : (
+              <State of={app} />
+            )}
           </li>
         ))}
       </ul>
       <div className="project-foot">
         <span>{counted(apps.length, 'app')}</span>
-        {latest && <span>Version {project.applied?.version} · <Ago at={latest.createdAt} /></span>}
+        {latest && (
+          <span>
+            Version {project.applied?.version} · <Ago at={latest.createdAt} />
+          </span>
+        )}
       </div>
     </article>
   );

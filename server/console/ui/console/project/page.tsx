@@ -33,7 +33,11 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
     update.updated.some((line) => isOwn(line.appId || line.id)) ||
     update.removed.some((line) => line.kind === 'APP');
   const loaded = useQuery(api.ProjectPage, { name }, concerns, pollEvery);
-  const stored = usePages(api.ProjectVolumes, {}, { pick: (result) => result.volumes, concerns: ofKinds('VOLUME', 'PROJECT'), pages: Infinity, every: pollEvery });
+  const stored = usePages(
+    api.ProjectVolumes,
+    {},
+    { pick: (result) => result.volumes, concerns: ofKinds('VOLUME', 'PROJECT'), pages: Infinity, every: pollEvery },
+  );
   const project = loaded.data?.project;
   const above = <a href={href('projects')}>Projects</a>;
   if (at) return <PastApps project={name} />;
@@ -41,7 +45,11 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
     return (
       <Page title={name} above={above}>
         <Trouble of={loaded} />
-        {loaded.data && <Empty icon={Layers} title="No such project">It was removed, or this key cannot see it.</Empty>}
+        {loaded.data && (
+          <Empty icon={Layers} title="No such project">
+            It was removed, or this key cannot see it.
+          </Empty>
+        )}
       </Page>
     );
   }
@@ -49,47 +57,91 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
   const volumeNames = volumeNamesOf(project, volumes);
   const hasApps = project.apps.length > 0;
   return (
-    <Page title={project.name} above={above} beside={<State of={verdictOf(project)} />} below={<Origin project={project} />} actions={<Actions project={project} />}
-      source={{ op: api.ProjectPage, variables: { name }, command: `muster project show ${quoted(name)}` }}>
+    <Page
+      title={project.name}
+      above={above}
+      beside={<State of={verdictOf(project)} />}
+      below={<Origin project={project} />}
+      actions={<Actions project={project} />}
+      source={{ op: api.ProjectPage, variables: { name }, command: `muster project show ${quoted(name)}` }}
+    >
       <Trouble of={{ ...loaded, error: loaded.error ?? stored.error }} />
       <Problems project={project} />
-      <Sections label="Parts of the project" parts={{
-        Overview: hasApps ? <Picture project={project} volumes={volumes} /> : (
-          <Empty icon={Layers} title="No apps">{volumeNames.length > 0 && 'Its volumes are kept, and the next deployment uses them again.'}</Empty>
-        ),
-        Logs: hasApps && <AppLogs apps={project.apps} />,
-        Versions: project.versions.length > 0 && <Versions project={project} />,
-        Data: volumeNames.length > 0 && (
-          <>
-            {hasApps && <div className="row project-bar">
-              <span className="muted">A backup of the project takes the volumes of each machine at the same moment.</span>
-              <Action label="Back up all" icon={Archive} whole op={api.BackUpProject} variables={{ name }} />
-            </div>}
-            <Volumes only={volumeNames} />
-          </>
-        ),
-      }} />
+      <Sections
+        label="Parts of the project"
+        parts={{
+          Overview: hasApps ? (
+            <Picture project={project} volumes={volumes} />
+          ) : (
+            <Empty icon={Layers} title="No apps">
+              {volumeNames.length > 0 && 'Its volumes are kept, and the next deployment uses them again.'}
+            </Empty>
+          ),
+          Logs: hasApps && <AppLogs apps={project.apps} />,
+          Versions: project.versions.length > 0 && <Versions project={project} />,
+          Data: volumeNames.length > 0 && (
+            <>
+              {hasApps && (
+                <div className="row project-bar">
+                  <span className="muted">
+                    A backup of the project takes the volumes of each machine at the same moment.
+                  </span>
+                  <Action label="Back up all" icon={Archive} whole op={api.BackUpProject} variables={{ name }} />
+                </div>
+              )}
+              <Volumes only={volumeNames} />
+            </>
+          ),
+        }}
+      />
     </Page>
   );
 }
 
-function Origin({ project: { applied, versions: [latest], closed, allowed } }: { project: Project }): ReactNode {
+function Origin({
+  project: {
+    applied,
+    versions: [latest],
+    closed,
+    allowed,
+  },
+}: {
+  project: Project;
+}): ReactNode {
   return (
     <div className="project-facts">
-      {latest && <span><Clock /> Version {latest.number} · <Ago at={latest.createdAt} /></span>}
-      {applied?.source && <span><FileCode2 /> From <bdi>{applied.source}</bdi></span>}
-      {closed && <span><Lock /> Closed to other projects{allowed.length > 0 && `, except ${some(allowed)}`}</span>}
+      {latest && (
+        <span>
+          <Clock /> Version {latest.number} · <Ago at={latest.createdAt} />
+        </span>
+      )}
+      {applied?.source && (
+        <span>
+          <FileCode2 /> From <bdi>{applied.source}</bdi>
+        </span>
+      )}
+      {closed && (
+        <span>
+          <Lock /> Closed to other projects{allowed.length > 0 && `, except ${some(allowed)}`}
+        </span>
+      )}
     </div>
   );
 }
 
 function reasonOf(app: App): string {
   const failed = app.releases.find((release) => release.number === app.latestRelease && release.status === 'FAILED');
-  return failed && app.state === 'ROLLED_BACK' ? `release ${failed.number} has failed: ${failed.statusReason}` : app.statusReason;
+  return failed && app.state === 'ROLLED_BACK'
+    ? `release ${failed.number} has failed: ${failed.statusReason}`
+    : app.statusReason;
 }
 
 function Problems({ project }: { project: Project }): ReactNode {
-  const { name, applied, versions: [latest] } = project;
+  const {
+    name,
+    applied,
+    versions: [latest],
+  } = project;
   const apps = project.apps.filter(isProblem);
   if (apps.length === 0) return null;
   const former = applied?.status === 'FAILED' && !latest?.completed ? applied.formerVersion : 0;
@@ -106,11 +158,28 @@ function Problems({ project }: { project: Project }): ReactNode {
         ))}
       </ul>
       <div className="row">
-        <a className="button" href={href('projects', name, { tab: 'logs' })}>Read the log</a>
-        {good > 0 && <Opens label={`Roll back to version ${good}`} icon={Undo2} whole dialog={() => <RollbackDialog name={name} version={good} />} />}
+        <a className="button" href={href('projects', name, { tab: 'logs' })}>
+          Read the log
+        </a>
+        {good > 0 && (
+          <Opens
+            label={`Roll back to version ${good}`}
+            icon={Undo2}
+            whole
+            dialog={() => <RollbackDialog name={name} version={good} />}
+          />
+        )}
         {apps.some((app) => app.statusReason.includes(recover)) && (
-          <Action label="Recover" about={name} icon={LifeBuoy} whole op={api.RecoverProject} variables={{ name }} command={recover}
-            affects="the lost apps start on another machine, without what they wrote after their last backups. Keep the lost machine off until it can reach the server" />
+          <Action
+            label="Recover"
+            about={name}
+            icon={LifeBuoy}
+            whole
+            op={api.RecoverProject}
+            variables={{ name }}
+            command={recover}
+            affects="the lost apps start on another machine, without what they wrote after their last backups. Keep the lost machine off until it can reach the server"
+          />
         )}
       </div>
     </section>

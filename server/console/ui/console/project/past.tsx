@@ -7,7 +7,12 @@ import { Page } from '../parts/page';
 export function PastApps({ project }: { project?: string }): ReactNode {
   return (
     <Page title={project ?? 'Projects'} below="For an earlier time, only the apps are shown.">
-      <Lines kind="APP" noun="app" where={(line) => !project || projectOf(line).toLowerCase() === project.toLowerCase()} empty="There were no apps at this time." />
+      <Lines
+        kind="APP"
+        noun="app"
+        where={(line) => !project || projectOf(line).toLowerCase() === project.toLowerCase()}
+        empty="There were no apps at this time."
+      />
     </Page>
   );
 }

@@ -1,4 +1,15 @@
-import { Archive, Box, CornerDownRight, Folder, Globe, HardDrive, type LucideIcon, Plug, Server, Workflow } from 'lucide-react';
+import {
+  Archive,
+  Box,
+  CornerDownRight,
+  Folder,
+  Globe,
+  HardDrive,
+  type LucideIcon,
+  Plug,
+  Server,
+  Workflow,
+} from 'lucide-react';
 import { type ReactNode, type SyntheticEvent, useState } from 'react';
 import { useCluster } from '../context';
 import { bytes, compact, sentence, some, word } from '../format';
@@ -30,7 +41,8 @@ interface Row {
 
 function mountsOf(project: Project, app: App, volumes: Volume[]): Mount[] {
   const mounts = new Map<string, Mount>();
-  for (const { name, hostPath, path } of specOf(app)?.volumes ?? []) mounts.set(name || hostPath, { name: name || hostPath, path });
+  for (const { name, hostPath, path } of specOf(app)?.volumes ?? [])
+    mounts.set(name || hostPath, { name: name || hostPath, path });
   for (const volume of volumes.filter((v) => isMounted(v, project, app))) {
     mounts.set(volume.name, { ...mounts.get(volume.name), name: volume.name, volume });
   }
@@ -39,7 +51,13 @@ function mountsOf(project: Project, app: App, volumes: Volume[]): Mount[] {
 
 function portsOf(app: App): string[] {
   const ports = app.services.flatMap((service) => service.ports).filter((p) => p.port > 0);
-  return [...new Set(ports.map((p) => `${p.port}${p.count > 1 ? `–${p.port + p.count - 1}` : ''}${p.protocol === 'UDP' ? '/udp' : ''}`))];
+  return [
+    ...new Set(
+      ports.map(
+        (p) => `${p.port}${p.count > 1 ? `–${p.port + p.count - 1}` : ''}${p.protocol === 'UDP' ? '/udp' : ''}`,
+      ),
+    ),
+  ];
 }
 
 function wiresOf({ app, ports, mounts }: Row): Wire[] {
@@ -60,30 +78,49 @@ export function Picture({ project, volumes }: { project: Project; volumes: Volum
   const { lines } = useCluster();
   const reach = useTraffic(periods[0]).data?.apps;
   const [chosen, setChosen] = useState<string>();
-  const choose = (event: SyntheticEvent): void => setChosen((event.target as Element).closest<HTMLElement>('[data-box]')?.dataset.box);
+  const choose = (event: SyntheticEvent): void =>
+    setChosen((event.target as Element).closest<HTMLElement>('[data-box]')?.dataset.box);
   const rows = inOrder(project.apps).map((app): Row => ({
     app,
     replicas: app.services.flatMap((service) => lines.SERVICE.get(service.id) ?? []),
     ports: portsOf(app),
     mounts: mountsOf(project, app, volumes),
   }));
-  const usersOf = ({ name }: Mount): string[] => rows.filter((row) => row.mounts.some((mount) => mount.name === name)).map((row) => row.app.name);
+  const usersOf = ({ name }: Mount): string[] =>
+    rows.filter((row) => row.mounts.some((mount) => mount.name === name)).map((row) => row.app.name);
   const isPrivate = rows.every((row) => row.app.hosts.length + row.ports.length === 0);
   const isStateless = rows.every((row) => row.mounts.length === 0);
   return (
     <div className="picture" onPointerOver={choose} onFocus={choose} onBlur={() => setChosen(undefined)}>
       <Wires wires={rows.flatMap(wiresOf)} chosen={chosen} />
-      <div className="picture-row picture-titles" aria-hidden><span>Hosts</span><span>Apps</span><span>Volumes</span></div>
+      <div className="picture-row picture-titles" aria-hidden>
+        <span>Hosts</span>
+        <span>Apps</span>
+        <span>Volumes</span>
+      </div>
       {rows.map((row, k) => (
         <div key={row.app.id} className="picture-row" role="group" aria-label={row.app.name}>
           <div className="picture-hosts">
-            {row.app.hosts.map((host) => <HostBox key={host.url} host={host} />)}
-            {row.ports.length > 0 && <Tile id={`ports ${row.app.name}`} icon={Plug} title={`Port ${some(row.ports)}`} hint="Published on the machine" />}
+            {row.app.hosts.map((host) => (
+              <HostBox key={host.url} host={host} />
+            ))}
+            {row.ports.length > 0 && (
+              <Tile
+                id={`ports ${row.app.name}`}
+                icon={Plug}
+                title={`Port ${some(row.ports)}`}
+                hint="Published on the machine"
+              />
+            )}
             {k === 0 && isPrivate && <p className="picture-none">No host or port leads here</p>}
           </div>
           <AppBox {...row} reach={reach?.get(row.app.id)} />
           <div className="picture-volumes">
-            {row.mounts.filter((mount) => usersOf(mount)[0] === row.app.name).map((mount) => <VolumeBox key={mount.name} {...mount} project={project.name} users={usersOf(mount)} />)}
+            {row.mounts
+              .filter((mount) => usersOf(mount)[0] === row.app.name)
+              .map((mount) => (
+                <VolumeBox key={mount.name} {...mount} project={project.name} users={usersOf(mount)} />
+              ))}
             {k === 0 && isStateless && <p className="picture-none">No volumes</p>}
           </div>
         </div>
@@ -106,11 +143,22 @@ function Tile({ id, icon: Icon, title, hint, verdict, reason, children }: TilePr
   return (
     <div className="picture-box" data-box={id} data-severity={verdict?.severity}>
       <div className="project-head">
-        <span className="emblem"><Icon /></span>
-        <div><b>{title}</b><small><bdi>{hint}</bdi></small></div>
+        <span className="emblem">
+          <Icon />
+        </span>
+        <div>
+          <b>{title}</b>
+          <small>
+            <bdi>{hint}</bdi>
+          </small>
+        </div>
         {verdict && <State of={verdict} />}
       </div>
-      {reason && <small className="picture-reason clamp" title={reason}><bdi>{sentence(reason)}</bdi></small>}
+      {reason && (
+        <small className="picture-reason clamp" title={reason}>
+          <bdi>{sentence(reason)}</bdi>
+        </small>
+      )}
       {children}
     </div>
   );
@@ -120,9 +168,17 @@ function HostBox({ host }: { host: App['hosts'][number] }): ReactNode {
   const severity = ({ READY: 'ok', PENDING: 'busy', FAILING: 'critical' } as const)[host.status];
   const ready = host.redirectTo ? `Redirects to ${host.redirectTo}` : `${host.url.split(':')[0]!.toUpperCase()} ready`;
   return (
-    <Tile id={host.url} icon={host.redirectTo ? CornerDownRight : Globe} title={<ExternalLink url={host.url} />}
-      hint={<><i className={`project-dot ${severity}`} /> {host.status === 'READY' ? ready : word(host.status)}</>}
-      reason={host.status === 'READY' ? '' : host.statusReason} />
+    <Tile
+      id={host.url}
+      icon={host.redirectTo ? CornerDownRight : Globe}
+      title={<ExternalLink url={host.url} />}
+      hint={
+        <>
+          <i className={`project-dot ${severity}`} /> {host.status === 'READY' ? ready : word(host.status)}
+        </>
+      }
+      reason={host.status === 'READY' ? '' : host.statusReason}
+    />
   );
 }
 
@@ -131,25 +187,48 @@ function AppBox({ app, replicas, reach }: Row & { reach?: Reach }): ReactNode {
   const machines = [...new Set(replicas.map((replica) => replica.nodeId))].filter(Boolean).sort();
   const needs = dependenciesOf(app);
   return (
-    <Tile id={`app ${app.name}`} icon={Box} title={<Name kind="APP" id={app.id} name={app.name} />} hint={specOf(app)?.image}
-      verdict={lines.APP.get(app.id) ?? app} reason={app.severity === 'BUSY' ? app.statusReason : ''}>
+    <Tile
+      id={`app ${app.name}`}
+      icon={Box}
+      title={<Name kind="APP" id={app.id} name={app.name} />}
+      hint={specOf(app)?.image}
+      verdict={lines.APP.get(app.id) ?? app}
+      reason={app.severity === 'BUSY' ? app.statusReason : ''}
+    >
       {reach && sum(reach.requests) > 0 && (
         <div className="picture-traffic">
           <Bars requests={reach.requests} errors={reach.errors} />
-          <small>{compact(sum(reach.requests), 'request')}<br /><span className="muted">{compact(sum(reach.errors), 'error')} in 10 min</span></small>
+          <small>
+            {compact(sum(reach.requests), 'request')}
+            <br />
+            <span className="muted">{compact(sum(reach.errors), 'error')} in 10 min</span>
+          </small>
         </div>
       )}
       <div className="project-foot">
         {machines.slice(0, mostMachines).map((id) => (
           <span key={id} className="picture-machine">
-            <Server /><Name kind="NODE" id={id} />
-            {replicas.filter((replica) => replica.nodeId === id).slice(0, mostDots).map((replica) => (
-              <i key={replica.id} className={`project-dot ${replica.severity.toLowerCase()}`} role="img" title={`${replica.name}: ${word(replica.state)}`} />
-            ))}
+            <Server />
+            <Name kind="NODE" id={id} />
+            {replicas
+              .filter((replica) => replica.nodeId === id)
+              .slice(0, mostDots)
+              .map((replica) => (
+                <i
+                  key={replica.id}
+                  className={`project-dot ${replica.severity.toLowerCase()}`}
+                  role="img"
+                  title={`${replica.name}: ${word(replica.state)}`}
+                />
+              ))}
           </span>
         ))}
         {machines.length > mostMachines && <span>+{machines.length - mostMachines}</span>}
-        {needs.length > 0 && <span><Workflow /> Needs {some(needs)}</span>}
+        {needs.length > 0 && (
+          <span>
+            <Workflow /> Needs {some(needs)}
+          </span>
+        )}
         <span>{app.state === 'COMPLETED' ? 'Ran once' : `${app.readyReplicas}/${app.replicas} ready`}</span>
       </div>
     </Tile>
@@ -159,14 +238,40 @@ function AppBox({ app, replicas, reach }: Row & { reach?: Reach }): ReactNode {
 function VolumeBox({ name, path, volume, project, users }: Mount & { project: string; users: string[] }): ReactNode {
   const id = `volume ${name}`;
   if (name.startsWith('/')) return <Tile id={id} icon={Folder} title={<bdi>{name}</bdi>} hint="Path of the machine" />;
-  const facts = [users.length > 1 ? `Shared by ${some(users)}` : path, typeof volume?.size === 'number' && bytes(volume.size)];
+  const facts = [
+    users.length > 1 ? `Shared by ${some(users)}` : path,
+    typeof volume?.size === 'number' && bytes(volume.size),
+  ];
   return (
-    <Tile id={id} icon={HardDrive} title={<bdi className="name"><a href={href('projects', project, { tab: 'data' })}>{name}</a></bdi>}
-      hint={facts.filter(Boolean).join(' · ')} verdict={volume && volume.status !== 'PRESENT' ? { state: volume.status, severity: 'CRITICAL' } : undefined}>
+    <Tile
+      id={id}
+      icon={HardDrive}
+      title={
+        <bdi className="name">
+          <a href={href('projects', project, { tab: 'data' })}>{name}</a>
+        </bdi>
+      }
+      hint={facts.filter(Boolean).join(' · ')}
+      verdict={volume && volume.status !== 'PRESENT' ? { state: volume.status, severity: 'CRITICAL' } : undefined}
+    >
       {volume && (
         <div className="project-foot">
-          {volume.node && <span className="picture-machine"><Server /><Name kind="NODE" id={volume.node.id} /></span>}
-          <span><Archive /> {volume.lastBackup ? <>Backup <Ago at={volume.lastBackup.at} /></> : 'No backup'}</span>
+          {volume.node && (
+            <span className="picture-machine">
+              <Server />
+              <Name kind="NODE" id={volume.node.id} />
+            </span>
+          )}
+          <span>
+            <Archive />{' '}
+            {volume.lastBackup ? (
+              <>
+                Backup <Ago at={volume.lastBackup.at} />
+              </>
+            ) : (
+              'No backup'
+            )}
+          </span>
         </div>
       )}
     </Tile>

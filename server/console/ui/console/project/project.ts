@@ -42,7 +42,10 @@ export function inOrder(apps: App[]): App[] {
 
 // isMounted reports whether an app mounts a volume, also one that its image declares.
 export const isMounted = (volume: Volume, project: Project, app: App): boolean =>
-  volume.apps.some((path) => (path.includes('/') ? path : `main/${path}`).toLowerCase() === `${project.name}/${app.name.toLowerCase()}`);
+  volume.apps.some(
+    (path) =>
+      (path.includes('/') ? path : `main/${path}`).toLowerCase() === `${project.name}/${app.name.toLowerCase()}`,
+  );
 
 // volumeNamesOf returns the volumes that a project uses, or has left behind.
 export function volumeNamesOf(project: Project, volumes: Volume[]): string[] {

@@ -12,9 +12,10 @@ import { Choice, Effect } from './effect';
 function questionsOf({ result, version }: Draft): string[] {
   if (!result?.plan) return [];
   const { takesOver, closes, baseVersion, changed } = result.plan;
-  const replaces = version === 0
-    ? `the project ${result.name} exists already, and this file replaces its settings`
-    : `version ${baseVersion} was deployed while you were editing, and this file replaces it`;
+  const replaces =
+    version === 0
+      ? `the project ${result.name} exists already, and this file replaces its settings`
+      : `version ${baseVersion} was deployed while you were editing, and this file replaces it`;
   return [takesOver || (changed && baseVersion > version ? replaces : ''), closes, ...result.risks].filter(Boolean);
 }
 
@@ -35,22 +36,51 @@ export function Review({ draft }: { draft: Draft }): ReactNode {
   const blocked = progress !== '' || !consents;
   return (
     <div className="plan">
-      <Card title="Plan" icon={ListChecks} hint={<span role="status">{summarize(draft)}</span>}
-        actions={<button className={deploys ? undefined : 'primary'} aria-disabled={progress !== ''} onClick={() => progress || draft.plan()}>Show the plan</button>}>
-        {error && <p className="error" role="alert">{sentence(error)}</p>}
-        {!result && !error && <Empty icon={ListChecks} title="Nothing changes until you deploy">The plan lists each app and volume, where it goes, and what in the file needs attention.</Empty>}
+      <Card
+        title="Plan"
+        icon={ListChecks}
+        hint={<span role="status">{summarize(draft)}</span>}
+        actions={
+          <button
+            className={deploys ? undefined : 'primary'}
+            aria-disabled={progress !== ''}
+            onClick={() => progress || draft.plan()}
+          >
+            Show the plan
+          </button>
+        }
+      >
+        {error && (
+          <p className="error" role="alert">
+            {sentence(error)}
+          </p>
+        )}
+        {!result && !error && (
+          <Empty icon={ListChecks} title="Nothing changes until you deploy">
+            The plan lists each app and volume, where it goes, and what in the file needs attention.
+          </Empty>
+        )}
         {result && <Findings findings={result.findings} />}
         {result?.plan && <Effect plan={result.plan} services={result.services} asked={result.risks} />}
         <Options draft={draft} />
         {questions.length > 0 && (
           <div className="plan-consent">
-            {questions.map((text) => <p key={text}><bdi>{sentence(text)}.</bdi></p>)}
-            <Choice checked={consents} onChange={(on) => setAccepted(on ? questions.join() : '')}>I accept this</Choice>
+            {questions.map((text) => (
+              <p key={text}>
+                <bdi>{sentence(text)}.</bdi>
+              </p>
+            ))}
+            <Choice checked={consents} onChange={(on) => setAccepted(on ? questions.join() : '')}>
+              I accept this
+            </Choice>
           </div>
         )}
         {deploys && (
           <div className="plan-deploy">
-            <button className="primary" aria-disabled={blocked} onClick={() => blocked || draft.deploy()}><Rocket />{progress || 'Deploy'}</button>
+            <button className="primary" aria-disabled={blocked} onClick={() => blocked || draft.deploy()}>
+              <Rocket />
+              {progress || 'Deploy'}
+            </button>
           </div>
         )}
       </Card>
@@ -59,40 +89,81 @@ export function Review({ draft }: { draft: Draft }): ReactNode {
 }
 
 function Findings({ findings }: Pick<Result, 'findings'>): ReactNode {
-  return [...findings].sort((a, b) => Number(b.refused) - Number(a.refused)).map((f, k) => (
-    <div key={k} className={f.refused ? 'plan-finding refused' : 'plan-finding'}>
-      {f.refused ? <CircleX /> : <Info />}
-      <div>
-        <span className="unseen">{f.refused ? 'Refused: ' : 'Note: '}</span>
-        {f.key && <code><bdi>{f.key}</bdi></code>}
-        <bdi>{sentence(f.message).split('`').map((part, n) => (n % 2 === 1 ? <code key={n}>{part}</code> : part))}</bdi>
+  return [...findings]
+    .sort((a, b) => Number(b.refused) - Number(a.refused))
+    .map((f, k) => (
+      <div key={k} className={f.refused ? 'plan-finding refused' : 'plan-finding'}>
+        {f.refused ? <CircleX /> : <Info />}
+        <div>
+          <span className="unseen">{f.refused ? 'Refused: ' : 'Note: '}</span>
+          {f.key && (
+            <code>
+              <bdi>{f.key}</bdi>
+            </code>
+          )}
+          <bdi>
+            {sentence(f.message)
+              .split('`')
+              .map((part, n) => (n % 2 === 1 ? <code key={n}>{part}</code> : part))}
+          </bdi>
+        </div>
+        <button className="small" onClick={() => selectLine(f.file, f.line)}>
+          {f.line === 0 ? f.file : `${f.file === '.env' ? 'Variables, line' : 'Line'} ${f.line}`}
+        </button>
       </div>
-      <button className="small" onClick={() => selectLine(f.file, f.line)}>
-        {f.line === 0 ? f.file : `${f.file === '.env' ? 'Variables, line' : 'Line'} ${f.line}`}
-      </button>
-    </div>
-  ));
+    ));
 }
 
 function Options({ draft }: { draft: Draft }): ReactNode {
   const { input, result } = draft;
   const plan = result?.plan;
   const pulls = [...(result?.missingImages ?? []), ...(result?.staleImages ?? [])];
-  const mayHaveOrphans = plan ? plan.apps.some((app) => app.action === 'ORPHAN') : draft.version > 0 && Boolean(result?.services.length || draft.error);
+  const mayHaveOrphans = plan
+    ? plan.apps.some((app) => app.action === 'ORPHAN')
+    : draft.version > 0 && Boolean(result?.services.length || draft.error);
   return (
     <>
       <div className="row">
         {input.hosts.map((given, k) => (
-          <button key={k} className="small" aria-label={`Remove ${given.host.host}`} onClick={() => draft.plan({ hosts: input.hosts.filter((other) => other !== given) })}>
-            <bdi>{given.host.host}</bdi><X />
+          <button
+            key={k}
+            className="small"
+            aria-label={`Remove ${given.host.host}`}
+            onClick={() => draft.plan({ hosts: input.hosts.filter((other) => other !== given) })}
+          >
+            <bdi>{given.host.host}</bdi>
+            <X />
           </button>
         ))}
-        {plan && <Opens label="Add host" icon={Globe} look="small" dialog={() => <HostDialog draft={draft} services={result.services} />} />}
+        {plan && (
+          <Opens
+            label="Add host"
+            icon={Globe}
+            look="small"
+            dialog={() => <HostDialog draft={draft} services={result.services} />}
+          />
+        )}
       </div>
-      {(input.prune || mayHaveOrphans) && <Choice checked={input.prune} onChange={(prune) => draft.plan({ prune })}>Remove the apps that are not in the file</Choice>}
-      {plan && plan.baseVersion > 0 && <Choice checked={input.pull} onChange={(pull) => draft.plan({ pull })}>Pull the images again</Choice>}
-      {plan?.baseVersion === 0 && <Choice checked={input.close === false} onChange={(open) => draft.plan({ close: open ? false : undefined })}>Let other projects connect to its apps</Choice>}
-      {pulls.length > 0 && <p className="muted">Images to pull first: <bdi>{some(pulls)}</bdi></p>}
+      {(input.prune || mayHaveOrphans) && (
+        <Choice checked={input.prune} onChange={(prune) => draft.plan({ prune })}>
+          Remove the apps that are not in the file
+        </Choice>
+      )}
+      {plan && plan.baseVersion > 0 && (
+        <Choice checked={input.pull} onChange={(pull) => draft.plan({ pull })}>
+          Pull the images again
+        </Choice>
+      )}
+      {plan?.baseVersion === 0 && (
+        <Choice checked={input.close === false} onChange={(open) => draft.plan({ close: open ? false : undefined })}>
+          Let other projects connect to its apps
+        </Choice>
+      )}
+      {pulls.length > 0 && (
+        <p className="muted">
+          Images to pull first: <bdi>{some(pulls)}</bdi>
+        </p>
+      )}
     </>
   );
 }
@@ -110,9 +181,15 @@ function HostDialog({ draft, services }: { draft: Draft; services: Result['servi
       </Field>
       <div className="fields">
         <Field label="App">
-          <select name="app" defaultValue={(outer.find((s) => s.ports.length > 0) ?? outer[0])?.app}>{services.map((s) => <option key={s.app}>{s.app}</option>)}</select>
+          <select name="app" defaultValue={(outer.find((s) => s.ports.length > 0) ?? outer[0])?.app}>
+            {services.map((s) => (
+              <option key={s.app}>{s.app}</option>
+            ))}
+          </select>
         </Field>
-        <Field label="Port"><input name="port" type="number" min={1} max={65535} placeholder="Its first port" /></Field>
+        <Field label="Port">
+          <input name="port" type="number" min={1} max={65535} placeholder="Its first port" />
+        </Field>
       </div>
     </Ask>
   );

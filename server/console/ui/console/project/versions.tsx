@@ -19,12 +19,15 @@ type Version = Project['versions'][number];
 // hasDrifted reports whether an app was changed on its own after the latest version had completed.
 export function hasDrifted({ versions: [latest], apps }: Project): boolean {
   const isIntact = (wanted: Version['apps'][number]): boolean =>
-    apps.some((app) => app.name === wanted.name && app.targetRelease === wanted.release && app.replicas === wanted.replicas);
+    apps.some(
+      (app) => app.name === wanted.name && app.targetRelease === wanted.release && app.replicas === wanted.replicas,
+    );
   return latest !== undefined && latest.completed && !latest.apps.every(isIntact);
 }
 
 function stateOf(project: Project, version: Version): Verdict {
-  if (version !== project.versions[0]) return { state: version.completed ? 'REPLACED' : 'NOT_COMPLETED', severity: 'IDLE' };
+  if (version !== project.versions[0])
+    return { state: version.completed ? 'REPLACED' : 'NOT_COMPLETED', severity: 'IDLE' };
   if (!version.completed) return verdictOf(project);
   return hasDrifted(project) ? { state: 'CHANGED_SINCE', severity: 'BUSY' } : { state: 'CURRENT', severity: 'OK' };
 }
@@ -47,21 +50,41 @@ export function Versions({ project }: { project: Project }): ReactNode {
   const { name, versions } = project;
   const actions = (v: Version): ReactNode => (
     <div className="row">
-      <Opens label="File" about={`of version ${v.number}`} icon={FileCode2} look="small" whole dialog={() => <FileDialog name={name} version={v.number} />} />
+      <Opens
+        label="File"
+        about={`of version ${v.number}`}
+        icon={FileCode2}
+        look="small"
+        whole
+        dialog={() => <FileDialog name={name} version={v.number} />}
+      />
       {(v !== versions[0] || hasDrifted(project)) && (
-        <Opens label="Roll back" about={`to version ${v.number}`} icon={Undo2} look="small" whole dialog={() => <RollbackDialog name={name} version={v.number} />} />
+        <Opens
+          label="Roll back"
+          about={`to version ${v.number}`}
+          icon={Undo2}
+          look="small"
+          whole
+          dialog={() => <RollbackDialog name={name} version={v.number} />}
+        />
       )}
     </div>
   );
   return (
-    <Table label="versions" rows={versions} id={(v) => String(v.number)} empty="It has no versions." columns={[
-      { title: 'Version', cell: (v) => <b>{v.number}</b> },
-      { title: 'State', cell: (v) => <State of={stateOf(project, v)} /> },
-      { title: 'Changes', long: true, cell: (v) => describeChanges(v, versions) },
-      { title: 'Created', cell: (v) => <Ago at={v.createdAt} /> },
-      { title: 'By', wide: true, cell: (v) => <bdi>{v.actor}</bdi> },
-      { title: 'Actions', cell: actions },
-    ]} />
+    <Table
+      label="versions"
+      rows={versions}
+      id={(v) => String(v.number)}
+      empty="It has no versions."
+      columns={[
+        { title: 'Version', cell: (v) => <b>{v.number}</b> },
+        { title: 'State', cell: (v) => <State of={stateOf(project, v)} /> },
+        { title: 'Changes', long: true, cell: (v) => describeChanges(v, versions) },
+        { title: 'Created', cell: (v) => <Ago at={v.createdAt} /> },
+        { title: 'By', wide: true, cell: (v) => <bdi>{v.actor}</bdi> },
+        { title: 'Actions', cell: actions },
+      ]}
+    />
   );
 }
 
@@ -93,11 +116,19 @@ export function RollbackDialog({ name, version }: Props): ReactNode {
     say(`Rolling ${name} back to version ${version}.`);
   };
   return (
-    <Ask title={`Roll ${name} back to version ${version}?`} submit={plan ? 'Roll back' : undefined} leave="Cancel" danger onSubmit={plan ? submit : undefined}>
+    <Ask
+      title={`Roll ${name} back to version ${version}?`}
+      submit={plan ? 'Roll back' : undefined}
+      leave="Cancel"
+      danger
+      onSubmit={plan ? submit : undefined}
+    >
       <p>The data in its volumes stays as it is.</p>
       <Trouble of={loaded} />
       {plan && <Effect plan={plan} />}
-      <Choice checked={runOneShots} onChange={setRunOneShots}>Run one-shot services again, such as migrations</Choice>
+      <Choice checked={runOneShots} onChange={setRunOneShots}>
+        Run one-shot services again, such as migrations
+      </Choice>
     </Ask>
   );
 }

@@ -31,7 +31,12 @@ export function Wires({ wires, chosen }: { wires: Wire[]; chosen?: string }): Re
     const parent = svg.current!.parentElement!;
     const elements = [...parent.querySelectorAll<HTMLElement>('[data-box]')];
     const observer = new ResizeObserver(() =>
-      setBoxes(new Map(elements.map((e) => [e.dataset.box!, new DOMRect(e.offsetLeft, e.offsetTop, e.offsetWidth, e.offsetHeight)]))));
+      setBoxes(
+        new Map(
+          elements.map((e) => [e.dataset.box!, new DOMRect(e.offsetLeft, e.offsetTop, e.offsetWidth, e.offsetHeight)]),
+        ),
+      ),
+    );
     for (const element of [parent, ...elements]) observer.observe(element);
     return () => observer.disconnect();
   }, [ends]);
@@ -41,7 +46,17 @@ export function Wires({ wires, chosen }: { wires: Wire[]; chosen?: string }): Re
         const a = boxes.get(from);
         const b = boxes.get(to);
         const faint = chosen && chosen !== from && chosen !== to;
-        return a && b && <path key={`${from} ${to}`} className={look} opacity={faint ? 0.2 : 1} d={outlineOf(a, b, look === 'needs')} />;
+        return (
+          a &&
+          b && (
+            <path
+              key={`${from} ${to}`}
+              className={look}
+              opacity={faint ? 0.2 : 1}
+              d={outlineOf(a, b, look === 'needs')}
+            />
+          )
+        );
       })}
     </svg>
   );

@@ -7,8 +7,19 @@ import '../styles/project.css';
 import type { Section } from './section';
 
 export const projectSections: Section[] = [
-  { page: 'projects', title: 'Projects', icon: Layers, keywords: 'stacks compose',
-    render: ({ id }) => (id ? <ProjectPage key={id} name={id} /> : <ProjectsPage />) },
-  { page: 'new-project', title: 'New project', icon: FilePlus2, under: 'projects', keywords: 'paste docker compose file stack yaml deploy',
-    render: ({ id }) => <ComposePage key={id} project={id} /> },
+  {
+    page: 'projects',
+    title: 'Projects',
+    icon: Layers,
+    keywords: 'stacks compose',
+    render: ({ id }) => (id ? <ProjectPage key={id} name={id} /> : <ProjectsPage />),
+  },
+  {
+    page: 'new-project',
+    title: 'New project',
+    icon: FilePlus2,
+    under: 'projects',
+    keywords: 'paste docker compose file stack yaml deploy',
+    render: ({ id }) => <ComposePage key={id} project={id} />,
+  },
 ];

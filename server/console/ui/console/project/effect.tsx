@@ -1,7 +1,12 @@
 import { Box, CalendarClock, Globe, HardDrive, type LucideIcon, Plug, Server, Workflow } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { moment, sentence, some } from '../format';
-import type { AppAction, PlanComposeQuery, ProjectEffectFragment as Plan } from '../operations';
+import type {
+  AppAction,
+  PlanComposeQuery,
+  ProjectEffectFragment as Plan,
+  SettingChangeFragment as Change,
+} from '../operations';
 import { FieldChanges } from '../parts/diff';
 import { State, type Verdict } from '../parts/state';
 import { Warnings } from '../parts/warnings';
@@ -89,6 +94,15 @@ function Item(props: {
   );
 }
 
+// reword replaces the placeholders of hidden values, and what only the API calls so.
+function reword(change: Change): Change {
+  const { field, from, to } = change;
+  if (field === 'dependsOn') return { field: 'Dependencies', from: from.toLowerCase(), to: to.toLowerCase() };
+  if (field.includes('.')) return change;
+  if (to === '(another value)') return { field, from: '', to: 'new value' };
+  return { field, from: from.replace('(a value)', 'removed'), to: to.replace('(a value)', 'added') };
+}
+
 function AppEffect({ app, service }: { app: Plan['apps'][number]; service?: Service }): ReactNode {
   const { placements = [], changes = [] } = app.plan ?? {};
   const machines = new Set(placements.filter((p) => p.node && p.action !== 'REMOVE').map((p) => p.node));
@@ -109,7 +123,7 @@ function AppEffect({ app, service }: { app: Plan['apps'][number]; service?: Serv
           {fact(Plug, 'Publishes', service?.ports)}
         </div>
       )}
-      {app.action !== 'CREATE' && changes.length > 0 && <FieldChanges changes={changes} />}
+      {app.action !== 'CREATE' && changes.length > 0 && <FieldChanges changes={changes.map(reword)} />}
       {app.reason && app.action !== 'ORPHAN' && <p className="muted">{sentence(app.reason)}</p>}
       {placements.some((p) => p.action === 'STOP_FIRST') && (
         <p className="muted">It stops before its replacement starts.</p>

@@ -2,7 +2,7 @@ import { Box, Layers, Plus } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { useConsole, useMay } from '../context';
 import { counted } from '../format';
-import { periods, useTraffic } from '../home/traffic';
+import { periods, type Reach, sum, useTraffic } from '../home/traffic';
 import { ProjectList, type ProjectSummaryFragment } from '../operations';
 import { WhoCan } from '../parts/action';
 import { Empty } from '../parts/card';
@@ -14,6 +14,7 @@ import { type Concerns, ofKinds, usePages } from '../query';
 import { href } from '../route';
 import { PastApps } from './past';
 import { isProblem, verdictOf } from './project';
+import { Requests } from './requests';
 
 const mostApps = 5; // of a card
 const fewProjects = 6; // need no filter
@@ -72,7 +73,7 @@ export function ProjectsPage(): ReactNode {
       )}
       <div className="project-cards">
         {shown.map((p) => (
-          <ProjectCard key={p.name} project={p} urls={p.apps.flatMap((app) => reach?.get(app.id)?.urls ?? [])} />
+          <ProjectCard key={p.name} project={p} reach={p.apps.flatMap((app) => reach?.get(app.id) ?? [])} />
         ))}
       </div>
       {loaded.more && (
@@ -84,7 +85,10 @@ export function ProjectsPage(): ReactNode {
   );
 }
 
-function ProjectCard({ project, urls }: { project: ProjectSummaryFragment; urls: string[] }): ReactNode {
+function ProjectCard({ project, reach }: { project: ProjectSummaryFragment; reach: Reach[] }): ReactNode {
+  const urls = reach.flatMap((app) => app.urls);
+  const total = (kind: 'requests' | 'errors'): number[] =>
+    reach[0]?.[kind].map((_, k) => sum(reach.map((app) => app[kind][k]!))) ?? [];
   const apps = [...project.apps].sort(
     (a, b) => Number(isProblem(b)) - Number(isProblem(a)) || a.name.localeCompare(b.name),
   );
@@ -122,6 +126,7 @@ function ProjectCard({ project, urls }: { project: ProjectSummaryFragment; urls:
           </li>
         ))}
       </ul>
+      {url && <Requests requests={total('requests')} errors={total('errors')} />}
       <div className="project-foot">
         <span>{counted(apps.length, 'app')}</span>
         {latest && (

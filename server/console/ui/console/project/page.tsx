@@ -12,6 +12,7 @@ import { Page, Sections, Trouble } from '../parts/page';
 import { Name, State } from '../parts/state';
 import { Ago } from '../parts/time';
 import { type Concerns, ofKinds, usePages, useQuery } from '../query';
+import { prose } from '../prose';
 import { href } from '../route';
 import { Actions } from './actions';
 import { PastApps } from './past';
@@ -153,7 +154,7 @@ function Problems({ project }: { project: Project }): ReactNode {
         {apps.slice(0, 5).map((app) => (
           <li key={app.id}>
             <State of={app} /> <Name kind="APP" id={app.id} name={app.name} />
-            <bdi className="clamp">{sentence(reasonOf(app))}</bdi>
+            <bdi className="clamp">{sentence(prose(reasonOf(app)))}</bdi>
           </li>
         ))}
       </ul>

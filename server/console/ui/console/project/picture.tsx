@@ -12,14 +12,16 @@ import {
 } from 'lucide-react';
 import { type ReactNode, type SyntheticEvent, useState } from 'react';
 import { useCluster } from '../context';
-import { bytes, compact, sentence, some, word } from '../format';
-import { Bars, periods, type Reach, sum, useTraffic } from '../home/traffic';
+import { bytes, sentence, some, word } from '../format';
+import { periods, type Reach, sum, useTraffic } from '../home/traffic';
 import type { Line } from '../line';
 import { ExternalLink } from '../parts/link';
 import { Name, State, type Verdict } from '../parts/state';
 import { Ago } from '../parts/time';
+import { prose } from '../prose';
 import { href } from '../route';
 import { type App, dependenciesOf, inOrder, isMounted, isProblem, type Project, specOf, type Volume } from './project';
+import { Requests } from './requests';
 import { type Wire, Wires } from './wires';
 
 const mostMachines = 4; // of an app
@@ -91,7 +93,13 @@ export function Picture({ project, volumes }: { project: Project; volumes: Volum
   const isPrivate = rows.every((row) => row.app.hosts.length + row.ports.length === 0);
   const isStateless = rows.every((row) => row.mounts.length === 0);
   return (
-    <div className="picture" onPointerOver={choose} onFocus={choose} onBlur={() => setChosen(undefined)}>
+    <div
+      className="picture"
+      onPointerMove={choose}
+      onPointerLeave={() => setChosen(undefined)}
+      onFocus={choose}
+      onBlur={() => setChosen(undefined)}
+    >
       <Wires wires={rows.flatMap(wiresOf)} chosen={chosen} />
       <div className="picture-row picture-titles" aria-hidden>
         <span>Hosts</span>
@@ -109,7 +117,7 @@ export function Picture({ project, volumes }: { project: Project; volumes: Volum
                 id={`ports ${row.app.name}`}
                 icon={Plug}
                 title={`Port ${some(row.ports)}`}
-                hint="Published on the machine"
+                hint={<Address {...row} />}
               />
             )}
             {k === 0 && isPrivate && <p className="picture-none">No host or port leads here</p>}
@@ -156,7 +164,7 @@ function Tile({ id, icon: Icon, title, hint, verdict, reason, children }: TilePr
       </div>
       {reason && (
         <small className="picture-reason clamp" title={reason}>
-          <bdi>{sentence(reason)}</bdi>
+          <bdi>{sentence(prose(reason))}</bdi>
         </small>
       )}
       {children}
@@ -164,9 +172,20 @@ function Tile({ id, icon: Icon, title, hint, verdict, reason, children }: TilePr
   );
 }
 
+// Address links to the port that a replica has on its machine.
+function Address({ replicas, ports }: Row): ReactNode {
+  const { lines } = useCluster();
+  const found = replicas.find((r) =>
+    ports.some((port) => r.address === `${lines.NODE.get(r.nodeId)?.address}:${port}`),
+  );
+  return found ? <ExternalLink url={`http://${found.address}`} /> : 'Published on the machine';
+}
+
 function HostBox({ host }: { host: App['hosts'][number] }): ReactNode {
   const severity = ({ READY: 'ok', PENDING: 'busy', FAILING: 'critical' } as const)[host.status];
-  const ready = host.redirectTo ? `Redirects to ${host.redirectTo}` : `${host.url.split(':')[0]!.toUpperCase()} ready`;
+  const ready = host.redirectTo
+    ? `Redirects to ${host.redirectTo.replace('https://', '')}`
+    : `${host.url.split(':')[0]!.toUpperCase()} ready`;
   return (
     <Tile
       id={host.url}
@@ -195,16 +214,7 @@ function AppBox({ app, replicas, reach }: Row & { reach?: Reach }): ReactNode {
       verdict={lines.APP.get(app.id) ?? app}
       reason={app.severity === 'BUSY' ? app.statusReason : ''}
     >
-      {reach && sum(reach.requests) > 0 && (
-        <div className="picture-traffic">
-          <Bars requests={reach.requests} errors={reach.errors} />
-          <small>
-            {compact(sum(reach.requests), 'request')}
-            <br />
-            <span className="muted">{compact(sum(reach.errors), 'error')} in 10 min</span>
-          </small>
-        </div>
-      )}
+      {reach && sum(reach.requests) > 0 && <Requests {...reach} />}
       <div className="project-foot">
         {machines.slice(0, mostMachines).map((id) => (
           <span key={id} className="picture-machine">

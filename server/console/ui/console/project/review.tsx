@@ -79,7 +79,7 @@ export function Review({ draft }: { draft: Draft }): ReactNode {
           <div className="plan-deploy">
             <button className="primary" aria-disabled={blocked} onClick={() => blocked || draft.deploy()}>
               <Rocket />
-              {progress || 'Deploy'}
+              {progress || (consents ? 'Deploy' : 'Accept the warning to deploy')}
             </button>
           </div>
         )}

@@ -52,7 +52,7 @@ export function Wires({ wires, chosen }: { wires: Wire[]; chosen?: string }): Re
             <path
               key={`${from} ${to}`}
               className={look}
-              opacity={faint ? 0.2 : 1}
+              opacity={faint ? 0.35 : 1}
               d={outlineOf(a, b, look === 'needs')}
             />
           )

@@ -65,6 +65,8 @@ func (s *Server) forward(contact context.Context, w http.ResponseWriter, r *http
 	own, handled, out := maps.Clone(w.Header()), true, r.WithContext(ctx)
 	out.Body, out.GetBody = io.NopCloser(r.Body), nil // it may be needed for the next leader
 	clear(w.Header())
+	release := func() {}
+	defer func() { release() }()
 	proxy := httputil.ReverseProxy{
 		Transport: s.group.Load().Transport(), ErrorLog: s.http.ErrorLog, BufferPool: &s.buffers,
 		Rewrite: func(p *httputil.ProxyRequest) {
@@ -75,6 +77,9 @@ func (s *Server) forward(contact context.Context, w http.ResponseWriter, r *http
 		ModifyResponse: func(response *http.Response) error {
 			if response.Header.Get(notLeaderHeader) != "" && r.GetBody != nil {
 				return errNotLeader
+			}
+			if isEventStream(response) {
+				release = s.guardEventStream(ctx, connOf(r))
 			}
 			return nil
 		},

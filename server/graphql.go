@@ -20,6 +20,8 @@ func (t *term) graphql() *transport.Handler {
 		Origins:         t.options.AllowedOrigins,
 		AroundResponses: []graphql.ResponseMiddleware{graph.Loaders(t.registry)},
 		Shortcuts:       graph.Shortcuts(t.registry),
+		PositionOf:      graph.PositionOf,
+		ConnOf:          connOf,
 		Limits:          t.options.Limits,
 		OperationTime:   t.options.OperationTime,
 		Ping:            t.options.ping(),

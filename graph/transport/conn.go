@@ -110,6 +110,9 @@ func (c *conn) farewell() {
 	c.poke()
 }
 
+// expel closes the connection because of its access key.
+func (c *conn) expel() { go c.close(closeForbidden, keyEnded) }
+
 // poke wakes the writer.
 func (c *conn) poke() {
 	select {

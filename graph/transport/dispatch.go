@@ -51,12 +51,12 @@ func (g *groups) dispatch(stop <-chan struct{}) {
 }
 
 // listen makes the group wake the connection of a member, until it leaves.
-func (m *member) listen(c *conn) {
+func (m *member) listen(c connection) {
 	g := m.group
 	g.listening.Lock()
 	defer g.listening.Unlock()
 	if g.listeners == nil {
-		g.listeners = map[*member]*conn{}
+		g.listeners = map[*member]connection{}
 	}
 	g.listeners[m] = c
 }

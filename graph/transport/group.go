@@ -67,7 +67,7 @@ type group struct {
 	broken  bool
 
 	listening sync.Mutex
-	listeners map[*member]*conn
+	listeners map[*member]connection
 }
 
 // member is a subscription of a client in a group.
@@ -86,12 +86,15 @@ func (g *groups) count() int {
 	return len(g.byKey)
 }
 
-// join adds a subscription to its group, and starts the group for the first one.
-func (g *groups) join(ctx context.Context, operation *graphql.OperationContext) (*member, gqlerror.List) {
+// join adds a subscription to its group, and starts the group for the first one. If last is not empty, it is the id of
+// an event and replaces the argument `since`.
+func (g *groups) join(ctx context.Context, operation *graphql.OperationContext, last string) (*member, gqlerror.List) {
+	ctx, cancel := context.WithTimeout(ctx, g.h.options.OperationTime)
+	defer cancel()
 	if e := g.h.admitStream(); e != nil {
 		return nil, g.h.failure(ctx, e)
 	}
-	request, err := g.h.readStart(operation)
+	request, err := g.h.readStart(operation, last)
 	if err != nil {
 		g.h.count.streams.Add(-1)
 		return nil, g.h.failure(ctx, err)
@@ -216,7 +219,7 @@ func Caller(ctx context.Context) model.Principal {
 
 // readStart reads the arguments `since` and `initial` of a subscription. Nothing else does: the resolver ignores them.
 // It removes variables that are only used for them, so that the operation can share its group.
-func (h *Handler) readStart(operation *graphql.OperationContext) (watch.Request, error) {
+func (h *Handler) readStart(operation *graphql.OperationContext, last string) (watch.Request, error) {
 	p := h.guard.planOf(operation)
 	request := watch.Request{Initial: true}
 	if p.root == nil {
@@ -226,7 +229,13 @@ func (h *Handler) readStart(operation *graphql.OperationContext) (watch.Request,
 	if initial, ok := arguments["initial"].(bool); ok {
 		request.Initial = initial
 	}
-	if value := arguments["since"]; value != nil {
+	if last != "" {
+		since, err := model.ParseCursor(last)
+		if err != nil {
+			return request, model.InvalidField(lastEventID, "it is not a cursor; send the id of an event unchanged")
+		}
+		request.Since = &since
+	} else if value := arguments["since"]; value != nil {
 		text, _ := value.(string) // ParseCursor refuses the empty text
 		since, err := model.ParseCursor(text)
 		if err != nil {

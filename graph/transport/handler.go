@@ -20,7 +20,8 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// Handler serves /graphql with GET, POST and WebSocket. Create it with New and stop it with Shutdown.
+// Handler serves /graphql with GET, POST, WebSocket and server-sent events. Create it with New and stop it with
+// Shutdown.
 type Handler struct {
 	options   Options
 	exec      *executor.Executor
@@ -41,10 +42,10 @@ type Handler struct {
 
 	mu         sync.Mutex
 	closing    bool
-	open       int // includes connections that are being upgraded
-	conns      map[*conn]struct{}
-	principals map[string]int // number of connections of each principal
-	running    sync.WaitGroup // one for each connection, and one for groups.dispatch
+	open       int                             // includes connections that are being upgraded
+	conns      map[connection]*model.Principal // nil before the authentication
+	principals map[string]int                  // number of connections of each principal
+	running    sync.WaitGroup                  // one for each connection, and one for groups.dispatch
 }
 
 // New creates a Handler that executes es and reads events from hub. It panics if an origin in the options is invalid.
@@ -62,7 +63,7 @@ func New(es graphql.ExecutableSchema, hub *watch.Hub, options Options) *Handler 
 		crossSite:  http.NewCrossOriginProtection(),
 		originKey:  []byte(rand.Text()),
 		bodies:     make(chan struct{}, options.Limits.AgentBodies),
-		conns:      map[*conn]struct{}{},
+		conns:      map[connection]*model.Principal{},
 		principals: map[string]int{},
 	}
 	h.groups, h.guard = newGroups(h), newGuard(h)
@@ -88,18 +89,21 @@ func New(es graphql.ExecutableSchema, hub *watch.Hub, options Options) *Handler 
 }
 
 // ServeHTTP serves a request. After a WebSocket upgrade it returns, and the connection remains until the client leaves
-// or Shutdown is called.
+// or Shutdown is called. It aborts the response of an event stream that the client should resume.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if websocket.IsWebSocketUpgrade(r) {
 		h.upgrade(w, r)
 		return
 	}
-	h.serveHTTP(w, r)
+	if interrupted := h.serveHTTP(w, r); interrupted {
+		// After a regular end of the body, curl would report success, and graphql-sse may wait for ever.
+		panic(http.ErrAbortHandler)
+	}
 }
 
 // Shutdown refuses new connections and closes the existing ones with code 1001. It spreads this over time, so that
 // clients do not all reconnect at once. Connections that remain after ShutdownWait or at the end of ctx are cut, which
-// returns an error. Shutdown of the http.Server waits for HTTP requests.
+// returns an error. Event streams end in the same way. Shutdown of the http.Server waits for other HTTP requests.
 func (h *Handler) Shutdown(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, h.options.ShutdownWait)
 	defer cancel()
@@ -128,11 +132,11 @@ func (h *Handler) Shutdown(ctx context.Context) error {
 	return fmt.Errorf("%d connections did not end in time and were closed: %w", len(cut), ctx.Err())
 }
 
-func (h *Handler) refuseConnections() []*conn {
+func (h *Handler) refuseConnections() []connection {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.closing = true
-	conns := make([]*conn, 0, len(h.conns))
+	conns := make([]connection, 0, len(h.conns))
 	for c := range h.conns {
 		conns = append(conns, c)
 	}

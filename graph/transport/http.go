@@ -8,6 +8,7 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -18,47 +19,61 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+const needsStream = "a subscription needs WebSocket with the subprotocol " + subprotocol +
+	", or the header Accept: " + typeEvents
+
 // exchange is an HTTP request and its response.
 type exchange struct {
 	h         *Handler
 	w         http.ResponseWriter
 	r         *http.Request
 	mediaType string
+	events    bool // the client accepts an event stream
 	caller    model.Principal
 	tried     attempt
 }
 
-func (h *Handler) serveHTTP(w http.ResponseWriter, r *http.Request) {
+// serveHTTP responds to a request. It returns true after an event stream that has not completed.
+func (h *Handler) serveHTTP(w http.ResponseWriter, r *http.Request) (interrupted bool) {
 	x := &exchange{h: h, w: w, r: r}
 	defer func() {
 		if v := recover(); v != nil {
 			x.refuse(h.internal(r.Context(), recovered(r.Context(), v)))
 		}
 	}()
-	var ok bool
-	if x.mediaType, ok = negotiate(r.Header.Values("Accept")); !ok {
+	if !x.checkHeader() {
+		return false
+	}
+	subscription := x.serveOperation()
+	return subscription != nil && x.serveEvents(subscription)
+}
+
+// checkHeader checks the media type, origin, method and key of the request. It returns false if it has responded.
+func (x *exchange) checkHeader() bool {
+	h, w, r := x.h, x.w, x.r
+	if x.mediaType, x.events = negotiate(r.Header.Values("Accept")); x.mediaType == "" {
 		x.mediaType = typeJSON
 		x.refuseStatus(http.StatusNotAcceptable,
-			model.Errorf(model.Invalid, "accept %s or %s", typeResponse, typeJSON))
-		return
+			model.Errorf(model.Invalid, "accept %s, %s or %s", typeResponse, typeJSON, typeEvents))
+		return false
 	}
 	if h.share(w, r) {
-		return
+		return false
 	}
 	if err := h.ownPage(r); err != nil {
 		x.refuse(model.Errorf(model.Forbidden,
 			"this page's origin may not call the server; allow it with --allowed-origins, or configure a proxy to "+
 				"forward the header Host with its port: %w", err))
-		return
+		return false
 	}
 	if r.Method != http.MethodGet && r.Method != http.MethodPost {
 		x.refuseMethod("GET, POST", "the method %s is not served; use POST", r.Method)
-		return
+		return false
 	}
 	if r.Header.Get("Sec-WebSocket-Key") != "" { // before authentication: browsers send their key after the upgrade
 		x.refuse(model.Errorf(model.Invalid, "the WebSocket handshake arrived without its upgrade; configure the "+
 			"proxy in front of the server to forward the headers Upgrade and Connection with HTTP/1.1"))
-		return
+		return false
 	}
 	principal, err := h.options.Authenticate(r.Context(), r, nil)
 	if err != nil {
@@ -66,18 +81,23 @@ func (h *Handler) serveHTTP(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("WWW-Authenticate", "Bearer")
 		}
 		x.refuseError(err)
-		return
+		return false
 	}
 	h.issueOriginToken(w, r)
 	x.caller = principal
+	return true
+}
+
+// serveOperation reads the operation and responds, unless it returns a subscription for an event stream.
+func (x *exchange) serveOperation() *graphql.OperationContext {
 	params, size, release, ok := x.read()
 	if !ok {
-		return
+		return nil
 	}
 	defer release()
-	ctx, cancel := context.WithTimeout(model.WithPrincipal(r.Context(), principal), h.options.OperationTime)
+	ctx, cancel := context.WithTimeout(model.WithPrincipal(x.r.Context(), x.caller), x.h.options.OperationTime)
 	defer cancel()
-	x.execute(graphql.StartOperationTrace(x.tried.in(ctx)), params, size)
+	return x.execute(graphql.StartOperationTrace(x.tried.in(ctx)), params, size)
 }
 
 // read reads the parameters from the query string or the body. It returns false if it has responded.
@@ -168,25 +188,29 @@ func queryParams(raw string) (graphql.RawParams, error) {
 	return p, nil
 }
 
-// execute executes the operation and writes the response.
-func (x *exchange) execute(ctx context.Context, params graphql.RawParams, size int) {
+// execute executes the operation and writes the response. It returns a subscription instead of executing it.
+func (x *exchange) execute(ctx context.Context, params graphql.RawParams, size int) *graphql.OperationContext {
 	operation, found := x.h.exec.CreateOperationContext(ctx, &params)
 	if found != nil {
 		x.reject(x.h.rejected(ctx, operation, found))
-		return
+		return nil
 	}
 	if err := x.h.tooLarge(size, operation); err != nil {
 		x.refuseError(err)
-		return
+		return nil
 	}
 	switch kind := operation.Operation.Operation; {
-	case x.r.Method == http.MethodGet && kind != ast.Query:
-		x.refuseMethod("POST", "a %s needs POST; GET is for queries", kind)
-		return
+	case kind == ast.Subscription && x.events:
+		return operation
+	case kind == ast.Subscription && x.r.Method == http.MethodGet:
+		x.refuseMethod("POST", needsStream)
+		return nil
 	case kind == ast.Subscription:
-		x.reject(x.h.failure(ctx,
-			model.Errorf(model.Invalid, "a subscription needs WebSocket with the subprotocol %s", subprotocol)))
-		return
+		x.reject(x.h.failure(ctx, model.Errorf(model.Invalid, needsStream)))
+		return nil
+	case kind == ast.Mutation && x.r.Method == http.MethodGet:
+		x.refuseMethod("POST", "a mutation needs POST; GET is for queries")
+		return nil
 	}
 	x.h.learn(x.tried.key, operation)
 	x.h.count.operations.Add(1)
@@ -194,13 +218,14 @@ func (x *exchange) execute(ctx context.Context, params graphql.RawParams, size i
 	response := respond(ctx)
 	if response == nil {
 		x.refuseError(ctx.Err())
-		return
+		return nil
 	}
 	x.write(http.StatusOK, encode(response))
+	return nil
 }
 
-// reject responds to a valid request whose operation cannot be executed: with 200 for application/json, and 400 for
-// application/graphql-response+json.
+// reject responds to a valid request whose operation cannot be executed: with 400 for
+// application/graphql-response+json, and otherwise 200.
 func (x *exchange) reject(errs gqlerror.List) {
 	status := http.StatusOK
 	if x.mediaType == typeResponse {
@@ -251,6 +276,12 @@ func (x *exchange) refuseMethod(allow, format string, args ...any) {
 	x.refuseStatus(http.StatusMethodNotAllowed, model.Errorf(model.Invalid, format, args...))
 }
 
+// refuseForNow is refuseStatus for a request that may succeed later.
+func (x *exchange) refuseForNow(status int, e *model.Error) {
+	x.w.Header().Set("Retry-After", "5")
+	x.refuseStatus(status, e)
+}
+
 // refuse responds with an error and the HTTP status of its code.
 func (x *exchange) refuse(e *model.Error) { x.refuseStatus(e.Code.HTTPStatus(), e) }
 
@@ -259,11 +290,22 @@ func (x *exchange) refuseStatus(status int, e *model.Error) {
 	x.write(status, encodeErrors(gqlerror.List{fill(&gqlerror.Error{}, e)}))
 }
 
+// write sends a whole response. Clients of event streams parse only those with the status 200, so others are JSON.
 func (x *exchange) write(status int, b []byte) {
-	header := x.w.Header()
-	header.Set("Content-Type", x.mediaType+"; charset=utf-8")
-	header.Set("Cache-Control", "no-store")
-	header.Set("X-Content-Type-Options", "nosniff")
+	mediaType := x.mediaType
+	if mediaType == typeEvents && status == http.StatusOK {
+		b = append(appendEvent(nil, b, ""), completeEvent...)
+		x.w.Header().Set("Content-Length", strconv.Itoa(len(b))) // tells a forwarding server that it has an end
+	} else if mediaType == typeEvents {
+		mediaType = typeJSON
+	}
+	setContentHeaders(x.w.Header(), mediaType)
 	x.w.WriteHeader(status)
 	_, _ = x.w.Write(b) // the client may have disconnected
+}
+
+func setContentHeaders(header http.Header, mediaType string) {
+	header.Set("Content-Type", mediaType+"; charset=utf-8")
+	header.Set("Cache-Control", "no-store")
+	header.Set("X-Content-Type-Options", "nosniff")
 }

@@ -74,7 +74,7 @@ func TestHTTP_Exchanges(t *testing.T) {
 		{"get with variables", "GET", get("query($i: ID!) { node(id: $i) { id } }") + "&variables=" + url.QueryEscape(`{"i":"n9"}`), "", nil, 200, jsonType, `{"data":{"node":{"id":"n9"}}}`},
 		{"get with bad variables", "GET", get("{ serverInfo { version } }") + "&variables=7", "", nil, 400, jsonType, `{"errors":[{"message":"variables must be a JSON object"`},
 		{"get of a mutation", "GET", get(`mutation { heartbeat(input: {uid: "u", incarnation: 1}) { epoch } }`), "", nil, 405, jsonType, `{"errors":[{"message":"a mutation needs POST`},
-		{"get of a subscription", "GET", get("subscription { nodeChanges { type } }"), "", nil, 405, jsonType, `{"errors":[{"message":"a subscription needs POST`},
+		{"get of a subscription", "GET", get("subscription { nodeChanges { type } }"), "", nil, 405, jsonType, `{"errors":[{"message":"a subscription needs WebSocket`},
 		{"get of nothing", "GET", "/", "", nil, 400, jsonType, `{"errors":[{"message":"query: it is missing`},
 		{"subscription", "POST", "/", `{"query":"subscription { nodeChanges { type } }"}`, map[string]string{"Accept": responseType}, 400, responseType, `{"errors":[{"message":"a subscription needs WebSocket`},
 		{"put", "PUT", "/", version, nil, 405, jsonType, `{"errors":[{"message":"the method PUT`},

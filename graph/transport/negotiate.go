@@ -10,14 +10,16 @@ import (
 const (
 	typeJSON     = "application/json"
 	typeResponse = "application/graphql-response+json"
+	typeEvents   = "text/event-stream"
 )
 
 // negotiate selects the media type that the client prefers. If it prefers none, application/graphql-response+json is
-// used only if the header names it. It returns false if the client accepts neither.
-func negotiate(accept []string) (mediaType string, ok bool) {
+// used only if the header names it. An event stream is selected only if the client accepts neither, and "" if it does
+// not accept that either. events reports whether the header names event streams, which a subscription needs.
+func negotiate(accept []string) (mediaType string, events bool) {
 	header := strings.TrimSpace(strings.Join(accept, ","))
 	if header == "" {
-		return typeJSON, true
+		return typeJSON, false
 	}
 	older, newer, wild := -1.0, -1.0, -1.0
 	for part := range strings.SplitSeq(header, ",") {
@@ -31,6 +33,8 @@ func negotiate(accept []string) (mediaType string, ok bool) {
 			older = max(older, q)
 		case typeResponse:
 			newer = max(newer, q)
+		case typeEvents:
+			events = events || q > 0
 		case "application/*", "*/*":
 			wild = max(wild, q)
 		}
@@ -40,9 +44,11 @@ func negotiate(accept []string) (mediaType string, ok bool) {
 	}
 	switch {
 	case newer > 0 && newer >= older:
-		return typeResponse, true
+		return typeResponse, events
 	case older > 0:
-		return typeJSON, true
+		return typeJSON, events
+	case events:
+		return typeEvents, true
 	}
 	return "", false
 }

@@ -50,9 +50,7 @@ func (c *conn) execute(ctx context.Context, op *operation, params graphql.RawPar
 
 // follow adds a subscription to its group and passes it to the writer.
 func (c *conn) follow(ctx context.Context, op *operation, operation *graphql.OperationContext) {
-	timed, cancel := context.WithTimeout(ctx, c.h.options.OperationTime)
-	defer cancel()
-	m, errs := c.h.groups.join(timed, operation)
+	m, errs := c.h.groups.join(ctx, operation, "")
 	if errs != nil {
 		c.fail(ctx, op, errs)
 		return

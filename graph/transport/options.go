@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"log/slog"
+	"net"
 	"net/http"
 	"time"
 
@@ -26,11 +27,18 @@ type Options struct {
 	AroundOperations []graphql.OperationMiddleware
 	AroundResponses  []graphql.ResponseMiddleware // run for each response and each event, for data loaders
 
-	// Ready returns an error while no operation may begin on an open WebSocket. Default: they always may.
+	// Ready returns an error while no operation may begin on an open WebSocket, and no event stream. Default: they
+	// always may.
 	Ready func() error
 	// Shortcuts returns the Shortcut for all requests with the document and the name of an operation, or nil. It must
 	// not look at the variables. No middleware runs for what a Shortcut answers. Default: there are none.
 	Shortcuts func(*graphql.OperationContext) *Shortcut
+	// PositionOf returns the value of the argument `after` that resumes a subscription after an event of Produce, or
+	// "". It is the id of that event in an event stream. Default: these events have no id.
+	PositionOf func(event any) string
+	// ConnOf returns the connection of a request, so that an event stream can limit its send buffer and apply Silence.
+	// Default: the kernel's limits apply.
+	ConnOf func(*http.Request) net.Conn
 
 	Limits Limits
 
@@ -61,7 +69,7 @@ type Limits struct {
 	Complexity int // fields in a response if every list is full; default: 100000
 
 	Operations              int // concurrent operations of a connection; default: 100
-	Connections             int // concurrent connections; default: 5000
+	Connections             int // concurrent WebSockets and event streams; default: 5000
 	ConnectionsPerPrincipal int // concurrent connections of a principal; default: 2000
 	Streams                 int // concurrent subscriptions; default: 20000
 }

@@ -24,6 +24,7 @@ func Produce[T any](ctx context.Context, produce func(ctx context.Context, yield
 		defer close(events)
 		p.finish(func() error {
 			return produce(ctx, func(event T) error {
+				p.putPosition(ctx, event)
 				select {
 				case events <- event:
 					return nil
@@ -42,6 +43,30 @@ type productionKey struct{}
 type production struct {
 	running sync.WaitGroup
 	err     error // the result; written before the channel is closed
+
+	positionOf func(event any) string // nil: the subscriber needs no positions
+	positions  chan string            // has that of the event which is being resolved
+}
+
+// putPosition passes the position of an event around gqlgen, because the subscriber may not have selected it.
+func (p *production) putPosition(ctx context.Context, event any) {
+	if p.positionOf == nil {
+		return
+	}
+	select {
+	case p.positions <- p.positionOf(event):
+	case <-ctx.Done():
+	}
+}
+
+// takePosition returns the position of the event that was just resolved, or "".
+func (p *production) takePosition() string {
+	select {
+	case position := <-p.positions:
+		return position
+	default:
+		return ""
+	}
 }
 
 func (p *production) finish(produce func() error) {
@@ -55,50 +80,54 @@ func (p *production) finish(produce func() error) {
 
 // pull executes a subscription for one subscriber until either side ends it. It runs as a task of the connection.
 func (c *conn) pull(ctx context.Context, op *operation, operation *graphql.OperationContext) {
-	if e := c.h.admitStream(); e != nil {
-		c.fail(ctx, op, c.h.failure(ctx, e))
-		return
-	}
-	defer c.h.count.streams.Add(-1)
-	ctx, cancel := context.WithCancel(ctx)
-	p := &production{}
-	defer p.running.Wait()
-	defer cancel()
-	defer func() {
-		if v := recover(); v != nil {
-			c.fail(ctx, op, c.h.failure(ctx, recovered(ctx, v)))
+	written := make(chan struct{}, 1)
+	errs := c.h.runProducer(ctx, operation, &production{}, func(body []byte) {
+		c.tell(ctx, message{op: op, kind: event, body: body, written: written})
+		select {
+		case <-written:
+		case <-ctx.Done():
 		}
-	}()
-	respond, ctx := c.h.exec.DispatchOperation(context.WithValue(ctx, productionKey{}, p), operation)
-	errs := c.relay(ctx, op, respond)
+	})
 	switch {
 	case ctx.Err() != nil: // the subscriber has left
 	case errs != nil:
 		c.fail(ctx, op, errs)
-	case p.err != nil:
-		c.fail(ctx, op, c.h.failure(ctx, p.err))
 	default:
 		c.tell(ctx, message{op: op, kind: finished})
 	}
 }
 
-// relay produces and writes one event after another. It returns the errors of a resolver that refused the subscription.
-func (c *conn) relay(ctx context.Context, op *operation, respond graphql.ResponseHandler) gqlerror.List {
-	written := make(chan struct{}, 1)
-	for {
-		response := respond(ctx)
-		if response == nil || ctx.Err() != nil {
-			return nil
+// runProducer produces and writes one event after another, until the resolver or ctx ends. It returns the errors with
+// which the resolver refused or ended the subscription.
+func (h *Handler) runProducer(
+	ctx context.Context, operation *graphql.OperationContext, p *production, write func(body []byte),
+) (errs gqlerror.List) {
+	if e := h.admitStream(); e != nil {
+		return h.failure(ctx, e)
+	}
+	defer h.count.streams.Add(-1)
+	ctx, cancel := context.WithCancel(ctx)
+	defer p.running.Wait()
+	defer cancel()
+	defer func() {
+		if v := recover(); v != nil {
+			errs = h.failure(ctx, recovered(ctx, v))
 		}
-		if len(response.Errors) > 0 && len(response.Data) == 0 {
+	}()
+	respond, ctx := h.exec.DispatchOperation(context.WithValue(ctx, productionKey{}, p), operation)
+	for ctx.Err() == nil {
+		switch response := respond(ctx); {
+		case ctx.Err() != nil:
+		case response == nil && p.err != nil:
+			return h.failure(ctx, p.err)
+		case response == nil:
+			return nil
+		case len(response.Errors) > 0 && len(response.Data) == 0:
 			return response.Errors
-		}
-		c.h.count.executions.Add(1)
-		c.tell(ctx, message{op: op, kind: event, body: encode(response), written: written})
-		select {
-		case <-written:
-		case <-ctx.Done():
-			return nil
+		default:
+			h.count.executions.Add(1)
+			write(encode(response))
 		}
 	}
+	return nil
 }

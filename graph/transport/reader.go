@@ -165,10 +165,12 @@ func (c *conn) initialise(ctx context.Context, payload json.RawMessage) bool {
 		c.close(code, shown.Message)
 		return false
 	}
-	if !c.h.register(c, principal) {
+	c.principal = principal
+	if c.h.register(c, &c.principal) != nil {
 		c.close(closeTryAgain, "Too many connections of this principal: close some or try again later")
 		return false
 	}
+	c.acknowledged = true
 	if !c.h.options.Admitted(principal) { // the key may have become invalid before Expel could find the connection
 		c.close(closeForbidden, keyEnded)
 		return false

@@ -7,10 +7,9 @@ import (
 	"net/http"
 	"os"
 	"sync/atomic"
-	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/muster-cloud/muster/internal/tcplimit"
 )
 
 // chunk is the number of bytes written under one deadline.
@@ -66,31 +65,8 @@ func (c *steadyConn) write(b []byte) (written int, err error) {
 	return written, nil
 }
 
-// maxUnsent limits the data that the kernel buffers before it can be sent, in bytes.
-const maxUnsent = 16 << 10
-
-// pull limits the kernel's send buffer. Otherwise a client that does not read would occupy megabytes, and new events
-// would wait behind that data. A slow client would also look like a stalled one, because a full socket becomes writable
-// only after a large part of the buffer has been sent.
-func (c *steadyConn) pull() {
-	tcp, ok := c.below().(syscall.Conn)
-	if !ok {
-		return
-	}
-	if raw, err := tcp.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) {
-			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent)
-		})
-	}
-}
-
 // below returns the TCP connection under TLS.
-func (c *steadyConn) below() net.Conn {
-	if over, ok := c.Conn.(interface{ NetConn() net.Conn }); ok {
-		return over.NetConn()
-	}
-	return c.Conn
-}
+func (c *steadyConn) below() net.Conn { return tcplimit.Socket(c.Conn) }
 
 // goodbyeTime limits the time to send the TLS close message.
 const goodbyeTime = time.Second
@@ -128,6 +104,6 @@ func (h *steadyHijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 		return nil, nil, err
 	}
 	h.conn = &steadyConn{Conn: conn, stall: h.stall}
-	h.conn.pull()
+	tcplimit.Set(conn, 0) // pings find a client that has vanished
 	return h.conn, buffers, nil
 }

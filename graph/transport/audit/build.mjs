@@ -12,6 +12,7 @@ await build({
   stdin: {
     contents: `
       export { createClient } from 'graphql-ws';
+      export { createClient as createSSEClient } from 'graphql-sse';
       export { serverAudits } from 'graphql-http';
       export { buildSchema, findBreakingChanges, findDangerousChanges } from 'graphql';
       export { default as WebSocket } from 'ws';`,

@@ -14,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/ssetest"
 )
 
 var quiet = flag.Duration("quiet", 200*time.Millisecond, "length of the silence in TestQuietConnections")
@@ -45,7 +46,12 @@ func TestCommands(t *testing.T) {
 				}
 				watch := u.start(nil, "watch")
 				watch.await(t, "up to date")
+				events := ssetest.Open(t, u.http, u.url+"/graphql", "subscription { healthChanges { type status } }",
+					"Authorization", "Bearer "+c.key)
+				events.Await("SYNCED")
 				contains(t, u.muster(0, "instance launch --type NANO --wait -- idle"), "RUNNING")
+				events.Await("RUNNING")
+				events.Close()
 				watch.await(t, "-> RUNNING")
 				u.start(nil, "logs --follow i-1").await(t, "ready")
 				contains(t, u.muster(42, "exec i-1 -- exit 42 hello"), "hello")

@@ -3,6 +3,9 @@ package browsertest_test
 import (
 	"bytes"
 	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"sync"
@@ -20,6 +23,8 @@ type site struct {
 	addr string
 	dir  string
 	log  *journalLog
+
+	agentPort int // of all nodes; it ignores the nudges of a launch
 }
 
 // journalLog keeps what a server logs, at every level.
@@ -44,6 +49,9 @@ func (l *journalLog) String() string {
 func serve(t *testing.T, o server.Options) *site {
 	t.Helper()
 	s := &site{t: t, dir: t.TempDir(), log: &journalLog{}}
+	agent := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(agent.Close)
+	s.agentPort = agent.Listener.Addr().(*net.TCPAddr).Port
 	o.DataDir, o.Listen = s.dir, "127.0.0.1:0"
 	o.Logger = slog.New(slog.NewTextHandler(s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	running, err := server.Open(t.Context(), o)
@@ -101,8 +109,8 @@ func (s *site) as(key string) *client.Client {
 func (s *site) register(key string, id model.NodeID) {
 	s.t.Helper()
 	_, err := s.as(key).RegisterNode(s.t.Context(), model.RegisterNodeInput{
-		ID: id, Hostname: string(id), Addr: "127.0.0.1", Port: 8080, Role: model.Compute,
-		CPUCount: 4, MemoryMB: 4096, Incarnation: 1,
+		ID: id, Hostname: string(id), Addr: "127.0.0.1", Port: s.agentPort, Role: model.Compute,
+		CPUCount: 4, MemoryMB: 4096, Incarnation: 1, Images: []string{"minimal"},
 	})
 	if err != nil {
 		s.t.Fatal(err)

@@ -118,7 +118,7 @@ func (j *journal) check(t *testing.T, addr string) {
 			t.Errorf("the page asked for %s", url)
 		}
 	}
-	if len(j.requests) < 5 || sockets != 1 {
+	if len(j.requests) < 5 || sockets != 2 { // of the list of changes, and of the Watch tab
 		t.Errorf("saw %d sockets in the requests %q", sockets, j.requests)
 	}
 	for _, message := range j.messages {
@@ -208,12 +208,14 @@ func screenshot(t *testing.T, ctx context.Context, name string) {
 const execute = `button.graphiql-execute-button`
 
 func TestConsole_InChromium(t *testing.T) {
-	site := serve(t, server.Options{Keyless: true})
+	site := serve(t, server.Options{Keyless: true, UnhealthyAfter: time.Hour, PruneAfter: 2 * time.Hour})
+	relay := newRebinder(t, site.addr)
 	site.register("", "rack1-a")
 	ctx, journal := open(t)
 
 	do(t, ctx,
-		chromedp.Navigate("http://"+site.addr+"/playground/"),
+		chromedp.Navigate("http://"+relay.addr+"/playground/"),
+		shows(healthStatus, "Live"),
 		chromedp.WaitVisible(`.graphiql-query-editor .view-line`),
 	)
 	if title, err := chromedp.Run(ctx, chromedp.Title()); err != nil || title != "muster" {
@@ -236,5 +238,7 @@ func TestConsole_InChromium(t *testing.T) {
 	}
 	screenshot(t, ctx, "4-watch")
 
-	journal.check(t, site.addr)
+	journal.check(t, relay.addr)
+
+	followHealth(t, ctx, site, relay)
 }

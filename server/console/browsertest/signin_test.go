@@ -164,9 +164,9 @@ func TestSignIn_EndOfASessionBringsThePanelBack(t *testing.T) {
 	site := serve(t, server.Options{})
 	admin := site.adminKey()
 	ctx, _ := open(t)
-	revoke := func() {
+	revoke := func(key string) {
 		t.Helper()
-		me, err := site.as(keptKey(t, ctx)).Whoami(t.Context())
+		me, err := site.as(key).Whoami(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -183,18 +183,23 @@ func TestSignIn_EndOfASessionBringsThePanelBack(t *testing.T) {
 	}
 
 	do(t, ctx, chromedp.Navigate(site.link(admin)), signedInAs("admin", model.Admin))
-	do(t, ctx, openTab("Watch"), chromedp.Click(execute), shows(".graphiql-response", `"type": "SYNCED"`))
-	revoke()
+	do(t, ctx, shows(healthStatus, "Live"))
+	revoke(keptKey(t, ctx))
 	gone("revoked") // by itself: the stream was closed with 4403
 	screenshot(t, ctx, "8-revoked")
 
-	do(t, ctx, chromedp.Navigate(site.link(admin)), signedInAs("admin", model.Admin))
-	revoke()
-	do(t, ctx, openTab("Look"), chromedp.Click(execute))
+	registrar := site.create(admin, "deployer", model.Registrar) // its page has no stream
+	do(t, ctx, chromedp.SendKeys(panel+" input[name=key]", registrar), chromedp.Click(panel+" form button"),
+		signedInAs("deployer", model.Registrar), shows(healthStatus, "No access"))
+	revoke(registrar)
+	// The request for the schema may have been refused already.
+	do(t, ctx, chromedp.Evaluate[chromedp.Void](`document.querySelector("`+execute+`")?.click()`))
 	gone("was revoked") // the next request was answered with 401
 
 	do(t, ctx, chromedp.Navigate(site.link(admin)), signedInAs("admin", model.Admin))
-	revoke()
-	do(t, ctx, chromedp.Reload())
+	session := keptKey(t, ctx)
+	do(t, ctx, chromedp.Navigate("about:blank"))
+	revoke(session)
+	do(t, ctx, chromedp.Navigate("http://"+site.addr+"/playground/"))
 	gone("was revoked")
 }

@@ -1,14 +1,17 @@
 import { api, headersOf, reasonOf, type Session, socketOf } from './session';
-import { type ReactNode, useEffect, useMemo, useSyncExternalStore } from 'react';
+import { Fragment, type ReactNode, useEffect, useMemo, useSyncExternalStore } from 'react';
 import { createRoot } from 'react-dom/client';
 import { GraphiQL } from 'graphiql';
 import { createGraphiQLFetcher, type Fetcher } from '@graphiql/toolkit';
 import { type Client, createClient } from 'graphql-ws';
 import './main.css';
 import { type Entry, Gate } from './gate';
+import { HealthList } from './health';
+import { forbidden } from './health_stream';
 import look from './tabs/look.graphql';
 import launch from './tabs/launch.graphql';
 import launchVariables from './tabs/launch.json';
+import register from './tabs/register.graphql';
 import deploy from './tabs/deploy.graphql';
 import deployVariables from './tabs/deploy.json';
 import watch from './tabs/watch.graphql';
@@ -23,8 +26,6 @@ Object.assign(globalThis, {
       new Worker(new URL(workers[label] ?? 'editor.js', document.baseURI), { type: 'module' }),
   },
 });
-
-const forbidden = 4403; // the close code of a key that is no longer valid
 
 const noSocket =
   `The WebSocket to ${api.href.replace('http', 'ws')} could not be opened. If queries work, configure the proxy in ` +
@@ -76,6 +77,7 @@ function connect(session: Session, ended: Entry['onEnd']): { fetcher: Fetcher; c
 const tabs = [
   { query: look },
   { query: launch, variables: JSON.stringify(launchVariables, null, 2) },
+  { query: register },
   { query: deploy, variables: JSON.stringify(deployVariables, null, 2) },
   { query: watch },
   { query: history },
@@ -161,6 +163,11 @@ const note =
 
 createRoot(document.getElementById('console')!).render(
   <Gate command="muster playground" note={note}>
-    {(entry) => <Editor key={entry.session.key} {...entry} />}
+    {(entry) => (
+      <Fragment key={entry.session.key}>
+        <Editor {...entry} />
+        <HealthList {...entry} />
+      </Fragment>
+    )}
   </Gate>,
 );

@@ -41,6 +41,7 @@ func mayBeLarge(operation *graphql.OperationContext) bool {
 	large := []string{
 		"registerNode", "reportInstances", "answerAgentRequest", "reportIngress", "reportPaths", "setSecret",
 		"launchInstance", "deployService", "deployApp", "planApp", "applyProject", "planProject", "fillConflicts",
+		"applyCompose", "planCompose",
 	}
 	for _, selection := range operation.Operation.SelectionSet {
 		field, ok := selection.(*ast.Field)

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
@@ -237,6 +238,13 @@ func TestConsole_InChromium(t *testing.T) {
 		do(t, ctx, shows(".graphiql-response", fmt.Sprintf(`"id": %q`, id)))
 	}
 	screenshot(t, ctx, "4-watch")
+
+	dark := []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}}
+	_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: dark})
+	if err != nil {
+		t.Fatal(err)
+	}
+	do(t, ctx, holds(`!!document.querySelector(".monaco-editor.vs-dark")`))
 
 	journal.check(t, relay.addr)
 

@@ -16,6 +16,7 @@ const (
 	panel    = ".muster-panel"
 	alert    = ".muster-panel [role=alert]"
 	identity = ".muster-identity"
+	keyField = ".muster-panel input[name=key]"
 )
 
 // value evaluates an expression on the page.
@@ -125,7 +126,7 @@ func TestSignIn_ByKey(t *testing.T) {
 	viewer := site.create(site.adminKey(), "carol", model.Viewer)
 	registrar := site.create(site.adminKey(), "deployer", model.Registrar)
 	paste := func(text string) step {
-		return chromedp.Steps(chromedp.WaitVisible(panel+" input"), chromedp.SendKeys(panel+" input", text), chromedp.Click(panel+" form button"))
+		return chromedp.Steps(chromedp.WaitVisible(keyField), chromedp.SendKeys(keyField, text), chromedp.Click(panel+" form button"))
 	}
 	ctx, _ := open(t)
 	do(t, ctx, chromedp.Navigate("http://"+site.addr+"/playground/"), paste("let me in"), shows(alert, "key"))
@@ -138,7 +139,7 @@ func TestSignIn_ByKey(t *testing.T) {
 	}
 	do(t, ctx, chromedp.Click(execute), shows(".graphiql-response", `"clusterHealth"`))
 
-	do(t, ctx, chromedp.Click(identity+" button"), chromedp.WaitVisible(panel+" input"))
+	do(t, ctx, chromedp.Click(identity+" button"), chromedp.WaitVisible(keyField))
 	if keptKey(t, ctx) != "" {
 		t.Error("the tab keeps the key after signing out")
 	}
@@ -154,7 +155,7 @@ func TestSignIn_ByKey(t *testing.T) {
 	if kept := keptKey(t, ctx); kept != registrar {
 		t.Errorf("a key that may not have a session is kept as %q", kept)
 	}
-	do(t, ctx, chromedp.Click(identity+" button"), chromedp.WaitVisible(panel+" input"))
+	do(t, ctx, chromedp.Click(identity+" button"), chromedp.WaitVisible(keyField))
 	if _, err := site.as(registrar).Whoami(t.Context()); err != nil {
 		t.Errorf("the registrar's key: %v", err)
 	}
@@ -189,7 +190,7 @@ func TestSignIn_EndOfASessionBringsThePanelBack(t *testing.T) {
 	screenshot(t, ctx, "8-revoked")
 
 	registrar := site.create(admin, "deployer", model.Registrar) // its page has no stream
-	do(t, ctx, chromedp.SendKeys(panel+" input[name=key]", registrar), chromedp.Click(panel+" form button"),
+	do(t, ctx, chromedp.SendKeys(keyField, registrar), chromedp.Click(panel+" form button"),
 		signedInAs("deployer", model.Registrar), shows(healthStatus, "No access"))
 	revoke(registrar)
 	// The request for the schema may have been refused already.

@@ -5,6 +5,7 @@ import { GraphiQL } from 'graphiql';
 import { createGraphiQLFetcher, type Fetcher } from '@graphiql/toolkit';
 import { type Client, createClient } from 'graphql-ws';
 import './main.css';
+import { dark, EditorOptions } from './editor_options';
 import { type Entry, Gate } from './gate';
 import { HealthList } from './health';
 import { forbidden } from './health_stream';
@@ -87,7 +88,6 @@ const tabs = [
 const framed = parent !== window;
 const handed = (frameElement as HTMLElement | null)?.dataset ?? {};
 
-const dark = matchMedia('(prefers-color-scheme: dark)');
 const consoleRoot = frameElement?.ownerDocument.documentElement;
 
 // consoleTheme returns the colours of the console around this page. Monaco does not follow a change by itself.
@@ -154,12 +154,13 @@ function Editor(entry: Entry): ReactNode {
         <Identity {...entry} />
         {!framed && <span className="muster-logo">muster</span>}
       </GraphiQL.Logo>
+      <EditorOptions />
     </GraphiQL>
   );
 }
 
 const note =
-  'It is exchanged for a session of at most 12 hours, which this tab alone knows and which ends when you sign out.';
+  'The browser keeps a session, not the key. Unless you stay signed in, it ends after 12 hours or with this tab.';
 
 createRoot(document.getElementById('console')!).render(
   <Gate command="muster playground" note={note}>

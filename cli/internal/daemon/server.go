@@ -189,9 +189,9 @@ func limitFlags(f *pflag.FlagSet, o *server.Options) {
 	f.IntVar(&l.Complexity, "max-complexity", l.Complexity,
 		"maximum number of fields in an answer, each list counted at its full length")
 	f.IntVar(&l.Operations, "max-operations", l.Operations, "maximum number of running operations on one WebSocket")
-	f.IntVar(&l.Connections, "max-websockets", l.Connections, "maximum number of open WebSockets")
+	f.IntVar(&l.Connections, "max-websockets", l.Connections, "maximum number of open WebSockets and event streams")
 	f.IntVar(&l.ConnectionsPerPrincipal, "max-websockets-each", l.ConnectionsPerPrincipal,
-		"maximum number of open WebSockets of one caller")
+		"maximum number of open WebSockets and event streams of one caller")
 	f.IntVar(&l.Streams, "max-streams", l.Streams, "maximum number of running subscriptions")
 }
 

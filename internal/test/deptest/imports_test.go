@@ -156,7 +156,7 @@ func commandLayers() (rows []layer) {
 }
 
 // anywhere lists the packages of a few lines that every other may import.
-var anywhere = []string{"internal/takeover", "internal/delay", "internal/lazy", "internal/loopback", "internal/cors", "agent/internal/workers"}
+var anywhere = []string{"internal/takeover", "internal/delay", "internal/lazy", "internal/loopback", "internal/cors", "internal/tcplimit", "agent/internal/workers"}
 
 // ban forbids what a package reaches, however many imports away.
 type ban struct {

@@ -256,7 +256,7 @@ func (c *consoleSite) useChanges(b *tab) {
 	b.fill("Search", "cordonNode")
 	b.await(`document.querySelectorAll("tbody tr").length === 2`)
 	b.fill("Search", "")
-	b.focus("Move the slider to see every page as it was.")
+	b.focus("Move the slider to see the cluster as it was.")
 	b.do(chromedp.KeyEvent(kb.Home))
 	b.shows(".banner.past", "as it was")
 	b.press("Apps")

@@ -9,7 +9,7 @@ export interface Line extends LineFragment {
 }
 
 // projectOf returns the project of an app, whose name is PROJECT/NAME unless that is the default one.
-export const projectOf = ({ name }: Line): string => (name.includes('/') ? name.split('/')[0]! : 'default');
+export const projectOf = ({ name }: Line): string => (name.includes('/') ? name.split('/')[0]! : 'main');
 
 const ranks = { CRITICAL: 0, WARNING: 1, BUSY: 2, OK: 3, IDLE: 4 };
 

@@ -12,6 +12,7 @@ export const prose = (text: string): string =>
     line
       .replace(/\bis (FAILED|COMPLETED|EXITED)\b/g, (_, state: string) => `has ${state.toLowerCase()}`)
       .replace('is ROLLED_BACK', 'was rolled back')
+      .replace(/(-\d+(?: of release \d+)? on [\w.-]+): (?:it )?(?=(?:exited|is|has|was) )/, '$1 ')
       .replace(constant, (words) => words.toLowerCase()),
   );
 

@@ -1,3 +1,4 @@
+import { Plus } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { useConsole, useMay } from '../context';
 import * as api from '../operations';
@@ -21,8 +22,9 @@ export function AccessPage(): ReactNode {
   return (
     <Page
       title="Access"
+      below="The keys and sessions that may use this cluster."
       source={{ op: api.Keys, command: 'muster key list' }}
-      actions={<Opens label="Create a key" role="ADMIN" look="primary" dialog={() => <CreateDialog />} />}
+      actions={<Opens label="Create a key" icon={Plus} role="ADMIN" look="primary" dialog={() => <CreateDialog />} />}
     >
       <WhoCan role="ADMIN" what="see and change keys, tokens and sessions" />
       {may && at && (

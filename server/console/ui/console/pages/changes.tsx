@@ -16,6 +16,10 @@ const choices: Record<string, [string, TimelineFilter]> = {
   ...Object.fromEntries(
     Object.entries<ChangeKind[]>({
       Apps: ['APP', 'RELEASE'],
+      Projects: ['PROJECT', 'PROJECT_VERSION', 'PROJECT_MOVE'],
+      Hosts: ['HOST', 'CERTIFICATE'],
+      Jobs: ['JOB', 'JOB_RUN'],
+      Secrets: ['SECRET'],
       Machines: ['NODE'],
       Instances: ['INSTANCE'],
       Services: ['SERVICE'],

@@ -1,3 +1,4 @@
+import { Plus } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { useConsole } from '../context';
 import { splitWords, word } from '../format';
@@ -13,6 +14,7 @@ export function InstancesPage(): ReactNode {
   return (
     <Page
       title="Instances and services"
+      below="The containers on your machines, and the programs in them."
       source={
         services
           ? { op: ServiceList, command: 'muster service list' }
@@ -20,7 +22,7 @@ export function InstancesPage(): ReactNode {
       }
       actions={
         <>
-          <Opens label="Launch an instance" look="primary" dialog={() => <LaunchDialog />} />
+          <Opens label="Launch an instance" icon={Plus} look="primary" dialog={() => <LaunchDialog />} />
           <WhoCan what="launch instances" />
         </>
       }

@@ -86,10 +86,10 @@ function TimeSlider(): ReactNode {
         <Label>
           {value < last ? (
             <b>
-              All pages show the cluster as it was at {moment(value * 1000)}, {span((last - value) * 1000)} ago.
+              You see the cluster as it was at {moment(value * 1000)}, {span((last - value) * 1000)} ago.
             </b>
           ) : (
-            'Move the slider to see every page as it was.'
+            'Move the slider to see the cluster as it was.'
           )}
         </Label>
         <SliderTrack className="track">

@@ -46,7 +46,7 @@ export function Page({ title, above, beside, below, actions, source, children }:
           {actions}
           {source && (
             <button
-              className="icon quiet"
+              className="icon quiet source"
               title="As a query or command"
               onClick={() => show(<SourceDialog {...source} />)}
             >

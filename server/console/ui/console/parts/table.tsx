@@ -44,7 +44,7 @@ export function Table<Row>({ label, columns, rows, id, empty, more }: Props<Row>
           <tr>
             {columns.map((c) => (
               <th key={c.title} scope="col" className={classOf(c)}>
-                {c.title}
+                {c.title === 'Actions' ? <span className="unseen">{c.title}</span> : c.title}
               </th>
             ))}
           </tr>

@@ -16,6 +16,7 @@ const nouns: Record<string, string> = { NODE: 'machine', CLUSTER: 'condition', R
 // Changed names the object of a change.
 export function Changed({ of }: { of: EntryFragment }): ReactNode {
   const { cluster } = useConsole();
+  const name = of.objectName.replace(new RegExp(`^${of.kind.replaceAll('_', '.')}:`, 'i'), '');
   if (of.kind === 'RELEASE') {
     const [app = '', number] = of.objectId.split('/');
     return (
@@ -28,11 +29,7 @@ export function Changed({ of }: { of: EntryFragment }): ReactNode {
   return (
     <>
       <span className="muted">{nouns[of.kind] ?? word(of.kind).toLowerCase()} </span>
-      <Name
-        kind={of.kind}
-        id={['NODE', 'PROJECT'].includes(of.kind) ? of.objectName : of.objectId}
-        name={of.objectName}
-      />
+      <Name kind={of.kind} id={['NODE', 'PROJECT'].includes(of.kind) ? name : of.objectId} name={name} />
     </>
   );
 }

@@ -1,5 +1,5 @@
 import { CircleCheck, CirclePause, Loader, OctagonAlert, TriangleAlert } from 'lucide-react';
-import type { ReactNode } from 'react';
+import { type ReactNode, useMemo } from 'react';
 import { useConsole, useMay } from '../context';
 import { sentence } from '../format';
 import type { AccountFragment, ExplanationFragment } from '../operations';
@@ -7,7 +7,7 @@ import { distinct, headline, prose } from '../prose';
 import { href, hrefOf, kindOf } from '../route';
 import { RawAction, WhoCan } from './action';
 import { Code } from './copy';
-import { Ago } from './time';
+import { Ago, Time } from './time';
 
 type Remedy = ExplanationFragment['remedies'][number];
 
@@ -114,7 +114,16 @@ export function Problem({ of }: { of: ExplanationFragment }): ReactNode {
 }
 
 // Why explains the object of a page.
-export function Why({ of }: { of: AccountFragment; loaded?: number }): ReactNode {
+export function Why({ of }: { of: AccountFragment }): ReactNode {
+  const { cluster } = useConsole();
+  // Ages in the text count from when it was loaded.
+  const { hasAges, loadedAt } = useMemo(
+    () => ({
+      hasAges: [of.summary, ...of.because].some((text) => / ago\b| for \d/.test(text)),
+      loadedAt: new Date(cluster.now()).toISOString(),
+    }),
+    [of, cluster],
+  );
   const [title, detail] = headline(of.summary);
   return (
     <section className={`card why ${of.severity.toLowerCase()}`} aria-label="Why" data-id={of.id}>
@@ -123,11 +132,19 @@ export function Why({ of }: { of: AccountFragment; loaded?: number }): ReactNode
           <bdi>{sentence(title)}</bdi>
         </b>
         <span className="muted">{detail}</span>
-        {of.cause && (
-          <small className="muted since">
-            Changed <Ago at={of.cause.at} />
-          </small>
-        )}
+        <small className="muted since">
+          {hasAges ? (
+            <>
+              As of <Time at={loadedAt} />
+            </>
+          ) : (
+            of.cause && (
+              <>
+                Changed <Ago at={of.cause.at} />
+              </>
+            )
+          )}
+        </small>
       </Explanation>
     </section>
   );

@@ -76,6 +76,7 @@ func open(t testing.TB, s setup) *world {
 		Store: durable, History: st, Hub: w.hub, Agents: w.agents, Logger: slog.New(slog.DiscardHandler),
 		Certificates: s.certs, KeysChanged: s.keysChanged, HasVolumeTarget: true, AlertSender: sender.Sender{},
 	}
+	deps.VolumeTarget = &anyPlace{}
 	if s.feed != nil {
 		deps.Feed = s.feed
 		if s.wholeFeed {

@@ -26,7 +26,7 @@ func (p *anyPlace) Save(_ context.Context, in model.SetVolumeBackupTargetInput) 
 
 func TestVolumeTarget_DoesNotMoveDuringAJob(t *testing.T) {
 	withData(t, func(t *testing.T, f *farm) {
-		set := func(place string, want model.ErrorCode) {
+		set := func(place string, want model.Code) {
 			t.Helper()
 			_, _, err := f.SetVolumeBackupTarget(ctx, model.SetVolumeBackupTargetInput{Place: place})
 			if model.CodeOf(err) != want {

@@ -152,7 +152,7 @@ func (c resourcePages) startRegistry() string {
 	must(c.t, os.WriteFile(dir+"/users", append([]byte("deploy:"), hash...), 0o600))
 	const config = "version: 0.1\nstorage: {inmemory: {}}\nhttp: {addr: '%s'}\nauth: {htpasswd: {realm: r, path: %s/users}}"
 	must(c.t, os.WriteFile(dir+"/config.yml", fmt.Appendf(nil, config, address, dir), 0o600))
-	registry := c.net.command(hostServer, "docker-registry", "serve", dir+"/config.yml")
+	registry := c.beside("docker-registry", "serve", dir+"/config.yml")
 	must(c.t, registry.Start())
 	c.t.Cleanup(func() { killProcess(registry) })
 	layout, _ := ocitest.Layout(c.t, ocitest.Image{
@@ -160,7 +160,7 @@ func (c resourcePages) startRegistry() string {
 		Layers: [][]byte{ocitest.Layer(c.t, ocitest.File("bin/tool", ""))},
 	})
 	until(c.t, "the registry takes the image", func() bool {
-		return c.net.command(hostServer, "skopeo", "copy", "--dest-tls-verify=false", "--dest-creds",
+		return c.beside("skopeo", "copy", "--dest-tls-verify=false", "--dest-creds",
 			"deploy:"+harbourPassword, "oci:"+layout, "docker://"+address+"/tool:1").Run() == nil
 	})
 	return address

@@ -195,8 +195,14 @@ func TestOCI_VolumeBackupsInS3(t *testing.T) {
 		s.backUp("notes")
 	})
 	t.Run("the second", func(t *testing.T) {
-		s := newAppSite(t, 1, "--volume-backup-to", place)
+		s := newAppSite(t, 1)
 		s.serveS3(dir)
+		for _, secret := range []string{"wrong", "test-secret"} { // these replace the server's own
+			in := model.SetVolumeBackupTargetInput{Place: place, AccessKeyID: "test-key", SecretAccessKey: secret}
+			if _, err := s.api.SetVolumeBackupTarget(t.Context(), in); (err != nil) != (secret == "wrong") {
+				t.Fatalf("with the secret %s: %v", secret, err)
+			}
+		}
 		s.mustCLI("volume", "key", "import", key)
 		s.mustCLI("volume", "restore", "notes")
 		s.deployNotes()

@@ -19,7 +19,7 @@ import (
 
 const aVolume = "the name of a volume"
 
-const volumeBackupLong = `Back a volume up to the server's --volume-backup-to, and wait for the result. Instances
+const volumeBackupLong = `Back a volume up to the server's backup target, and wait for the result. Instances
 that write to it are paused at the end, usually for a second or two. A volume of an app
 is backed up together with the other volumes of its replica, with the app's settings.`
 
@@ -150,13 +150,13 @@ func listBackups(ctx context.Context, cli *kit.CLI, api *client.Client, name str
 	}
 	if o == nil && scan {
 		return model.Errorf(model.NotFound,
-			"the server's --volume-backup-to has no backup of a volume %s", output.Quote(name))
+			"the server's backup target has no backup of a volume %s", output.Quote(name))
 	} else if o == nil {
 		return model.Errorf(model.NotFound, "the server knows no backup of a volume %s: see muster volume "+
 			"list-backups, or search the repository with --scan", output.Quote(name))
 	}
 	if scan && len(o.Backups) == 0 {
-		cli.Notify("the server's --volume-backup-to has no backup of %s; if it is not mounted, mount it and scan again",
+		cli.Notify("the server's backup target has no backup of %s; if it is not mounted, mount it and scan again",
 			name)
 	}
 	return cli.PrintResult(WithTextDurations(o), func(w io.Writer) {

@@ -54,7 +54,7 @@ func TestConsole_Resources(t *testing.T) {
 		})
 	}
 	c.step("charts", c.b, func(*testing.T) {
-		c.b.visit("apps/" + c.idOf("db") + "?tab=charts")
+		c.b.visit("apps/" + c.idOf("db"))
 		c.b.shows("figure", "Limit 0.25 cores", "Limit 128 MiB")
 		c.b.shows(".usage-mark", "#1")
 	})

@@ -264,7 +264,7 @@ func (r *Area) RepositoryAccess(ctx context.Context, job, volume string) (write 
 // without its file system.
 func (r *Area) CheckNewRepository(volume string) error {
 	if o := r.View().VolumeRecord(volume); o != nil && len(o.Backups) > 0 {
-		return model.Errorf(model.Conflict, "the backups of %s are no longer at the server's --volume-backup-to: is "+
+		return model.Errorf(model.Conflict, "the backups of %s are no longer at the server's backup target: is "+
 			"it mounted? To begin without them, run muster volume list-backups %[1]s --scan", volume)
 	}
 	return nil

@@ -4,7 +4,7 @@ import { some } from '../format';
 import * as api from '../operations';
 import { Code } from '../parts/copy';
 import { Ask, Field, numberOf, textOf } from '../parts/dialog';
-import { Advanced, AppOptions, Check, download, Input, linesOf, wordsOf } from '../parts/resource';
+import { Advanced, AppOptions, Check, download, Input, linesOf, pathOf, wordsOf } from '../parts/resource';
 import { changeSetting } from '../parts/setting';
 
 export type Host = NonNullable<api.HostListQuery['hosts']>['edges'][number]['node'];
@@ -35,7 +35,7 @@ const Networks = ({ host }: { host?: Host }): ReactNode => (
   />
 );
 
-export function HostDialog({ host, project }: { host?: Host; project?: string }): ReactNode {
+export function HostDialog({ host, project, app }: { host?: Host; project?: string; app?: string }): ReactNode {
   const context = useConsole();
   const users = host?.users ?? [];
   const submit = (form: FormData): Promise<ReactNode> => {
@@ -63,7 +63,7 @@ export function HostDialog({ host, project }: { host?: Host; project?: string })
       <div className="fields">
         {!host && (
           <Field label="App">
-            <select name="app">
+            <select name="app" defaultValue={app && pathOf({ project: project ?? 'main', name: app })}>
               <AppOptions project={project} />
             </select>
           </Field>

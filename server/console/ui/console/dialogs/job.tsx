@@ -19,16 +19,6 @@ function parseMount(text: string): api.VolumeMountInput {
   return { [source.startsWith('/') ? 'hostPath' : 'name']: source, path, readOnly: Boolean(readOnly) };
 }
 
-function parsePairs(lines: string[]): Record<string, string> {
-  return Object.fromEntries(
-    lines.map((line) => {
-      const at = line.indexOf('=');
-      if (at < 1) throw new Error(`the variable ${line} needs a value, as NAME=VALUE`);
-      return [line.slice(0, at).trim(), line.slice(at + 1)];
-    }),
-  );
-}
-
 function readJob(form: FormData, before?: Job): api.JobInput {
   const app = splitPath(textOf(form, 'app'));
   const { name, project = app.project } = before ?? splitPath(textOf(form, 'name'));
@@ -55,8 +45,9 @@ function readJob(form: FormData, before?: Job): api.JobInput {
       (line) => before?.volumes.find((m) => mountText(m) === line) ?? parseMount(line),
     ),
     secrets: secrets.filter((s) => !s.includes('=')),
-    secretEnv: parsePairs(secrets.filter((s) => s.includes('='))),
-    env: parsePairs(linesOf(form, 'env')),
+    secretEnv: Object.fromEntries(
+      secrets.filter((s) => s.includes('=')).map((s) => s.split(/=(.*)/, 2) as [string, string]),
+    ),
   };
 }
 
@@ -64,9 +55,14 @@ export function JobDialog({ job }: { job?: Job }): ReactNode {
   const { client, say } = useConsole();
   const [app, setApp] = useState(job ? appOf(job) : '');
   const submit = async (form: FormData): Promise<undefined> => {
-    const { createJob } = await client.run(api.JobSave, { input: { job: readJob(form, job), replace: Boolean(job) } });
+    const lacking = linesOf(form, 'env').find((line) => job?.envNames.includes(line));
+    if (lacking) throw new Error(`enter the value of ${lacking} again, or delete its line`);
+    const { env, notes } = (await client.run(api.ParseVariables, { text: form.get('env') as string })).parseVariables!;
+    const { createJob } = await client.run(api.JobSave, {
+      input: { job: { ...readJob(form, job), env }, replace: Boolean(job) },
+    });
     const name = pathOf(createJob!.job!);
-    say(`Saved ${name}.`);
+    say([`Saved ${name}.`, ...notes].join(' '));
     if (!job) location.assign(href('jobs', name));
   };
   return (
@@ -114,7 +110,7 @@ function RareSettings({ job, alone }: { job?: Job; alone: boolean }): ReactNode 
     <Advanced open={hasEnv}>
       <Field
         label="Variables"
-        hint={`One NAME=VALUE a line, without quotes.${hasEnv ? ' Values cannot be read back, so enter them again.' : ''}`}
+        hint={`One NAME=VALUE a line, as in an env file.${hasEnv ? ' Values cannot be read back, so enter them again.' : ''}`}
       >
         <textarea name="env" rows={2} spellCheck={false} defaultValue={job?.envNames.join('\n')} />
       </Field>

@@ -23,6 +23,7 @@ import { AppLinks, brief, Buttons, None, Note, pollEvery, Subject, Totals } from
 import { State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago } from '../parts/time';
+import { prose } from '../prose';
 import { ofKinds, useQuery } from '../query';
 import { href } from '../route';
 
@@ -113,7 +114,7 @@ function AlertSubject({ subject }: { subject: string }): ReactNode {
 const alertColumns: Column<Alerting['alerts'][number]>[] = [
   {
     title: 'Problem',
-    cell: (a) => <Subject icon={Bell} name={<AlertSubject subject={a.subject} />} note={a.summary} />,
+    cell: (a) => <Subject icon={Bell} name={<AlertSubject subject={a.subject} />} note={prose(a.summary)} />,
   },
   {
     title: 'State',

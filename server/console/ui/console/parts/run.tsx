@@ -1,12 +1,13 @@
 import { Play, Square } from 'lucide-react';
-import { type ReactNode, useEffect, useRef, useState } from 'react';
+import { type ReactNode, useEffect, useState } from 'react';
 import { useConsole } from '../context';
 import { counted, quoted, sentence, span } from '../format';
 import * as api from '../operations';
 import { Action } from './action';
+import { RecordedLines } from './logs';
 import { None, Note } from './resource';
 import { State } from './state';
-import { Time, useSeconds } from './time';
+import { useSeconds } from './time';
 
 const severities: Record<api.JobRunStatus, api.Severity> = {
   WAITING: 'BUSY',
@@ -70,15 +71,11 @@ export function RunButtons({
 type Piece = NonNullable<api.JobLogSubscription['jobLogs']>;
 
 const keptLines = 2000;
-// eslint-disable-next-line no-control-regex
-const controls = /\x1b\[[0-?]*[ -/]*[@-~]|[\x00-\x08\x0b-\x1f\u202a-\u202e\u2066-\u2069]/g;
 
-// RunLog follows the output of a run. It stays at the end unless the reader has scrolled up.
+// RunLog follows the output of a run.
 export function RunLog({ name, run }: { name: string; run: number }): ReactNode {
   const { client } = useConsole();
   const [log, setLog] = useState<Omit<Piece, 'place'> & { ended?: boolean; error?: string }>({ lines: [], notes: [] });
-  const box = useRef<HTMLDivElement>(null);
-  const atEnd = useRef(true);
   useEffect(() => {
     let after: string | undefined;
     return client.follow(api.JobLog, {
@@ -94,9 +91,6 @@ export function RunLog({ name, run }: { name: string; run: number }): ReactNode 
       end: (error) => setLog((before) => ({ ...before, ended: true, error: error ?? before.error })),
     });
   }, [client, name, run]);
-  useEffect(() => {
-    if (atEnd.current) box.current!.scrollTop = box.current!.scrollHeight;
-  }, [log]);
   return (
     <>
       {log.error && <p className="error">{sentence(log.error)}</p>}
@@ -106,23 +100,13 @@ export function RunLog({ name, run }: { name: string; run: number }): ReactNode 
       <Note>
         {log.lines.length === keptLines && `The last ${counted(keptLines, 'line')}. muster job logs prints all.`}
       </Note>
-      <div
-        ref={box}
-        className="res-log"
-        role="log"
-        aria-live="off"
-        aria-label={`Output of run ${run}`}
-        tabIndex={0}
-        onScroll={({ currentTarget: e }) => (atEnd.current = e.scrollHeight - e.scrollTop - e.clientHeight < 30)}
-      >
-        {log.lines.map((line, k) => (
-          <div key={k}>
-            <Time at={line.time} />
-            <bdi>{line.text.replace(controls, '')}</bdi>
-          </div>
-        ))}
-        {log.lines.length === 0 && <None text={log.ended ? 'No output.' : 'Waiting for output…'} />}
-      </div>
+      {log.ended && log.lines.length === 0 ? (
+        <None text="No output." />
+      ) : (
+        <div className="res-log">
+          <RecordedLines lines={log.lines} />
+        </div>
+      )}
     </>
   );
 }

@@ -2,7 +2,7 @@ import type { ReactNode } from 'react';
 import type { Console } from '../context';
 import * as api from '../operations';
 import { Ask } from './dialog';
-import { Facts } from './page';
+import { FieldChanges } from './diff';
 import { splitPath } from './resource';
 
 // changeSetting changes a setting of an app that is no part of its releases. If the deployment would create a release
@@ -24,7 +24,7 @@ export async function changeSetting(
   return (
     <Ask key="release" title={`Also deploy ${app}?`} submit="Deploy" onSubmit={apply}>
       <p>This creates release {plan.release}, and replaces the replicas.</p>
-      <Facts of={Object.fromEntries(plan.changes.map((c) => [c.field, `${c.from || 'none'} → ${c.to || 'none'}`]))} />
+      <FieldChanges changes={plan.changes} />
     </Ask>
   );
 }

@@ -169,8 +169,9 @@ func (c resourcePages) startRegistry() string {
 func (c resourcePages) pullImage(b *tab) {
 	registry := c.startRegistry()
 	c.complete("Add login", "Log in", "Registry", registry, "User", "deploy", "Password or token", harbourPassword)
-	c.complete("Pull image", "Pull", "Image", registry+"/tool:1", "Store as", "tool:1")
-	b.press("Details tool:1")
+	c.complete("Pull image", "Pull", "Image", registry+"/tool:1")
+	c.complete("Pull again "+registry+"/tool:1", "Pull")
+	b.press("Details " + registry + "/tool:1")
 	b.shows(".modal", plantedMarkup, "The same image")
 	c.submit("Close")
 	b.press("Import an image")
@@ -180,8 +181,8 @@ func (c resourcePages) pullImage(b *tab) {
 		document.activeElement.files = chosen.files; true }`
 	tree := ocitest.Layer(c.t, ocitest.File("usr/bin/sh", ""), ocitest.File("etc/os-release", "ID=test\n"))
 	evaluate[bool](b, choose, base64.StdEncoding.EncodeToString(tree))
-	c.submit("Import", "Name", "acme/tree:1")
-	b.shows("td", "acme/tree:1", registry)
+	c.submit("Import", "Name", "tree")
+	b.shows("td", "tree", registry)
 }
 
 func (c resourcePages) setSecret(b *tab) {
@@ -258,11 +259,15 @@ func (c resourcePages) removeAll(b *tab) {
 	b.visit("alerts")
 	b.press("End the silence of job/report")
 	b.lacks("table[aria-label=silences]")
+	c.mustCLI("app", "stop", "db")
+	b.visit("hosts")
+	b.press("Remove db.example")
+	b.confirm("Remove", "This change starts it", "Deploy")
+	b.shows("main", "Ready 1 of 1")
 	for _, step := range []struct{ page, button, affects, left string }{
 		{"alerts", "Remove hook", "no more messages", "No targets yet"},
 		{"jobs/report", "Delete report", "with its history", "does not exist"},
 		{"secrets", "Delete token", "All values", "No secrets yet"},
-		{"hosts", "Remove db.example", "no longer reach db", "Ready 1 of 1"},
 		{"hosts", "Delete the certificate of db.example", "its key", "Certificates 1"},
 	} {
 		b.visit(step.page)
@@ -272,7 +277,7 @@ func (c resourcePages) removeAll(b *tab) {
 	b.visit("images")
 	b.press("Clean up")
 	b.confirm("Find unused images", "tool:1", "Remove")
-	b.confirm("Remove acme/tree:1", "cannot be pulled again", "Remove")
+	b.confirm("Remove tree", "cannot be pulled again", "Remove")
 	b.confirm("Log out of 127.0.0.1:5000", "is deleted", "Log out")
-	b.lacks(`tr[data-id$=":1"], tr[data-id$=":5000"]`)
+	b.lacks(`tr[data-id=tree], tr[data-id*=":5000"]`)
 }

@@ -31,7 +31,13 @@ export function PullDialog({ reference, name }: { reference?: string; name?: str
         placeholder="nginx:1.27"
         hint="Running apps keep their image until you deploy them again."
       />
-      <Input label="Store as" name="name" defaultValue={name} placeholder="The same name" />
+      <Input
+        label="Store as"
+        name="name"
+        defaultValue={name}
+        placeholder="The same name"
+        hint="A short name without a tag, such as web."
+      />
     </Ask>
   );
 }
@@ -59,7 +65,7 @@ export function ImportDialog(): ReactNode {
         name="name"
         required
         autoFocus
-        placeholder="shop:1.4"
+        placeholder="shop-1.4"
         hint="An image of that name is replaced."
       />
       <Input

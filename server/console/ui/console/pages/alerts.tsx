@@ -14,7 +14,7 @@ import { type ReactNode, useState } from 'react';
 import { messageOf } from '../../session';
 import { useConsole, useMay } from '../context';
 import { type AlertTarget, AlertTargetDialog, serviceOf, SilenceDialog } from '../dialogs/alert';
-import { quoted, some } from '../format';
+import { quoted, sentence, some } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Card, Empty } from '../parts/card';
@@ -114,7 +114,7 @@ function AlertSubject({ subject }: { subject: string }): ReactNode {
 const alertColumns: Column<Alerting['alerts'][number]>[] = [
   {
     title: 'Problem',
-    cell: (a) => <Subject icon={Bell} name={<AlertSubject subject={a.subject} />} note={prose(a.summary)} />,
+    cell: (a) => <Subject icon={Bell} name={<AlertSubject subject={a.subject} />} note={sentence(prose(a.summary))} />,
   },
   {
     title: 'State',

@@ -10,7 +10,7 @@ import { Card, Empty } from '../parts/card';
 import { More } from '../parts/more';
 import { Page, Trouble } from '../parts/page';
 import { AppLinks, brief, Buttons, None, Note, pollEvery, Subject, Totals, useFilter } from '../parts/resource';
-import { Meter, Name, State } from '../parts/state';
+import { Name, State } from '../parts/state';
 import { type Column, Table } from '../parts/table';
 import { Ago, Time } from '../parts/time';
 import { ofKinds, usePages } from '../query';
@@ -64,7 +64,7 @@ export function Volumes({ only }: { only?: string[] }): ReactNode {
     volumes.data?.map(({ node }) => ({ name: node.name, volume: node, record: byName.get(node.name) })) ?? [];
   for (const { name } of rows) byName.delete(name);
   if (!volumes.more) rows.push(...[...byName.values()].map((record) => ({ name: record.name, record })));
-  const shown = rows.filter((r) => isAmong(r.name, only));
+  const shown = rows.filter((r) => isAmong(r.name, only)).sort((a, b) => a.name.localeCompare(b.name));
   const { box, table } = useFilter('volumes', shown, (r) => [r.name, r.volume?.node?.id, r.volume?.apps].join(' '));
   const loaded = volumes.data && records.data;
   return (
@@ -110,7 +110,7 @@ function VolumeTotals({ rows }: { rows: VolumeRow[] }): ReactNode {
           value: `${saved.length} of ${rows.length}`,
           severity: saved.length === rows.length && 'OK',
         },
-        { label: 'Newest backup', icon: Clock, value: saved.length > 0 ? <Ago at={saved.at(-1)} /> : 'None' },
+        { label: 'Last backup', icon: Clock, value: saved.length > 0 ? <Ago at={saved.at(-1)} /> : 'None' },
       ]}
     />
   );
@@ -132,15 +132,11 @@ function Users({ owner, apps, instances }: Volume): ReactNode {
   );
 }
 
-function Size({ volume, largest }: { volume?: Volume; largest: number }): ReactNode {
+function Size({ volume }: VolumeRow): ReactNode {
   if (!volume?.node) return null;
   if (volume.removing) return <State of={{ state: 'DELETING', severity: 'BUSY' }} />;
   if (volume.status !== 'PRESENT') return <State of={{ state: volume.status, severity: 'CRITICAL' }} />;
-  return volume.size == null ? (
-    <None text="Not measured" />
-  ) : (
-    <Meter used={volume.size} of={largest} text={bytes(volume.size)} />
-  );
+  return volume.size == null ? <None text="Not measured" /> : bytes(volume.size);
 }
 
 function LastBackup({ record }: VolumeRow): ReactNode {
@@ -165,7 +161,8 @@ function LastBackup({ record }: VolumeRow): ReactNode {
 
 function LastTest({ record }: VolumeRow): ReactNode {
   const test = record?.verification;
-  if (!test) return Boolean(record?.backups.length) && <None text="Never tested" />;
+  if (!record?.backups.length) return null;
+  if (!test) return <None text="Never tested" />;
   if (!test.restorable)
     return (
       <>
@@ -229,7 +226,6 @@ function Actions({ row, rows }: { row: VolumeRow; rows: VolumeRow[] }): ReactNod
 }
 
 function columnsFor(rows: VolumeRow[]): Column<VolumeRow>[] {
-  const largest = Math.max(...rows.map((r) => r.volume?.size ?? 0));
   return [
     {
       title: 'Volume',
@@ -249,7 +245,7 @@ function columnsFor(rows: VolumeRow[]): Column<VolumeRow>[] {
         />
       ),
     },
-    { title: 'Size', cell: (r) => <Size volume={r.volume} largest={largest} /> },
+    { title: 'Size', cell: (r) => <Size {...r} /> },
     { title: 'Used by', wide: true, cell: ({ volume }) => volume && <Users {...volume} /> },
     { title: 'Last backup', cell: (r) => <LastBackup {...r} /> },
     { title: 'Restore test', cell: (r) => <LastTest {...r} /> },

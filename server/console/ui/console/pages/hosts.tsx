@@ -42,7 +42,7 @@ export function HostsPage(): ReactNode {
   const certificates = useFilter('certificates', issued.data?.map(({ node }) => node) ?? [], (c) => c.names.join(' '));
   const machines = useFilter('machines', ingress?.nodes ?? [], (n) => `${n.node} ${n.addr} ${n.reason}`);
   const failing = hosts.filter((h) => h.status === 'FAILING').length;
-  const expiry = issued.data?.flatMap(({ node }) => node.notAfter ?? []).sort()[0];
+  const expiry = hosts.flatMap((h) => h.certificate?.notAfter ?? []).sort()[0];
   return (
     <Page
       title="Hosts"

@@ -101,7 +101,13 @@ const columns: Column<Row>[] = [
             about={i.name}
             look="small"
             whole
-            dialog={() => <PullDialog reference={i.oci?.reference} name={i.name} />}
+            dialog={() =>
+              i.name.includes(':') ? (
+                <PullDialog reference={i.name} />
+              ) : (
+                <PullDialog reference={i.oci?.reference} name={i.name} />
+              )
+            }
           />
         )}
         <Opens label="Details" about={i.name} role="VIEWER" look="small" dialog={() => <ImageDialog name={i.name} />} />
@@ -147,7 +153,7 @@ const loginColumns: Column<Login>[] = [
   { title: 'User', cell: (l) => (l.username ? <bdi>{l.username}</bdi> : <None text="Anonymous" />) },
   {
     title: 'Connection',
-    cell: (l) => (l.plainHttp ? 'Plain HTTP allowed' : l.hasCa ? 'HTTPS, own authority' : 'HTTPS'),
+    cell: (l) => (l.plainHttp ? 'Plain HTTP allowed' : l.hasCa ? 'Own authority' : 'Default'),
   },
   {
     title: 'Actions',

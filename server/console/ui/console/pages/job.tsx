@@ -78,7 +78,7 @@ function Runs({ job }: { job: Job }): ReactNode {
     <>
       <Totals
         of={[
-          { label: 'Schedule', icon: CalendarClock, value: job.schedule || 'On request' },
+          { label: 'Schedule', icon: CalendarClock, value: job.schedule ? <code>{job.schedule}</code> : 'On request' },
           { label: 'Next run', icon: Clock, value: job.nextTimes[0] ? <Ago at={job.nextTimes[0]} /> : 'None' },
           {
             label: 'Succeeded',

@@ -123,7 +123,9 @@ function TargetDialog({ target }: { target: Target }): ReactNode {
   };
   return (
     <Ask title="Set up backups" submit="Save" onSubmit={submit}>
-      {target.place && target.hasKey && <p>Existing backups stay in the old place. They are not copied.</p>}
+      {target.place && target.hasKey && (
+        <p>Existing backups stay in the old place. They are not copied, so back up each volume afterwards.</p>
+      )}
       {!target.byFlag && <PlaceFields {...target} />}
       {!target.hasKey && (
         <Input

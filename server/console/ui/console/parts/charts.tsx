@@ -4,7 +4,7 @@ import 'uplot/dist/uPlot.min.css';
 import { messageOf } from '../../session';
 import type { Cluster } from '../cluster';
 import { useCluster, useConsole } from '../context';
-import { cores, mebibytes, moment, sentence } from '../format';
+import { cores, counted, mebibytes, moment, sentence } from '../format';
 import { ChartReleases, LiveUsage, PastUsage, type UsageFragment } from '../operations';
 import { ofKinds, useQuery } from '../query';
 import '../styles/charts.css';
@@ -94,7 +94,7 @@ function Chart(props: ChartProps): ReactNode {
         cursor: { drag: { x: false }, y: false },
         scales: {
           x: { range: [until / 1000 - seconds, until / 1000] },
-          y: { range: (_, __, most) => [0, Math.max(most * 1.15, zoomed ? 0 : limit * 1.08, 4)] },
+          y: { range: (_, __, most) => [0, Math.max(most * 1.15, zoomed ? 0 : limit * 1.08, 2)] },
         },
         axes: [
           {
@@ -105,7 +105,7 @@ function Chart(props: ChartProps): ReactNode {
             grid: { show: false },
             values: (_, ticks) => ticks.map((at) => clock.format(at * 1000)),
           },
-          { ...axis, size: 70, incrs: steps, values: (_, ticks) => ticks.map(format) },
+          { ...axis, size: 76, incrs: steps, values: (_, ticks) => ticks.map(format) },
         ],
         series: [
           { value: (_, at) => (at ? moment(at * 1000) : '–') },
@@ -154,9 +154,9 @@ const powersOfTwo = Array.from({ length: 24 }, (_, k) => 2 ** k);
 const cpu: Pick<ChartProps, 'title' | 'color' | 'steps' | 'value' | 'format'> = {
   title: 'CPU',
   color: '#6e79f5',
-  steps: [1, 2, 5, 10, 25, 50, ...powersOfTwo.map((n) => 100 * n)],
+  steps: [0.5, 1, 2, 5, 10, 25, 50, ...powersOfTwo.map((n) => 100 * n)],
   value: (p) => p.cpuPercent,
-  format: cores,
+  format: (percent) => (percent < 10 ? counted(percent / 100, 'core') : cores(percent)),
 };
 const memory: typeof cpu = {
   title: 'Memory',
@@ -172,11 +172,15 @@ function limitsOf({ lines }: Cluster, id: string): { name: string; cpu: number; 
   if (node) return { name: 'Capacity', cpu: node.cpuCapacity, memory: node.memoryCapacityMb };
   const own = lines.SERVICE.get(id)?.instanceId ?? id;
   const instances = lines.INSTANCE.all().filter((i) => i.id === own || i.appId === id);
-  const sum = (limits: number[]): number => (limits.every((n) => n > 0) ? limits.reduce((a, b) => a + b, 0) : 0);
+  // An instance without a limit reports the capacity of its machine.
+  const sum = (limit: 'cpuPercent' | 'memoryMb', capacity: 'cpuCapacity' | 'memoryCapacityMb'): number =>
+    instances.every((i) => i[limit] > 0 && i[limit] < (lines.NODE.get(i.nodeId)?.[capacity] ?? Infinity))
+      ? instances.reduce((total, i) => total + i[limit], 0)
+      : 0;
   return {
-    name: instances.length > 0 ? 'Limit' : '',
-    cpu: sum(instances.map((i) => i.cpuPercent)),
-    memory: sum(instances.map((i) => i.memoryMb)),
+    name: instances.length > 1 ? 'Sum of limits' : instances.length > 0 ? 'Limit' : '',
+    cpu: sum('cpuPercent', 'cpuCapacity'),
+    memory: sum('memoryMb', 'memoryCapacityMb'),
   };
 }
 

@@ -2,6 +2,7 @@ import { History, type LucideIcon } from 'lucide-react';
 import { type InputHTMLAttributes, type ReactNode, useState } from 'react';
 import { useCluster, useConsole } from '../context';
 import type { Severity } from '../operations';
+import { href } from '../route';
 import '../styles/resources.css';
 import { Empty } from './card';
 import { Field, textOf } from './dialog';
@@ -56,8 +57,8 @@ export function Totals({ of }: { of: Total[] }): ReactNode {
       {of.map((total) => (
         <div key={total.label} className="card" data-severity={total.severity || undefined}>
           <dt>
-            {total.label}
             <total.icon />
+            {total.label}
           </dt>
           <dd>{total.value}</dd>
         </div>
@@ -105,15 +106,21 @@ export const Buttons = ({ children }: { children: ReactNode }): ReactNode => (
   <div className="res-buttons">{children}</div>
 );
 
-// AppLinks links to the first few of some apps, given as [PROJECT/]NAME.
+// AppLinks links to the first few of some apps, given as [PROJECT/]NAME, and jobs, given as job:[PROJECT/]NAME.
 export function AppLinks({ names }: { names: string[] }): ReactNode {
   const apps = useCluster().all('APP');
   if (names.length === 0) return <None text="Not in use" />;
   return (
     <div className="res-list">
-      {names.slice(0, 4).map((name) => (
-        <Name key={name} kind="APP" id={apps.find((app) => app.name === name)?.id ?? ''} name={name} />
-      ))}
+      {names.slice(0, 4).map((name) =>
+        name.startsWith('job:') ? (
+          <a key={name} href={href('jobs', name.slice(4))}>
+            Job {name.slice(4)}
+          </a>
+        ) : (
+          <Name key={name} kind="APP" id={apps.find((app) => app.name === name)?.id ?? ''} name={name} />
+        ),
+      )}
       {names.length > 4 && <None text={`and ${names.length - 4} more`} />}
     </div>
   );

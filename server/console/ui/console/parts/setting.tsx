@@ -6,7 +6,7 @@ import { FieldChanges } from './diff';
 import { splitPath } from './resource';
 
 // changeSetting changes a setting of an app that is no part of its releases. If the deployment would create a release
-// all the same, it returns a dialog that asks first.
+// all the same, or start the app, it returns a dialog that asks first.
 export async function changeSetting(
   { client, say }: Console,
   app: string,
@@ -20,10 +20,12 @@ export async function changeSetting(
   };
   const plan = (await client.run(api.SettingPlan, { input })).planApp!;
   if (plan.creates) throw new Error(`the app ${app} no longer exists`);
-  if (plan.release === 0) return apply();
+  const starts = (await client.run(api.DataApp, { id: app })).app?.desired !== 'RUNNING';
+  if (plan.release === 0 && !starts) return apply();
   return (
-    <Ask key="release" title={`Also deploy ${app}?`} submit="Deploy" onSubmit={apply}>
-      <p>This creates release {plan.release}, and replaces the replicas.</p>
+    <Ask key="release" title={`Also deploy ${app}?`} submit="Deploy" danger onSubmit={apply}>
+      {starts && <p>The app is stopped. This change starts it.</p>}
+      {plan.release > 0 && <p>This creates release {plan.release}, and replaces the replicas.</p>}
       <FieldChanges changes={plan.changes} />
     </Ask>
   );

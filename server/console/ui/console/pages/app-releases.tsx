@@ -11,6 +11,7 @@ import { FieldChanges } from '../parts/diff';
 import { Trouble } from '../parts/page';
 import { State } from '../parts/state';
 import { Ago } from '../parts/time';
+import { prose } from '../prose';
 import { about, ofKinds, useQuery } from '../query';
 import { hrefOf } from '../route';
 import type { App, Release } from './app';
@@ -78,7 +79,7 @@ function Entry({ app, release, children }: { app: App; release: Release; childre
       </div>
       {status === 'FAILED' && (
         <p className="error">
-          <bdi>{sentence(release.statusReason)}</bdi>
+          <bdi>{sentence(prose(release.statusReason))}</bdi>
         </p>
       )}
       {release.output && <pre>{plainText(release.output)}</pre>}

@@ -44,10 +44,8 @@ function Figures({ app, release, traffic }: Props): ReactNode {
       <Figure icon={Rocket} label="Release" value={release.number}>
         <Ago at={release.createdAt} /> · <bdi>{release.actor}</bdi>
       </Figure>
-      <Figure icon={Activity} label="Requests in 5 min" value={requests?.count.toLocaleString() ?? '–'}>
-        {requests
-          ? `${counted(requests.serverErrors, 'error')} · median ${Math.round(requests.medianMs)} ms`
-          : traffic && 'no host'}
+      <Figure icon={Activity} label="Requests" value={requests?.count.toLocaleString() ?? '–'}>
+        {requests ? `in 5 min, with ${counted(requests.serverErrors, 'error')}` : traffic && 'no host'}
       </Figure>
       <Figure icon={Cpu} label="Memory limit" value={memLimitMb < 0 ? 'None' : mebibytes(memLimitMb)}>
         {cpuLimit < 0 ? 'no CPU limit' : `CPU limit ${cores(cpuLimit)}`}
@@ -107,6 +105,7 @@ export function Overview(props: Props): ReactNode {
   return (
     <>
       <Figures {...props} />
+      <Charts id={app.id} />
       <div className="cards app-facts">
         <Addresses {...props} />
         <Card
@@ -132,7 +131,6 @@ export function Overview(props: Props): ReactNode {
       <Card title="Replicas" icon={Boxes}>
         <Lines kind="SERVICE" noun="replica" replicas where={(l) => l.appId === app.id} empty="It has no replicas." />
       </Card>
-      <Charts id={app.id} />
     </>
   );
 }

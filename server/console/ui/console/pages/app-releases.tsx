@@ -2,7 +2,6 @@ import { ScrollText, Undo2 } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { plainText } from '../ansi';
 import { useConsole } from '../context';
-import { sentence } from '../format';
 import * as api from '../operations';
 import { Opens } from '../parts/action';
 import { AppPlan } from '../parts/app-plan';
@@ -79,7 +78,7 @@ function Entry({ app, release, children }: { app: App; release: Release; childre
       </div>
       {status === 'FAILED' && (
         <p className="error">
-          <bdi>{sentence(prose(release.statusReason))}</bdi>
+          <bdi>{prose(release.statusReason)}</bdi>
         </p>
       )}
       {release.output && <pre>{plainText(release.output)}</pre>}

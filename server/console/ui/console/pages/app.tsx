@@ -17,7 +17,7 @@ import { Timeline } from '../parts/timeline';
 import { warningsDialog } from '../parts/warnings';
 import { Why } from '../parts/why';
 import { about, ofKinds, useQuery } from '../query';
-import { href } from '../route';
+import { href, useRoute } from '../route';
 import { SettingsEditor } from '../settings/editor';
 import '../styles/app.css';
 import { Overview } from './app-overview';
@@ -142,6 +142,7 @@ function Rollout({ app }: { app: App }): ReactNode {
 
 function Actions({ app, image }: { app: App; image: string }): ReactNode {
   const { name } = app.why;
+  const edits = useRoute().params.get('tab') === 'settings'; // there, Deploy would seem to send the edits
   const cluster = useCluster();
   const replicas = some(cluster.all('SERVICE').flatMap((l) => (l.appId === app.id ? [l.name] : []))) || 'it has none';
   const of = { about: name, variables: { id: app.id } };
@@ -149,12 +150,14 @@ function Actions({ app, image }: { app: App; image: string }): ReactNode {
   if (app.desired === 'TERMINATED') return null;
   return (
     <>
-      <Opens
-        label="Deploy"
-        look="primary"
-        icon={Rocket}
-        dialog={() => <DeployImageDialog app={app} image={image} note={<ProjectNote app={app} />} />}
-      />
+      {!edits && (
+        <Opens
+          label="Deploy"
+          look="primary"
+          icon={Rocket}
+          dialog={() => <DeployImageDialog app={app} image={image} note={<ProjectNote app={app} />} />}
+        />
+      )}
       <Opens label="Scale" icon={Scaling} dialog={() => <ScaleDialog app={app} />} />
       {app.desired === 'STOPPED' ? (
         <Action label="Start" icon={Play} op={api.StartApp} {...of} />

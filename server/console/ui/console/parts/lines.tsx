@@ -52,6 +52,8 @@ const columns: Record<Kind | 'REPLICA', Column<Line>[]> = {
   REPLICA: [name, state, release, machine, address, restarts, reason],
 };
 
+const withoutReason = new Map(Object.values(columns).map((all) => [all, all.filter((c) => c !== reason)]));
+
 const pageSize = 25;
 
 // The entry in the browser's history keeps the filters, so that Back restores them.
@@ -75,6 +77,8 @@ export function Lines({ kind, noun, where, replicas, empty }: Props): ReactNode 
   const found = words.length > 0 ? all.filter((line) => words.every((w) => line.text.includes(w))) : all;
   const pages = Math.ceil(found.length / pageSize);
   const page = Math.max(Math.min(asked, pages - 1), 0);
+  const rows = found.slice(page * pageSize, (page + 1) * pageSize);
+  const ofKind = columns[replicas ? 'REPLICA' : kind];
   return (
     <>
       {(all.length > 10 || typed) && (
@@ -106,8 +110,8 @@ export function Lines({ kind, noun, where, replicas, empty }: Props): ReactNode 
       )}
       <Table
         label={`${noun}s`}
-        columns={columns[replicas ? 'REPLICA' : kind]}
-        rows={found.slice(page * pageSize, (page + 1) * pageSize)}
+        columns={rows.some((line) => line.reason) ? ofKind : withoutReason.get(ofKind)!}
+        rows={rows}
         id={(line) => line.id}
         empty={all.length > 0 ? 'Nothing matches the filter.' : empty}
       />

@@ -7,7 +7,7 @@ import { choice, command, content, flag, limit, lines, list, map, number, type S
 type Derived = 'project' | 'publish' | 'removeEnv' | 'removeHosts' | 'reset' | 'replace' | 'runtime';
 type OfRequest = 'requestId' | 'acknowledge' | 'ifVersion';
 
-const ofImage = 'That of the image';
+const ofImage = 'From the image';
 const each = (form: string): Partial<Setting> => ({ hint: `One ${form} per line.` });
 
 const appSettings: Record<Exclude<keyof DeployAppInput, Derived | OfRequest> | 'variables', Setting> = {
@@ -19,7 +19,7 @@ const appSettings: Record<Exclude<keyof DeployAppInput, Derived | OfRequest> | '
   user: text('User', ofImage),
   dir: text('Working directory', ofImage),
   deployUrl: text('URL of the files', 'None'),
-  sha256: text('SHA-256 of the files', 'That of the first download'),
+  sha256: text('SHA-256 of the files', 'From the first download'),
 
   variables: list('Variables', rows.variable, {
     add: 'Add a variable',
@@ -60,8 +60,8 @@ const appSettings: Record<Exclude<keyof DeployAppInput, Derived | OfRequest> | '
     },
     { hint: 'Applies where the limits below are empty.' },
   ),
-  cpuLimit: limit('CPU in percent of a core', 'That of the size', { hint: 'A limit, or none.' }),
-  memLimitMb: limit('Memory in MiB', 'That of the size', { hint: 'A limit, or none.' }),
+  cpuLimit: limit('CPU in percent of a core', 'From the size', { hint: 'A limit, or none.' }),
+  memLimitMb: limit('Memory in MiB', 'From the size', { hint: 'A limit, or none.' }),
   diskLimitMb: number('Disk in MiB', 'No limit'),
   cpuReservation: number('Reserved CPU in percent', 'A given limit, or 5'),
   memReservationMb: number('Reserved memory in MiB', 'A given limit, or 64'),
@@ -128,14 +128,14 @@ export const runtimeSettings: Record<keyof RuntimeInput, Setting> = {
   }),
   volumeFills: list('Volumes filled from the project', rows.fill, { hint: 'The Compose file copies files into them.' }),
   stopGrace: text('Kill after', '10s', { hint: 'The time after the stop signal.' }),
-  hostname: text('Name inside the replica', 'That of the instance'),
+  hostname: text('Name inside the replica', 'Same as the instance'),
   aliases: lines('Further names in the project', 'None', each('name')),
   networks: lines('Networks', 'default', each('name')),
   internal: flag('Refuse connections out of the cluster'),
   extraHosts: lines('Lines for /etc/hosts', 'None', each('NAME:ADDRESS')),
-  dns: lines('Name servers', 'Those of the machine', each('address')),
-  dnsSearch: lines('Search domains', 'Those of the machine', each('domain')),
-  dnsOptions: lines('Resolver options', 'Those of the machine', each('option')),
+  dns: lines('Name servers', 'Same as the machine', each('address')),
+  dnsSearch: lines('Search domains', 'Same as the machine', each('domain')),
+  dnsOptions: lines('Resolver options', 'Same as the machine', each('option')),
   capDrop: lines('Dropped capabilities', 'None', { hint: 'One name per line, or ALL.' }),
   groupAdd: lines('Further groups', 'None', each('group')),
   devices: lines('Devices', 'None', each('HOST_PATH[:PATH]')),

@@ -114,7 +114,7 @@ function Bar({ edited, isNew, error, progress, discard }: BarProps): ReactNode {
         </p>
       )}
       <span className="muted" role="status">
-        {sentence(progress) || (pending && !isNew ? summary : 'Nothing is deployed before you have seen the plan.')}
+        {sentence(progress) || (pending && !isNew ? summary : isNew ? 'Nothing is deployed yet.' : 'No changes')}
       </span>
       {pending && (
         <button type="button" onClick={discard}>

@@ -166,6 +166,12 @@ function keepImplied(input: DeployAppInput, edits: Edits, { given, effective }: 
   for (const name of ['cpuLimit', 'memLimitMb'] as const) {
     if (input.type && !edits[name]) input[name] = given[name] as number | undefined;
   }
+  const [first, ...further] = input.runtime?.ports ?? [];
+  if (given.publish && first && further.length === 0 && !first.count && first.target === effective.port) {
+    input.publish = { port: first.port, protocol: first.protocol, address: first.address }; // it follows the app's port
+    delete input.runtime!.ports;
+    return;
+  }
   if (!edits.ports || edits.port) return;
   // The port follows the published ports only if it came from one of them, and that now leads elsewhere.
   const port = effective.port as number | undefined;

@@ -17,7 +17,7 @@ export const variable = {
 
 export const host: Fields<api.HostInput> = {
   host: text('Host name', 'shop.example, or shop.example/api', required),
-  port: number('Leads to port', 'That of the app'),
+  port: number('Leads to port', 'Same as the app'),
   protocol: choice('The app speaks', { '': 'HTTP', H2C: 'HTTP/2 without TLS', HTTPS: 'HTTPS' }, rare),
   redirectTo: text('Redirect to', 'No redirect', rare),
   logins: lines('Logins', 'No login', { rare: true, hint: 'One USER:PASSWORD per line.' }),
@@ -29,7 +29,7 @@ export const host: Fields<api.HostInput> = {
 
 export const port: Fields<api.PortMappingInput> = {
   port: number('Port of the machine', 'Any free port'),
-  target: number('Port in the replica', 'That of the app'),
+  target: number('Port in the replica', 'Same as the app'),
   protocol: choice('Protocol', { '': 'TCP', UDP: 'UDP' }),
   count: number('Consecutive ports', '1', rare),
   address: text('Address of the machine', 'As the machine is set up', rare),
@@ -98,7 +98,7 @@ export const check: Fields<api.CheckInput> = {
   path: text('Path', '/', { kinds: ['HTTP'] }),
   command: command('Check command', '', { kinds: ['EXEC', 'HEALTHCHECK'], required: true }),
   interval: text('Interval', '10s'),
-  port: number('Checked port', 'That of the app', { kinds: ['HTTP', 'TCP'], rare: true }),
+  port: number('Checked port', 'Same as the app', { kinds: ['HTTP', 'TCP'], rare: true }),
   status: number('Expected status', '200 to 399', http),
   body: text('Expected text', 'Any', http),
   timeout: text('Timeout', '5s', rare),
@@ -125,8 +125,8 @@ export const entry: Fields<api.RegistrationSpecInput> = {
   cluster: text('Cluster', '', required),
   protocol: text('Protocol', 'http', required),
   service: text('Service', 'The name of the app'),
-  address: text('Address', 'That of the replica', rare),
-  port: number('Announced port', 'That of the replica', rare),
+  address: text('Address', 'Same as the replica', rare),
+  port: number('Announced port', 'Same as the replica', rare),
   priority: number('Priority', '100', rare),
   ttl: text('Expires after', 'The maximum of the feed', rare),
   annotations: map('Annotations', 'NAME=VALUE', rare),

@@ -17,7 +17,7 @@ import type { App, Release } from './app';
 
 const severities: Record<api.ReleaseStatus, api.Severity> = {
   ROLLING_OUT: 'BUSY',
-  CURRENT: 'BUSY', // whether its replicas are healthy is the state of the app
+  CURRENT: 'IDLE', // OK only while the app is
   REPLACED: 'IDLE',
   SUPERSEDED: 'IDLE',
   FAILED: 'CRITICAL',
@@ -48,12 +48,13 @@ function RollbackDialog({ app, release }: { app: App; release: number }): ReactN
 
 function Entry({ app, release, children }: { app: App; release: Release; children: ReactNode }): ReactNode {
   const { number, status } = release;
+  const severity = status === 'CURRENT' && app.why.severity === 'OK' ? 'OK' : severities[status];
   return (
     <li className="card" data-id={release.id} data-status={status}>
       <div className="card-head">
         <div>
           <h2>
-            Release {number} <State of={{ state: status, severity: severities[status] }} />
+            Release {number} <State of={{ state: status, severity }} />
           </h2>
           <p className="muted">
             <bdi>{release.spec.image}</bdi> · <bdi>{release.actor}</bdi> · <Ago at={release.createdAt} />

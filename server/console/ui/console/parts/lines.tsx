@@ -2,6 +2,7 @@ import { type ReactNode, useDeferredValue, useState } from 'react';
 import type { Kind, Line } from '../line';
 import { useCluster, useConsole } from '../context';
 import { cores, counted, inCores, mebibytes } from '../format';
+import { prose } from '../prose';
 import { Meter, Name, State } from './state';
 import { type Column, Table } from './table';
 
@@ -15,7 +16,7 @@ const state: Column<Line> = { title: 'State', cell: (l) => <State of={l} /> };
 const reason: Column<Line> = {
   title: 'Reason',
   long: true,
-  cell: (l) => l.reason && <bdi className="clamp">{l.reason}</bdi>,
+  cell: (l) => l.reason && <bdi className="clamp">{prose(l.reason)}</bdi>,
 };
 const machine: Column<Line> = { title: 'Machine', cell: (l) => l.nodeId && <Name kind="NODE" id={l.nodeId} /> };
 const image: Column<Line> = { title: 'Image', wide: true, cell: (l) => <bdi className="clamp">{l.image}</bdi> };

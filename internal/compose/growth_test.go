@@ -19,14 +19,16 @@ func TestTranslate_WithoutDirectoryLimitsGrowth(t *testing.T) {
 	const two = "services:\n  s0: {image: a}\n  s1: {image: a}\n"
 	const expanded = "more than 20000 values"
 	for name, c := range map[string]struct{ text, want string }{
-		"aliases":      {"x-0: &a0 [a]\n" + multiply("x-%[1]d: &a%[1]d [*a%[2]d, *a%[2]d]\n"), "larger than 20000 values"},
-		"documents":    {strings.Repeat(web("")+"---\n", 5), "more than 4 files and documents"},
-		"services":     {two + numbered(300, "  s%[1]d: {image: a}\n"), ":258: refused"},
-		"port ranges":  {web("ports: ['1-65535:1-65535']"), expanded},
-		"dependencies": {two + numbered(80, "  s%d: {image: a, depends_on: [s%d, s%d]}\n"), "too many chains"},
-		"links":        {two + numbered(80, "  s%d: {image: a, links: [s%d, s%d]}\n"), "too many chains"},
-		"a cycle":      {web("depends_on: [db]") + "  db: {image: db, depends_on: [web]}", "db -> web -> db"},
-		"a long list":  {web("volumes: [" + numbered(3000, "'/a:/a%[1]d',") + "]"), "too long to check"},
+		"aliases":         {"x-0: &a0 [a]\n" + multiply("x-%[1]d: &a%[1]d [*a%[2]d, *a%[2]d]\n"), "larger than 20000 values"},
+		"documents":       {strings.Repeat(web("")+"---\n", 5), "more than 4 files and documents"},
+		"services":        {two + numbered(300, "  s%[1]d: {image: a}\n"), ":258: refused"},
+		"port ranges":     {web("ports: ['1-65535:1-65535']"), expanded},
+		"dependencies":    {two + numbered(80, "  s%d: {image: a, depends_on: [s%d, s%d]}\n"), "too many chains"},
+		"links":           {two + numbered(80, "  s%d: {image: a, links: [s%d, s%d]}\n"), "too many chains"},
+		"a cycle":         {web("depends_on: [db]") + "  db: {image: db, depends_on: [web]}", "db -> web -> db"},
+		"a long list":     {web("volumes: [" + numbered(600, "'/a:/a%[1]d',") + "]"), "too long to check"},
+		"unset variables": {web("user: " + numbered(10_000, "$A%[1]d")), "too long to check"},
+		"a long line":     {web("user: " + strings.Repeat("${A:-"+strings.Repeat("a", 400)+"}", 499)), "too many variables"},
 		"extends": {
 			web("dns_search: ["+numbered(500, "a%[1]d,")+"]") + numbered(100, "  s%[1]d: {extends: web}\n"), expanded,
 		},

@@ -4,17 +4,21 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"log"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/google/go-containerregistry/pkg/registry"
 
 	"github.com/muster-cloud/muster/model"
 )
 
 const (
 	planCompose = `query($in: ApplyComposeInput!) { planCompose(input: $in) {
-		name risks findings { file line refused message } services { app image hosts }
+		name risks missingImages staleImages findings { file line refused message } services { app image hosts }
 		plan { changed takesOver apps { name action plan { changes { field from to } } } } } }`
 	applyCompose = `mutation($in: ApplyComposeInput!) { applyCompose(input: $in) {
 		plan { version changed apps { plan { changes { from to } } } } } }`
@@ -144,4 +148,28 @@ func TestPlanCompose_NamesLinesAndReadsNothingOfTheServer(t *testing.T) {
 	c.send(planCompose, in, "CREATE", "not env.")
 	in.Variables = "A=1\nB='" + secret
 	c.send(planCompose, in, "file:.env,line:2,refused:true")
+}
+
+func TestApplyCompose_PullPolicy(t *testing.T) {
+	c := newCluster(t, 1)
+	s := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
+	defer s.Close()
+	tag := strings.TrimPrefix(s.URL, "http://") + "/web:1"
+	for _, step := range []struct {
+		policy           string
+		pull             bool
+		planned, applied string
+	}{
+		{"never", false, "pull_policy is never", "NOT_FOUND"},
+		{"missing", false, "missingImages:[" + tag, "version:1,changed:true"},
+		{"missing", false, "missingImages:[],staleImages:[]", "version:1,changed:false"},
+		{"missing", true, "staleImages:[" + tag, "from:" + tag},
+		{"always", false, "staleImages:[" + tag, "from:" + tag},
+	} {
+		pushImage(t, s.URL+"/v2/web", step.policy+step.applied)
+		file := "services: {web: {scale: 0, command: serve, pull_policy: " + step.policy + ", image: '" + tag + "'}}"
+		in := model.ComposeInput{Name: "shop", File: file, Pull: step.pull}
+		c.send(planCompose, in, step.planned)
+		c.send(applyCompose, in, step.applied)
+	}
 }

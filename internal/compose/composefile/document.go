@@ -40,7 +40,7 @@ type document struct {
 	path, name string // absolute, and for messages
 	root       *yaml.Node
 	bases      map[string][]*document // by the service that extends one in another file
-	visits     int                    // of values, by searches
+	visits     int                    // the work of searches and substitutions, in values
 }
 
 var (

@@ -24,7 +24,7 @@ var errTooManyPaths = errors.New("there are too many chains of dependencies; omi
 // weightOf returns the number of values as which a text counts.
 func weightOf(text string) int { return 1 + len(text)/128 }
 
-// isExhausted reports whether the searches for keys have exceeded their limit. The file is then refused.
+// isExhausted reports whether searches and substitutions have exceeded their limit. The file is then refused.
 func (f *Files) isExhausted() bool {
 	visits := 0
 	for _, d := range f.documents {

@@ -130,7 +130,7 @@ func (p place) descend(path Path) place {
 func (p place) hasWord(word string) bool {
 	return slices.ContainsFunc(p.scalars(), func(s place) bool {
 		text := s.text()
-		p.in.visits += weightOf(text) + weightOf(word)
+		p.in.visits += 4 * (weightOf(text) + weightOf(word))
 		return strings.Contains(delimitFields(text), delimitFields(word))
 	})
 }

@@ -14,6 +14,9 @@ import (
 // maxReferences limits the variables in one value. The time of compose-go grows with its square.
 const maxReferences = 500
 
+// maxScannedBytes limits the result of scannedBytes for one value or env file.
+const maxScannedBytes = 8 << 20
+
 var (
 	variableName = regexp.MustCompile(`[A-Za-z_][A-Za-z0-9_]*(?:[.-][A-Za-z0-9_]+)*`)
 	// plainReference matches $$, and variables without a default.
@@ -51,6 +54,7 @@ func (d *document) substitute(text string) (result string, used map[string]strin
 	if hasTooManyReferences(text) {
 		return "", nil, errExpansion
 	}
+	d.visits += scannedBytes(text) / 4
 	defer recoverAs(&err)
 	used = map[string]string{}
 	size := 0
@@ -68,7 +72,18 @@ func (d *document) substitute(text string) (result string, used map[string]strin
 	return result, used, err
 }
 
+// scannedBytes estimates the work of a substitution: compose-go scans a line again for each ${ in it.
+func scannedBytes(text string) (total int) {
+	for line := range strings.Lines(text) {
+		total += len(line) * (1 + strings.Count(line, "${"))
+	}
+	return total
+}
+
 func hasTooManyReferences(text string) bool {
+	if scannedBytes(text) > maxScannedBytes {
+		return true
+	}
 	return slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
 		return strings.Count(line, "${") > maxReferences
 	})
@@ -77,7 +92,7 @@ func hasTooManyReferences(text string) bool {
 // checkVariables refuses invalid substitutions and missing required variables, and notes other missing ones.
 func (f *Files) checkVariables(d *document) {
 	for _, p := range d.top().scalars() {
-		if f.expanded <= maxExpandedBytes {
+		if f.expanded <= maxExpandedBytes && !f.isExhausted() {
 			f.checkText(p)
 		}
 	}
@@ -94,7 +109,7 @@ func (f *Files) checkText(p place) {
 	}
 	for _, match := range plainReference.FindAllStringSubmatch(p.node.Value, -1) {
 		name := cmp.Or(match[1], match[2])
-		if _, set := p.in.lookup(name); set || name == "" || !p.dependsOn(name, result) {
+		if _, set := p.in.lookup(name); set || name == "" || f.isExhausted() || !p.dependsOn(name, result) {
 			continue
 		}
 		message := "the variable " + name + " is not set, and counts as empty; set it in the environment or in .env"
@@ -107,6 +122,7 @@ func (f *Files) checkText(p place) {
 
 // dependsOn reports whether setting a variable would change a value. One in an unused default does not.
 func (p place) dependsOn(variable, value string) bool {
+	p.in.visits += scannedBytes(p.node.Value) + 16*strings.Count(p.node.Value, "$")
 	other := *p.in
 	other.lookup = firstOf(p.in.lookup, func(name string) (string, bool) {
 		if name == variable {

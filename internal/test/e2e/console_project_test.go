@@ -130,10 +130,10 @@ func (u projectUser) restoreBackup(dir string) {
 }
 
 func (u projectUser) lookAsViewer() {
-	var created struct{ CreateAccessKey struct{ Secret string } }
-	u.console.ask(&created, `mutation { createAccessKey(input: {name: "viewer", role: VIEWER}) { secret } }`, nil)
+	var created struct{ CreateAccessKey struct{ Text string } }
+	u.console.ask(&created, `mutation { createAccessKey(input: {name: "viewer", role: VIEWER}) { text } }`, nil)
 	key := filepath.Join(u.t.TempDir(), "key")
-	must(u.t, os.WriteFile(key, []byte(created.CreateAccessKey.Secret), 0o600))
+	must(u.t, os.WriteFile(key, []byte(created.CreateAccessKey.Text), 0o600))
 	b := newBrowser(u.t)
 	b.do(chromedp.Navigate(u.console.link("--key-file", key)))
 	b.press("Projects")

@@ -31,7 +31,9 @@ export function Actions({ project }: { project: Project }): ReactNode {
           dialog={() => <SwitchDialog verb="Start" name={name} apps={stopped} />}
         />
       )}
-      {apps.length > 0 && <Opens label="Add host" icon={Globe} dialog={() => <HostDialog project={name} />} />}
+      {apps.length > 0 && (
+        <Opens label="Add host" icon={Globe} dialog={() => <HostDialog project={name} app={apps[0]?.name} />} />
+      )}
       <a className="button primary" href={href('new-project', name)}>
         <FilePenLine />
         {project.versions.length > 0 ? 'Edit and deploy' : 'Paste a Compose file'}

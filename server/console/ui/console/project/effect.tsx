@@ -1,4 +1,14 @@
-import { Box, CalendarClock, Globe, HardDrive, type LucideIcon, Plug, Server, Workflow } from 'lucide-react';
+import {
+  Box,
+  CalendarClock,
+  Globe,
+  HardDrive,
+  type LucideIcon,
+  Plug,
+  Server,
+  TriangleAlert,
+  Workflow,
+} from 'lucide-react';
 import type { ReactNode } from 'react';
 import { moment, sentence, some } from '../format';
 import type {
@@ -9,7 +19,6 @@ import type {
 } from '../operations';
 import { FieldChanges } from '../parts/diff';
 import { State, type Verdict } from '../parts/state';
-import { Warnings } from '../parts/warnings';
 
 type Service = NonNullable<PlanComposeQuery['planCompose']>['services'][number];
 
@@ -59,7 +68,18 @@ export function Effect({ plan, services, asked }: Props): ReactNode {
           />
         ))}
       </ul>
-      <Warnings warnings={warnings} />
+      {warnings.map((w) => (
+        <div key={w.message} className="plan-finding">
+          <TriangleAlert />
+          <div>
+            <bdi>{sentence(w.message)}.</bdi>
+            <details>
+              <summary>How to avoid it</summary>
+              <bdi>{sentence(w.avoid)}</bdi>
+            </details>
+          </div>
+        </div>
+      ))}
     </>
   );
 }

@@ -130,11 +130,19 @@ function Origin({
   );
 }
 
-function reasonOf(app: App): string {
+function Reason({ app }: { app: App }): ReactNode {
   const failed = app.releases.find((release) => release.number === app.latestRelease && release.status === 'FAILED');
-  return failed && app.state === 'ROLLED_BACK'
-    ? `release ${failed.number} has failed: ${failed.statusReason}`
-    : app.statusReason;
+  const reason =
+    failed && app.state === 'ROLLED_BACK'
+      ? `release ${failed.number} has failed: ${failed.statusReason}`
+      : app.statusReason;
+  const lastLine = failed?.output.trimEnd().split('\n').at(-1) ?? '';
+  return (
+    <>
+      <bdi className="clamp">{sentence(prose(reason))}</bdi>
+      {!reason.includes(lastLine) && <pre>{lastLine}</pre>}
+    </>
+  );
 }
 
 function Problems({ project }: { project: Project }): ReactNode {
@@ -154,7 +162,7 @@ function Problems({ project }: { project: Project }): ReactNode {
         {apps.slice(0, 5).map((app) => (
           <li key={app.id}>
             <State of={app} /> <Name kind="APP" id={app.id} name={app.name} />
-            <bdi className="clamp">{sentence(prose(reasonOf(app)))}</bdi>
+            <Reason app={app} />
           </li>
         ))}
       </ul>

@@ -39,7 +39,9 @@ func (s *Requests) Read(span time.Duration, now time.Time) *model.RequestHistory
 	h := &model.RequestHistory{Step: tiers[k].step, Points: []*model.RequestPoint{}}
 	for _, p := range s.points[k] {
 		if p.step >= number(now.Add(-span), h.Step) && p.step <= number(now, h.Step) {
-			h.Points = append(h.Points, &model.RequestPoint{At: startOf(p.step, h.Step), Count: p.count, ServerErrors: p.errors})
+			h.Points = append(h.Points, &model.RequestPoint{
+				At: startOf(p.step, h.Step), Count: p.count, ServerErrors: p.errors,
+			})
 		}
 	}
 	return h

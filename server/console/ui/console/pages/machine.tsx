@@ -1,7 +1,7 @@
 import type { ReactNode } from 'react';
 import { useCluster, useConsole } from '../context';
 import { cores, mebibytes, quoted, some } from '../format';
-import { Load } from '../home/machines';
+import { Load } from '../overview/machines';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';

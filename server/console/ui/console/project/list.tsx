@@ -2,7 +2,7 @@ import { Box, Layers, Plus } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { useConsole, useMay } from '../context';
 import { counted } from '../format';
-import { periods, type Reach, sum, useTraffic } from '../home/traffic';
+import { periods, type Reach, sum, useTraffic } from '../overview/traffic';
 import { ProjectList, type ProjectSummaryFragment } from '../operations';
 import { WhoCan } from '../parts/action';
 import { Empty } from '../parts/card';

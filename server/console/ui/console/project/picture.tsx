@@ -13,7 +13,7 @@ import {
 import { type ReactNode, type SyntheticEvent, useState } from 'react';
 import { useCluster } from '../context';
 import { bytes, sentence, some, word } from '../format';
-import { periods, type Reach, sum, useTraffic } from '../home/traffic';
+import { periods, type Reach, sum, useTraffic } from '../overview/traffic';
 import type { Line } from '../line';
 import { ExternalLink } from '../parts/link';
 import { Name, State, type Verdict } from '../parts/state';

@@ -1,6 +1,6 @@
 import type { ReactNode } from 'react';
 import { compact } from '../format';
-import { Bars, sum, type Traffic } from '../home/traffic';
+import { Bars, sum, type Traffic } from '../overview/traffic';
 
 // Requests shows the traffic of the shortest period.
 export function Requests({ requests, errors }: Traffic): ReactNode {

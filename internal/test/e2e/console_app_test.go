@@ -175,6 +175,9 @@ func (c *consoleSite) editShop(b *tab) {
 	must(c.t, err)
 	says(c.t, string(text), `"envNames":["MODE","THEIRS"]`, `"memLimitMb":100`, `"replicas":0`, `"note":`,
 		`"port":8082`, `"port":9091`, `"allowFrom":["192.0.2.0/24"],"users":["anna"]`, "/etc/shop.conf")
+	if strings.Contains(string(text), `"value"`) || strings.Contains(string(text), `"sha256"`) {
+		c.t.Errorf("the settings give access to the content of a file: %s", text)
+	}
 	b.visit("apps/app-1?tab=releases")
 	b.shows("ins", appMarkup)
 	b.lacks("main img")

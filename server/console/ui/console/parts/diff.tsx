@@ -27,6 +27,7 @@ function entriesOf({ field, from, to }: Change): [string[], string[]] {
 // describeEntry words a row that the server has written as NAME=VALUE pairs. Beyond its first pair, it omits those that
 // its other version has too.
 function describeEntry(field: string, entry: string, other = ''): string {
+  if (field === 'init') return settings.init.options![entry] ?? entry;
   if (field === 'mountFiles') return entry.replace(/^([0-9a-f]{6})[0-9a-f]*:([^;]*)$/, '$2 (version $1)');
   const name = names.find((known) => known === (field === 'publish' ? 'ports' : field));
   const fields = name && settings[name].fields;

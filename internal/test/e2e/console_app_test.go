@@ -114,14 +114,14 @@ func (c *consoleSite) awaitShop(text string) {
 func (c *consoleSite) deployRebuiltImage(b *tab) {
 	c.importShop("two")
 	b.activate("Deploy", "Show the plan")
-	b.showsChanges("image")
+	b.showsChanges("image command")
 	b.activate("Deploy")
 	b.shows(".why", "run release 2")
 	c.awaitShop("build two")
 	b.visit("apps/app-1?tab=releases")
 	b.shows(`[data-id="app-1/2"] ins`, "shop (")
 	b.activate("Roll back to release 1")
-	b.showsChanges("image")
+	b.showsChanges("image command")
 	b.activate("Cancel")
 }
 
@@ -179,7 +179,7 @@ func (c *consoleSite) editShop(b *tab) {
 		c.t.Errorf("the settings give access to the content of a file: %s", text)
 	}
 	b.visit("apps/app-1?tab=releases")
-	b.shows("ins", appMarkup)
+	b.shows("[data-field=labels] ins", appMarkup)
 	b.lacks("main img")
 }
 

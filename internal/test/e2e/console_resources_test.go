@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
@@ -46,16 +47,23 @@ func TestConsole_Resources(t *testing.T) {
 		{"jobs", c.runJob},
 		{"alerts", c.addAlertTarget},
 	} {
+		used := false
 		c.step(step.page, c.b, func(*testing.T) {
 			c.b.visit(step.page)
 			c.inspectInFullForm(step.page + "-at-first")
 			step.use(c.b)
+			used = true
 			c.b.inspect("resources-" + step.page)
 		})
+		if !used {
+			return // later steps need what this one creates
+		}
 	}
 	c.step("charts", c.b, func(*testing.T) {
 		c.b.visit("apps/" + c.idOf("db"))
 		c.b.shows("figure", "Limit 0.25 cores", "Limit 128 MiB")
+		c.b.focus("Time span")
+		c.b.do(chromedp.KeyEvent(kb.ArrowDown)) // the deployment may be over 10 minutes ago
 		c.b.shows(".usage-mark", "#1")
 	})
 	c.step("a viewer", c.b, c.lookAsViewer)

@@ -109,7 +109,7 @@ export const Buttons = ({ children }: { children: ReactNode }): ReactNode => (
 // AppLinks links to the first few of some apps, given as [PROJECT/]NAME, and jobs, given as job:[PROJECT/]NAME.
 export function AppLinks({ names }: { names: string[] }): ReactNode {
   const apps = useCluster().all('APP');
-  if (names.length === 0) return <None text="Not in use" />;
+  if (names.length === 0) return <None text="Nothing" />;
   return (
     <div className="res-list">
       {names.slice(0, 4).map((name) =>

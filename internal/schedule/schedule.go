@@ -6,6 +6,7 @@ package schedule
 
 import (
 	"cmp"
+	"strconv"
 	"strings"
 	"time"
 	_ "time/tzdata" // for machines without a database of time zones
@@ -72,7 +73,22 @@ func parseFields(text string, words []string) (*cron.SpecSchedule, error) {
 	if fields.Minute == 0 || fields.Next(time.Unix(0, 0)).IsZero() { // Next searches five years
 		return nil, model.InvalidField("schedule", "%.80q never fires, because no such date exists; %s", text, syntax)
 	}
-	return fields, nil
+	return fields, checkSteps(text, words)
+}
+
+// checkSteps refuses a step that is longer than its field, because */90 would run every 60 minutes.
+func checkSteps(text string, words []string) error {
+	lengths := []int{60, 24, 31, 12, 7}
+	for i, word := range words {
+		for part := range strings.SplitSeq(word, ",") {
+			_, digits, _ := strings.Cut(part, "/")
+			if step, _ := strconv.Atoi(digits); step > lengths[i] {
+				return model.InvalidField("schedule", "%.80q has a step of %d in a field of %d values; "+
+					"give a longer interval as in '@every 90m'", text, step, lengths[i])
+			}
+		}
+	}
+	return nil
 }
 
 // withSundayFirst rewrites the weekdays that have Sunday as day 7, which crontabs allow and the parser does not.

@@ -48,6 +48,8 @@ func TestParse_Refuses(t *testing.T) {
 		{" ", "", "not valid"},
 		{"60 * * * *", "", "above maximum"},
 		{"*/0 * * * *", "", "positive"},
+		{"*/90 * * * *", "", "step of 90"},
+		{"0 1,*/48 * * *", "", "step of 48"},
 		{"@reboot", "", "not valid"},
 		{"0 0 30 2 *", "", "never fires"},
 		{"0 0 31 4,6 *", "", "never fires"},

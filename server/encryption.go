@@ -238,11 +238,14 @@ func (e encryptor) FindCopies(ctx context.Context, state *model.Encryption) []st
 		stored, err := backup.List(ctx, target, e.cluster)
 		add("", err)
 		for _, b := range stored {
-			add(target.String()+"/", nil, fileCopy{b.Name, b.At})
+			if !backup.IsEncrypted(ctx, target, b.Name) {
+				add(target.String()+"/", nil, fileCopy{b.Name, b.At})
+			}
 		}
 	}
 	if last := e.backups.Last(); last != nil && !strings.Contains(last.Target, "/") {
-		add("", nil, fileCopy{"the file from " + last.Target + " at " + last.At.Format(time.RFC3339), last.At})
+		name := "the file from " + last.Target + " at " + last.At.Format(time.RFC3339) + ", unless it is encrypted"
+		add("", nil, fileCopy{name, last.At})
 	}
 	return found
 }

@@ -120,3 +120,22 @@ func TestEncryption_OfScheduledBackups(t *testing.T) {
 	c.restart("s1")
 	c.setsSecret("planted", false)
 }
+
+func TestEncryption_ListsOnlyPlainBackups(t *testing.T) {
+	t.Parallel()
+	identity, err := age.GenerateX25519Identity()
+	check(t, err)
+	for recipient, want := range map[string]int{"": 1, identity.Recipient().String(): 0} {
+		options := server.BackupOptions{To: t.TempDir(), EncryptTo: recipient}
+		c := newSeveral(t, func(o *server.Options) { o.Backup = options })
+		eventually(t, "there is a backup", func() bool {
+			files, _ := filepath.Glob(options.To + "/muster-*.backup")
+			return len(files) > 0
+		})
+		plan, err := c.api.EnableEncryption(t.Context(), true)
+		check(t, err)
+		if len(plan.Copies) != want {
+			t.Errorf("with the recipient %q, the copies are %q", recipient, plan.Copies)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package backup
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"strings"
@@ -50,6 +51,17 @@ func (r Recipients) Encrypt(to io.Writer, write func(io.Writer) error) error {
 		return err
 	}
 	return w.Close()
+}
+
+// IsEncrypted reports whether a stored backup is encrypted. It returns false for one that cannot be read.
+func IsEncrypted(ctx context.Context, target Target, name string) bool {
+	from, err := target.Open(ctx, name)
+	if err != nil {
+		return false
+	}
+	defer from.Close()
+	head, _ := io.ReadAll(io.LimitReader(from, int64(len(ageMagic))))
+	return string(head) == ageMagic
 }
 
 // Decrypt returns the content of a backup that may be encrypted. identity is the content of a file from age-keygen. It

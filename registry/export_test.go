@@ -42,3 +42,6 @@ func Commit(t *testing.T, r *Registry, m Mutation) {
 		t.Fatal(err)
 	}
 }
+
+// SetServers makes a registry that does not run yet the leader of servers.
+func SetServers(r *Registry, servers core.Servers) { r.core.Servers = servers }

@@ -156,7 +156,7 @@ func TestJob_ClockSteps(t *testing.T) {
 		s.acts["tidy"] = "exit 0"
 		s.stepClock(72 * time.Hour)
 		s.ran("MISSED SUCCEEDED", "")
-		s.hasProblems("the job shop/tidy has missed 2 runs")
+		s.hasProblems("the job shop/tidy has missed 2 runs, and has succeeded since")
 		s.stepClock(-30 * time.Minute)
 		s.stepClock(45 * time.Minute)
 		s.hasProblems()

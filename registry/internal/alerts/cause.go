@@ -30,6 +30,7 @@ func (r *round) groupByCause() (roots []string) {
 
 // lastingCauses returns the causes that the state no longer shows, by the subjects of their effects. An app may wait
 // for room long after its replica on a dead node was given up, and it needs time to start when that node returns.
+// A job that has recovered keeps its cause beyond the all-clear, for as long as it is listed as a problem.
 func (r *round) lastingCauses() map[string]string {
 	causes := map[string]string{}
 	for cause, o := range r.records {
@@ -37,12 +38,18 @@ func (r *round) lastingCauses() map[string]string {
 		away := isNode(cause) && (verdict.Stale || !exists)
 		recovers := r.Problems[cause] == nil && r.wellFor(cause) < recoverFor
 		for _, effect := range o.Covers {
-			if f := r.Problems[effect]; f != nil && (recovers || away && f.Passive) {
+			if f := r.Problems[effect]; f != nil && (f.Recovered || o.isOpen() && (recovers || away && f.Passive)) {
 				causes[effect] = cause
 			}
 		}
 	}
 	return causes
+}
+
+// hasEnded reports whether a problem and all its effects are over.
+func (r *round) hasEnded(subject string) bool {
+	lasts := func(effect string) bool { return !r.Problems[effect].Recovered }
+	return r.Problems[subject] == nil && !slices.ContainsFunc(r.effects[subject], lasts)
 }
 
 // firstCause follows a chain of causes. If that runs in a circle, the subject stands for itself.

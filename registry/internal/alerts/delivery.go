@@ -102,7 +102,7 @@ func (r *Area) finishAttempt(t *target, key string, m *notify.Message, err error
 		}
 		return
 	}
-	if l.problem != err.Error() {
+	if l.problem != err.Error() || l.failingSince.IsZero() {
 		r.core.Logger.Warn("cannot deliver to a target of alerts; retrying", "target", t.Name, "err", err)
 	}
 	l.problem = err.Error()
@@ -120,6 +120,13 @@ func (r *Area) finishAttempt(t *target, key string, m *notify.Message, err error
 		l.rejected[m.Subject] = true
 	}
 	l.next = time.Now().Add(pause)
+}
+
+// setProblem shows a problem of a target until its next delivery.
+func (r *Area) setProblem(t *target, problem string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.linkOf(t).problem = problem
 }
 
 func (l *link) markWorking(now time.Time) {

@@ -64,6 +64,8 @@ func (r *round) listOpen() (open []*model.Alert) {
 		if f := r.Problems[a.Subject]; f != nil {
 			a.Severity = f.Severity
 			a.Summary = f.Explain().Summary
+		} else if !a.Over {
+			a.Summary = "the cause is over, and the all-clear waits for " + core.JoinFirst(r.effects[a.Subject], ", ")
 		}
 	}
 	return open
@@ -78,7 +80,7 @@ func (r *round) describeAlert(subject string, o *record) *model.Alert {
 		Since:    state.Stamp(o.Since),
 		Targets:  []string{},
 		Silenced: r.isMuted(subject),
-		Over:     r.Problems[subject] == nil && len(o.Covers) == 0,
+		Over:     r.hasEnded(subject),
 	}
 	for _, t := range r.targets {
 		if o.awaitsAllClear(t) {

@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -34,6 +35,9 @@ func (r *round) problemMessage(subject string, o *record, why *model.Why) notify
 	if effects := r.effects[subject]; len(effects) > 0 {
 		m.Affected = effects[:min(len(effects), model.MaxPage)]
 		m.Because = append(m.Because, "it also affects "+core.JoinFirst(effects, ", "))
+	}
+	if servers := explain.ConditionSubject(model.ServersAtRisk); slices.Contains(r.effects[subject], servers) {
+		m.Because = append(m.Because, r.Problems[servers].Explain().Because...)
 	}
 	if o.Flapping {
 		m.Because = append(m.Because, "the problem has returned, so its all-clear follows after 10 minutes without it")

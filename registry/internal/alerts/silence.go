@@ -105,7 +105,7 @@ func (r *Area) resolveSubject(v View, given string) (string, error) {
 	switch len(found) {
 	case 0:
 		return "", model.Errorf(model.NotFound,
-			"no app, project, node, target or open alert is named %q: see muster alert list", given)
+			"no app, job, project, node, target or open alert is named %q: see muster alert list", given)
 	case 1:
 		return found[0], nil
 	}

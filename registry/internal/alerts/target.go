@@ -147,7 +147,12 @@ func (r *Area) AddTarget(ctx context.Context, in model.AddAlertTargetInput) (*mo
 	if err != nil {
 		return nil, err
 	}
-	r.retryNow(t, func(l *link) { clear(l.rejected) })
+	r.retryNow(t, func(l *link) {
+		clear(l.rejected)
+		if l.failingSince.IsZero() { // only a test of the former URL has failed
+			l.problem = ""
+		}
+	})
 	described := r.describeTarget(r.core.View(), t)
 	return &model.AddAlertTargetPayload{Target: described, SigningKey: newKey, Revision: revision}, nil
 }
@@ -185,6 +190,9 @@ func (r *Area) TestTarget(ctx context.Context, name string) (problem string, err
 		return "", err
 	}
 	if err := r.sendMessage(ctx, v, t, testMessage(v, t, r.now())); err != nil {
+		if ctx.Err() == nil {
+			r.setProblem(t, err.Error())
+		}
 		return err.Error(), nil
 	}
 	r.retryNow(t, func(l *link) { l.markWorking(r.now()) })

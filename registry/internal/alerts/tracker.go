@@ -200,5 +200,5 @@ func (r *round) isOver(subject string, o *record) bool {
 	if !seen && strings.HasPrefix(subject, "cluster/") { // most conditions are not stored
 		settle = max(settle, recoverFor)
 	}
-	return r.Problems[subject] == nil && len(o.Covers) == 0 && r.wellFor(subject) >= settle
+	return r.hasEnded(subject) && r.wellFor(subject) >= settle
 }

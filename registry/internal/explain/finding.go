@@ -23,8 +23,10 @@ type Finding struct {
 	// Expected marks a usual part of a rollout or a drain.
 	Expected bool
 	// Passive reports that nothing in the subject fails by itself, as in an app that waits for room.
-	Passive  bool
-	Settings model.AlertSettings
+	Passive bool
+	// Recovered marks a job that was kept from running, and has succeeded since.
+	Recovered bool
+	Settings  model.AlertSettings
 }
 
 // ConditionSubject returns the subject of a condition of the cluster.
@@ -42,7 +44,7 @@ type tracer struct {
 }
 
 // Findings judges all objects, and traces each problem to its cause.
-func (e Explainer) Findings() Findings {
+func (e Explainer) Findings(servers []*model.Server) Findings {
 	s := e.judgeAll(func(*model.Node) model.Capacity { return model.Capacity{} })
 	t := tracer{e, Findings{map[string]*Finding{}, make(map[string]model.Verdict, len(s.Summaries))}}
 	for _, o := range s.Summaries {
@@ -74,6 +76,7 @@ func (e Explainer) Findings() Findings {
 			t.traceInstance(f, e.View.Service(model.ServiceID(name)).InstanceID)
 		}
 	}
+	t.traceServers(servers)
 	return t.Findings
 }
 

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/muster-cloud/muster/internal/phrase"
 	"github.com/muster-cloud/muster/internal/schedule"
@@ -20,7 +21,7 @@ func (e Explainer) Job(j *state.Job) *model.Why {
 		w.because("the clock had reached %s, and no time runs twice", schedule.Format(j.ScheduledAt, j.TimeZone))
 		w.adviseRun(j, "if the clock is right now, run the job to resume its schedule: %s")
 	case problem != nil:
-		w.explainRun(j, problem)
+		w.explainRun(j, runs, problem)
 	default:
 		w.Well = true
 		w.Summary = "nothing is wrong with the job " + j.Path()
@@ -44,8 +45,29 @@ func (e Explainer) jobVerdict(j *state.Job) model.Verdict {
 	return is("OK", model.SeverityOK)
 }
 
-func (w answer) explainRun(j *state.Job, run *state.Run) {
-	w.Summary = fmt.Sprintf("the job %s has missed %s", j.Path(), phrase.Counted(run.Times, "run"))
+// countMissed returns the length of the series of missed runs that ends with last, as a text.
+func countMissed(runs []*state.Run, last *state.Run) string {
+	times := 0
+	for _, run := range slices.Backward(runs[:slices.Index(runs, last)+1]) {
+		if run.Status != model.RunMissed {
+			break
+		}
+		times += run.Times
+		if run.Number > 1 && !slices.ContainsFunc(runs, func(r *state.Run) bool { return r.Number == run.Number-1 }) {
+			return "at least " + phrase.Counted(times, "run") // earlier ones are no longer retained
+		}
+	}
+	return phrase.Counted(times, "run")
+}
+
+func hasSucceededSince(runs []*state.Run, problem *state.Run) bool {
+	return slices.ContainsFunc(runs, func(run *state.Run) bool {
+		return run.Number > problem.Number && run.Status == model.RunSucceeded
+	})
+}
+
+func (w answer) explainRun(j *state.Job, runs []*state.Run, run *state.Run) {
+	w.Summary = fmt.Sprintf("the job %s has missed %s", j.Path(), countMissed(runs, run))
 	w.because("run %d, due on %s: %s", run.Number, schedule.Format(run.DueAt, j.TimeZone), run.StatusReason)
 	if run.Status == model.RunFailed {
 		w.Summary = fmt.Sprintf("the job %s has failed after %s", j.Path(), phrase.Counted(run.Attempts, "attempt"))
@@ -54,6 +76,11 @@ func (w answer) explainRun(j *state.Job, run *state.Run) {
 			Text:    "read its log: %s",
 			Command: fmt.Sprintf("muster job logs %s --run %d", j.Path(), run.Number),
 		})
+	}
+	if hasSucceededSince(runs, run) {
+		w.Summary += ", and has succeeded since"
+		w.adviseRun(j, "this warning ends within 10 minutes, or when you run the job: %s")
+		return
 	}
 	w.adviseRun(j, "remove the cause, and run it again: %s")
 }
@@ -73,15 +100,22 @@ func (s *surveyor) jobs() {
 	}
 }
 
-// traceJob blames a dead node that had the run or has its volumes, unless the command has failed by itself.
+// traceJob blames a dead node that has a run or the volumes, unless the command has failed by itself.
 func (t tracer) traceJob(f *Finding, path string) {
 	j := state.Jobs.Get(t.View, state.JobKey(path))
-	run := state.ProblemRun(t.View.RunsOf(j), t.Now)
+	runs := t.View.RunsOf(j)
+	run := state.ProblemRun(runs, t.Now)
 	if run == nil || run.ExitCode != nil {
 		return
 	}
-	for n := range t.View.NodesNamed(run.NodeID) {
-		t.setCause(f, t.deadNode(n.UID))
+	f.Recovered = hasSucceededSince(runs, run)
+	for _, other := range runs {
+		if other != run && other.Status != model.RunRunning {
+			continue
+		}
+		for n := range t.View.NodesNamed(other.NodeID) {
+			t.setCause(f, t.deadNode(n.UID))
+		}
 	}
 	if a := t.View.App(j.AppID); a != nil {
 		for _, o := range t.Facts.VolumeRecordsOf(a) {

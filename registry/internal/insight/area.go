@@ -81,5 +81,7 @@ func (r *Area) Run(ctx context.Context) error {
 }
 
 func (r *Area) sendAlerts(ctx context.Context) error {
-	return r.alerts.Run(ctx, func() explain.Findings { return r.explainer(ctx, false).Findings() })
+	return r.alerts.Run(ctx, func() explain.Findings {
+		return r.explainer(ctx, false).Findings(r.ListServers())
+	})
 }

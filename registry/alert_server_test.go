@@ -1,0 +1,96 @@
+package registry_test
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
+)
+
+// roster is a group of servers, of which one can be away.
+type roster struct {
+	registry.Servers
+	away          atomic.Pointer[model.Server]
+	otherProblems []string
+}
+
+func (r *roster) attachTo(leader *registry.Registry) { registry.SetServers(leader, r) }
+
+func (*roster) Leads() bool { return true }
+
+func (r *roster) List() []*model.Server {
+	if s := r.away.Load(); s != nil {
+		return []*model.Server{s, {Name: "other", Status: model.ServerCurrent, Problems: r.otherProblems}}
+	}
+	return nil
+}
+
+func (r *roster) Risks() (string, time.Time) {
+	if s := r.away.Load(); s != nil {
+		return "a server does not answer", *s.LastContact
+	}
+	return "", time.Time{}
+}
+
+func (r *roster) loseServer(name, host string) {
+	r.away.Store(&model.Server{
+		Name:        name,
+		Address:     host + ":9000",
+		Status:      model.ServerUnreachable,
+		LastContact: new(time.Now()),
+		Problems:    []string{"it does not answer"},
+	})
+}
+
+func TestAlerts_AServerOnTheMachineOfANode(t *testing.T) {
+	const node, servers = "problem node/n4", "problem cluster/SERVERS_AT_RISK"
+	for name, test := range map[string]func(*alerted, *roster, *model.Node){
+		"both die and return": func(a *alerted, r *roster, n *model.Node) {
+			r.loseServer("s3", n.Addr)
+			a.pass(4 * time.Second)
+			a.silent[n.UID] = true
+			a.mentions(a.gets(90*time.Second, node)[0].Because, "a server does not answer")
+			clear(a.silent)
+			a.gets(time.Minute)
+			r.away.Store(nil)
+			a.gets(time.Minute, "resolved node/n4")
+		},
+		"the leader dies for good": func(a *alerted, r *roster, n *model.Node) {
+			r.loseServer(n.Hostname, "s3.test")
+			a.silent[n.UID] = true
+			a.reopen(setup{opened: r.attachTo})
+			a.gets(9*time.Minute, node)
+		},
+		"only the server dies": func(a *alerted, r *roster, n *model.Node) {
+			r.loseServer("s3", n.Addr)
+			a.gets(50*time.Second, servers)
+		},
+		"the server dies later": func(a *alerted, r *roster, n *model.Node) {
+			a.silent[n.UID] = true
+			a.gets(2*time.Minute, node)
+			r.loseServer("s3", n.Addr)
+			a.gets(time.Minute, servers)
+		},
+		"another server has a problem": func(a *alerted, r *roster, n *model.Node) {
+			r.otherProblems = []string{"its clock differs"}
+			r.loseServer("s3", n.Addr)
+			a.silent[n.UID] = true
+			a.gets(90*time.Second, node, servers)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withAlerts(t, func(_ *testing.T, a *alerted) {
+				r := &roster{}
+				a.reopen(setup{opened: r.attachTo})
+				in := nodeInput("n4", 4, 4096)
+				in.Addr = "127.0.0.4"
+				out, err := a.RegisterNode(ctx, in)
+				wantCode(a.t, err, "")
+				a.nodes = append(a.nodes, out.Node)
+				test(a, r, out.Node)
+			})
+		})
+	}
+}

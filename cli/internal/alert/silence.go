@@ -19,9 +19,9 @@ import (
 
 const everything = "everything"
 
-const silenceLong = `Hold back messages about new problems of an app, a project or a node, or those for one
-target. Without a name, hold back all. A problem that outlasts the silence is sent then.
-All-clears and heartbeats continue.`
+const silenceLong = `Hold back messages about new problems of an app, a job, a project or a node, or those for
+one target. Without a name, hold back all. A problem that outlasts the silence is sent
+then. All-clears and heartbeats continue.`
 
 const silenceExample = `  muster alert silence shop/web --for 2h --reason 'new database'
   muster alert silence shop/web --end`

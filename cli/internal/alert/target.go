@@ -91,6 +91,9 @@ func addTarget(ctx context.Context, cli *kit.CLI, in model.AddAlertTargetInput) 
 	if err != nil {
 		return withFlagName(err)
 	}
+	if e, err := api.Encryption(ctx); err == nil && e.Status == model.EncryptionSecretsOnly {
+		cli.Notify("warning: the database has this URL in plain text until you run muster encryption enable")
+	}
 	return cli.PrintResult(added, func(w io.Writer) {
 		_, _ = fmt.Fprintf(w, "the target %s gets %s; try it with muster alert test %[1]s\n",
 			in.Name, purposeText(added.Target))

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -84,6 +85,11 @@ func (s *setFlags) setSecret(ctx context.Context, cli *kit.CLI) error {
 	if err != nil {
 		return err
 	}
+	if marks := invisibleMarks(string(s.input.Value)); len(marks) > 0 && (out.Changed || !s.input.IfMissing) {
+		cli.Notify("warning: the value has %s, which programs may read as part of a password; "+
+			"unless you want that, save it as UTF-8 with LF and without BOM, and set it again",
+			output.JoinWords(marks, "and"))
+	}
 	err = cli.PrintResult(out, func(w io.Writer) { printOutcome(w, out) })
 	if s.wait.Wanted {
 		for _, name := range out.Apps {
@@ -111,6 +117,18 @@ func (s *setFlags) readValue(ctx context.Context, cli *kit.CLI) ([]byte, error) 
 		return []byte(line), err
 	}
 	return io.ReadAll(io.LimitReader(from, model.MaxSecretBytes+1))
+}
+
+// invisibleMarks names what editors on Windows have added to a value. CRLF is usual in a text of several lines.
+func invisibleMarks(value string) (marks []string) {
+	if strings.HasPrefix(value, "\ufeff") || strings.HasPrefix(value, "\xff\xfe") {
+		marks = append(marks, "a byte order mark (BOM)")
+	}
+	line, rest, _ := strings.Cut(value, "\n")
+	if strings.HasSuffix(line, "\r") && strings.TrimSpace(rest) == "" && utf8.ValidString(line) {
+		marks = append(marks, "a Windows line ending (CRLF)")
+	}
+	return marks
 }
 
 func printOutcome(w io.Writer, out *model.SetSecretPayload) {

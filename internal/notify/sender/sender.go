@@ -32,6 +32,9 @@ type Sender struct {
 func isMail(scheme string) bool { return scheme == "smtp" || scheme == "smtps" }
 
 func parseURL(text string) (*url.URL, error) {
+	if strings.Contains(text, "@") && !strings.Contains(text, "/") {
+		return nil, errors.New("mail needs a mail server; write it as " + mailForm)
+	}
 	u, err := url.Parse(text)
 	if err != nil || !strings.Contains(text, "://") {
 		return nil, errNoURL

@@ -53,7 +53,7 @@ func (r Recipients) Encrypt(to io.Writer, write func(io.Writer) error) error {
 	return w.Close()
 }
 
-// IsEncrypted reports whether a stored backup is encrypted. It returns false for one that cannot be read.
+// IsEncrypted reports whether a stored backup is encrypted. It returns false if the backup cannot be read.
 func IsEncrypted(ctx context.Context, target Target, name string) bool {
 	from, err := target.Open(ctx, name)
 	if err != nil {

@@ -155,7 +155,8 @@ func cancelCommand(cli *kit.CLI) *cobra.Command {
 		Args:        kit.ExactArgs(1, jobArgument),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return printCall(c.Context(), cli, args[0], (*client.Client).CancelJob, func(w io.Writer, runs []model.JobRun) {
+			cancel := (*client.Client).CancelJob
+			return printCall(c.Context(), cli, args[0], cancel, func(w io.Writer, runs []model.JobRun) {
 				for _, run := range runs {
 					_, _ = fmt.Fprintf(w, "run %d of %s was cancelled\n", run.Number, run.Job)
 				}

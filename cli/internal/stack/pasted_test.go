@@ -111,9 +111,16 @@ func TestApplyCompose_StoresFileAndVariablesWithTheVersion(t *testing.T) {
 	c.send(`mutation { rollbackProject(input: {name: "shop", version: 1}) { plan { version } } }`, first, "version:3")
 	c.send(composeFile, first, "not # new", "variableNames:[A,PASSWORD]")
 	c.send(planCompose, model.ComposeInput{File: pastedShop}, "changed:false")
-	c.until(func() bool { return strings.Contains(c.muster(0, "volume list"), "shop.data") })
-	renamed := strings.NewReplacer(`"data:`, `"rows:`, "{data:", "{rows:").Replace(pastedShop)
-	c.send(planCompose, model.ComposeInput{File: renamed}, "not risks:[]", "shop.data")
+}
+
+func TestPlanCompose_NamesRisksToData(t *testing.T) {
+	c := newCluster(t, 1)
+	in := model.ComposeInput{Name: "shop", File: shop, Variables: "PASSWORD=" + secret}
+	c.send(planCompose, in, "risks:[]")
+	c.send(applyCompose, in, "version:1")
+	c.until(func() bool { return strings.Contains(c.muster(0, "project list"), "RUNNING") })
+	in.File = strings.ReplaceAll(shop, "data:", "rows:")
+	c.send(planCompose, in, "shop.data is left behind")
 }
 
 func TestPlanCompose_NamesLinesAndReadsNothingOfTheServer(t *testing.T) {

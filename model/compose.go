@@ -10,7 +10,7 @@ const (
 type ComposeInput struct {
 	Name string `json:"name,omitzero"` // default: the name in the file
 	File string `json:"file"`
-	// Variables has the format of .env. They are added to those that are stored with the project.
+	// Variables has the format of .env. They are added to the stored variables of the project.
 	Variables       string             `json:"variables,omitzero"`
 	RemoveVariables []string           `json:"removeVariables,omitzero"`
 	Hosts           []ComposeHostInput `json:"hosts,omitzero"`

@@ -77,7 +77,7 @@ func (f *Files) Describe(verdict Verdict, at Path, message string) Finding {
 // Findings returns all findings, ordered by file and line. One in a line that several services share appears once.
 func (f *Files) Findings() []Finding {
 	if f.isExhausted() {
-		return []Finding{f.locate(nil).finding(Refused, "its lists or substitutions are too long to check here; "+useUp)}
+		return []Finding{f.locate(nil).finding(Refused, "its lists or values are too long to check here; "+useUp)}
 	}
 	all := append([]Finding{}, f.findings...)
 	compare := func(a, b Finding) int {

@@ -35,7 +35,11 @@ func (a *Agent) measure(ctx context.Context) error {
 		a.addDisksLocked(usage)
 		a.state.usage = usage
 		a.mu.Unlock()
-		if !sleep(ctx, max(a.interval()/2, time.Second), nil) {
+		pause := a.interval()
+		if usage == nil || len(usage.Machines) == 0 || len(usage.Machines) < len(m.machines) {
+			pause /= 2 // a new machine has its first figure after two readings
+		}
+		if !sleep(ctx, max(pause, time.Second), nil) {
 			return nil
 		}
 	}

@@ -30,6 +30,9 @@ type Options struct {
 	// Hurry is called from any goroutine. While it returns true, checks run every second, whatever their interval.
 	// Default: they never do.
 	Hurry func() bool
+	// Epoch makes TCP and HTTP checks that pass run at multiples of their interval after it, for which one pause is
+	// shorter. Waking the process costs more than such a check, so those of a node run together. Default: they do not.
+	Epoch time.Time
 }
 
 // start returns when the service started, by the monotonic clock, so that setting the wall clock has no effect.
@@ -150,29 +153,32 @@ func (c *Checker) run(ctx context.Context, s *state) (Outcome, bool) {
 
 // repeat runs a check at each interval, measured from start to start. Missed runs are not made up for.
 func (c *Checker) repeat(ctx context.Context, s *state) {
-	interval := s.check.Interval
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
-	for {
-		next := s.check.Interval
+	gathers := !c.o.Epoch.IsZero() && (s.check.Kind == model.TCPCheck || s.check.Kind == model.HTTPCheck)
+	for began, passes := time.Now(), false; ; {
+		pause := s.check.Interval
+		if gathers && passes {
+			pause -= began.Sub(c.o.Epoch) % pause
+		}
 		if c.o.Hurry != nil && c.o.Hurry() {
-			next = min(next, time.Second)
+			pause = min(pause, time.Second)
 		}
-		if next != interval {
-			interval = next
-			tick.Reset(interval)
-		}
-		select {
-		case <-ctx.Done():
+		if !delay.Sleep(ctx, pause-time.Since(began)) {
 			return
-		case <-tick.C:
 		}
+		began = time.Now()
 		o, ok := c.run(ctx, s)
 		if !ok {
 			return
 		}
 		c.note(s, o)
+		passes = o.Status == model.CheckOK && c.isOK(s)
 	}
+}
+
+func (c *Checker) isOK(s *state) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return s.result.Status == model.CheckOK
 }
 
 func (c *Checker) enter(ctx context.Context) bool {

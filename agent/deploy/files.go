@@ -103,14 +103,12 @@ func (u *unit) unsettled() model.ServiceHealth {
 // begun returns the process of the desired generation; nil: it was never started. If there is one, the service's files
 // are in place.
 func (u *unit) begun(ctx context.Context, w wanted) (*driver.ProcessStatus, error) {
-	all, err := u.m.processes.ListProcesses(ctx)
+	p, found, err := driver.FindProcess(ctx, u.m.processes, w.ref())
 	if err != nil {
 		return nil, fmt.Errorf("list the processes: %w", err)
 	}
-	for _, p := range all {
-		if p.Spec.ProcessRef == w.ref() && proc.Generation(p) == w.service.Generation {
-			return &p, nil
-		}
+	if found && proc.Generation(p) == w.service.Generation {
+		return &p, nil
 	}
 	return nil, nil
 }

@@ -49,7 +49,7 @@ func (u *unit) expose(ctx context.Context, w wanted, started time.Time) {
 	c := &checking{
 		checker: check.New(check.Options{
 			Checks: w.service.Checks, Probe: u.probe(w), Started: started, Changed: u.nudge, Slots: u.m.slots,
-			Stuck: stuck, Hurry: u.onStandby,
+			Stuck: stuck, Hurry: u.onStandby, Epoch: u.m.epoch,
 		}),
 		generation: w.service.Generation,
 		machine:    w.machine,

@@ -82,6 +82,7 @@ type Manager struct {
 	processes  driver.Processes // nil: the driver cannot run processes
 	supervisor *proc.Supervisor
 	slots      chan struct{} // limits the checks that run at a time
+	epoch      time.Time     // of all checks
 	fetches    chan struct{} // limits the downloads at a time
 	publisher  publisher
 	workers    *workers.Pool // one worker for each unit
@@ -111,7 +112,7 @@ func New(o Options) *Manager {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	m := &Manager{
-		o: o, slots: make(chan struct{}, o.Checks), fetches: make(chan struct{}, o.Fetches),
+		o: o, epoch: time.Now(), slots: make(chan struct{}, o.Checks), fetches: make(chan struct{}, o.Fetches),
 		units: map[model.ServiceID]*unit{}, workers: workers.New(),
 		settled: make(chan struct{}), told: make(chan []*unit, 1),
 	}

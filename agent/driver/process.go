@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,6 +37,25 @@ type Processes interface {
 	// WatchProcesses sends a process whenever its state may have changed without a call. A process may repeat. The
 	// channel is closed when ctx ends.
 	WatchProcesses(ctx context.Context) <-chan ProcessRef
+}
+
+// ProcessFinder is the optional ability to get one process without listing all.
+type ProcessFinder interface {
+	// FindProcess returns a process as ListProcesses would, and whether it exists.
+	FindProcess(ctx context.Context, ref ProcessRef) (ProcessStatus, bool, error)
+}
+
+// FindProcess returns a process and whether it exists. It lists all processes unless the driver is a ProcessFinder.
+func FindProcess(ctx context.Context, d Processes, ref ProcessRef) (ProcessStatus, bool, error) {
+	if finder, ok := d.(ProcessFinder); ok {
+		return finder.FindProcess(ctx, ref)
+	}
+	all, err := d.ListProcesses(ctx)
+	i := slices.IndexFunc(all, func(p ProcessStatus) bool { return p.Spec.ProcessRef == ref })
+	if err != nil || i < 0 {
+		return ProcessStatus{}, false, err
+	}
+	return all[i], true, nil
 }
 
 // ProcessLogs is the optional ability to read the standard output and error of processes. Retention and offsets are as

@@ -3,7 +3,6 @@ package proc
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -150,17 +149,8 @@ func (k *keeper) pass(ctx context.Context, w want) (wait time.Duration, done boo
 	return wait, done
 }
 
-// find returns the process from the driver's list.
 func (k *keeper) find(ctx context.Context) (driver.ProcessStatus, bool, error) {
-	all, err := k.s.o.Driver.ListProcesses(ctx)
-	if err != nil {
-		return driver.ProcessStatus{}, false, err
-	}
-	i := slices.IndexFunc(all, func(p driver.ProcessStatus) bool { return p.Spec.ProcessRef == k.ref })
-	if i < 0 {
-		return driver.ProcessStatus{}, false, nil
-	}
-	return all[i], true, nil
+	return driver.FindProcess(ctx, k.s.o.Driver, k.ref)
 }
 
 // halt stops the process if it runs.

@@ -87,8 +87,11 @@ func (p *process) sweep(ctx context.Context) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.resolvers.Store(new(p.sources.Resolvers()))
+	if p.clients > 0 { // its requests for the status detach instances
+		return
+	}
 	p.detachEnded()
-	if ctx.Err() == nil && p.clients == 0 && time.Now().After(p.awaitUntil) {
+	if ctx.Err() == nil && time.Now().After(p.awaitUntil) {
 		p.quitIfUnused()
 	}
 }

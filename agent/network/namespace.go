@@ -73,7 +73,7 @@ func removeCovered(path string) error {
 
 // configure sets lo and eth0 up in the namespace, and adds the address and the default route.
 func configure(ns netns.NsHandle, addr netip.Prefix, gateway netip.Addr) error {
-	inside, err := netlink.NewHandleAt(ns)
+	inside, err := netlink.NewHandleAt(ns, unix.NETLINK_ROUTE)
 	if err != nil {
 		return fmt.Errorf("open netlink in the network namespace: %w", err)
 	}

@@ -71,19 +71,24 @@ func Namespace(machine string) string { return filepath.Join(namespaces, machine
 // missing, Add creates it with the address gateway. Remains of an earlier machine with the same name are replaced. If
 // Add fails, it removes what it created for the instance.
 func (n *Network) Add(machine string, addr netip.Prefix, gateway netip.Addr) error {
+	return n.AddAndNotify(machine, addr, gateway, func() {})
+}
+
+// AddAndNotify is Add. It calls created as soon as the namespace exists, still without eth0. That must not block.
+func (n *Network) AddAndNotify(machine string, addr netip.Prefix, gateway netip.Addr, created func()) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if err := n.remove(machine); err != nil {
 		return err
 	}
-	err := n.add(machine, addr, gateway)
+	err := n.add(machine, addr, gateway, created)
 	if err != nil {
 		return errors.Join(fmt.Errorf("network of %s: %w", machine, err), n.remove(machine))
 	}
 	return nil
 }
 
-func (n *Network) add(machine string, addr netip.Prefix, gateway netip.Addr) error {
+func (n *Network) add(machine string, addr netip.Prefix, gateway netip.Addr, created func()) error {
 	bridge, err := n.bridge(netip.PrefixFrom(gateway, addr.Bits()))
 	if err != nil {
 		return err
@@ -95,6 +100,7 @@ func (n *Network) add(machine string, addr netip.Prefix, gateway netip.Addr) err
 	}
 	defer ns.Close()
 	n.made("namespace", machine)
+	created()
 	mtu, err := uplinkMTU()
 	if err != nil {
 		return err

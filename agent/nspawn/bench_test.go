@@ -23,11 +23,21 @@ import (
 //	go test -run '^$' -bench Launch -benchtime 20x ./agent/nspawn
 func BenchmarkLaunch(b *testing.B) {
 	h := newHost(b)
+	compareLaunches(b, h, func(name string) driver.Spec { return h.spec(name, "sleep 60") })
+}
+
+// BenchmarkLaunchOCI is BenchmarkLaunch for an OCI image, until muster-init answers.
+func BenchmarkLaunchOCI(b *testing.B) {
+	h := newHost(b)
+	compareLaunches(b, h, func(name string) driver.Spec { return h.containerSpec(b, name) })
+}
+
+func compareLaunches(b *testing.B, h *host, specOf func(name string) driver.Spec) {
 	d := h.open()
 	var ours, bare []time.Duration
 	for i := 0; b.Loop(); i++ {
 		bare = append(bare, startBare(b, h, i))
-		spec := h.spec(fmt.Sprintf("m%d", i), "sleep 60")
+		spec := specOf(fmt.Sprintf("m%d", i))
 		begin := time.Now()
 		run(b, d, spec)
 		ours = append(ours, time.Since(begin))

@@ -44,8 +44,8 @@ func (r record) capabilityArguments() (args []string) {
 	return args
 }
 
-// capabilities returns the bounding set of a process; none if it has ended.
-func (p process) capabilities() model.CapabilitySet {
+// capabilitiesOf returns the bounding set of a process; none if it has ended.
+func capabilitiesOf(p process) model.CapabilitySet {
 	set, _ := strconv.ParseUint(statusField(p.PID, "CapBnd"), 16, 64)
 	return model.CapabilitySet(set)
 }

@@ -10,7 +10,9 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/model"
 )
 
 // maxCuts is the number of interrupted attempts in a row after which a launch is not retried.
@@ -31,6 +33,18 @@ type result struct {
 	failure string              // why it could not start; empty: see the output of systemd-nspawn
 	reason  string              // why it ended; empty: see the status
 	cut     bool                // the launch was interrupted
+}
+
+// with adds what the supervisor has seen of the end.
+func (res result) with(o shim.Outcome, r record) result {
+	res.status = o.Status
+	res.vague = o.OfNspawn && !r.Boot && o.Status.ExitStatus() == 255
+	if o.Expired {
+		res.reason = model.LeaseExpired
+	} else if o.Terminated && hostStops() {
+		res.reason = hostRestarted
+	}
+	return res
 }
 
 // judge describes an ending in words.
@@ -73,7 +87,7 @@ func (m machine) judge(res result, oom bool) ending {
 func (m machine) finish(r record, res result) error {
 	killed := r.Group.Kill()
 	m.at(failpoint.EndKilled)
-	_ = m.bound() // fails if the payload has no console log
+	_ = m.files().Bound() // fails if the payload has no console log
 	e := m.judge(res, r.Group.OutOfMemory())
 	e.Cut = res.cut && r.Cuts+1 < maxCuts
 	written := m.setEnding(e)

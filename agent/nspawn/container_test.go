@@ -35,14 +35,14 @@ func noError(t testing.TB, err error) {
 }
 
 // busyboxLayer returns a layer with a shell, which finds the other applets by itself.
-func (h *host) busyboxLayer(t *testing.T) []byte {
+func (h *host) busyboxLayer(t testing.TB) []byte {
 	program, err := os.ReadFile(filepath.Join(h.state, "images/minimal/bin/busybox"))
 	noError(t, err)
 	return ocitest.Layer(t, ocitest.File("bin/busybox", string(program)), ocitest.Symlink("bin/sh", "busybox"))
 }
 
 // containerSpec stores an OCI image with busybox and these layers, and returns an idle machine of it.
-func (h *host) containerSpec(t *testing.T, name string, layers ...[]byte) driver.Spec {
+func (h *host) containerSpec(t testing.TB, name string, layers ...[]byte) driver.Spec {
 	from, platform := blobs{}, model.ImagePlatform{Architecture: runtime.GOARCH}
 	for _, layer := range append([][]byte{h.busyboxLayer(t)}, layers...) {
 		digest := ocitest.Digest(layer)

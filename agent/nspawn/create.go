@@ -60,6 +60,7 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (r
 		Limits:       cgroup.Limits{CPUPercent: spec.CPUPercent, MemoryMB: spec.MemoryMB, Processes: d.opts.Processes},
 		StartTimeout: d.opts.StartTimeout,
 		HostBoot:     boot,
+		Gated:        true,
 	}
 	if spec.DiskLimitMB > 0 {
 		if err := d.DiskLimits(ctx); err != nil {
@@ -73,7 +74,7 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (r
 		if r.ResolvConf, err = d.Resolver(); err != nil {
 			return record{}, err
 		}
-		if text := d.namesResolver(r.ResolvConf, spec); text != "" {
+		if text := d.namesResolver(r.ResolvConf, d.nodeResolvConf(), spec); text != "" {
 			r.ResolvConf = text
 			r.Names = true
 		}
@@ -152,6 +153,7 @@ func (d *Driver) forget(m machine, r record, lock *os.File) error {
 	if err != nil {
 		return errors.Join(m.orRemoved(err), lock.Close())
 	}
+	d.steady.Delete(m.name)
 	m.at(failpoint.RemoveDeleted)
 	err = errors.Join(m.forgetUnsaved(), m.dropDeadline(leaseEnd), m.dropDeadline(pauseEnd), os.Remove(m.lockPath()))
 	m.at(failpoint.RemoveUnlocked)

@@ -70,7 +70,7 @@ func (d *Driver) recoverDamaged(ctx context.Context, m machine) error {
 	}
 	d.reap(m)
 	p, _ := m.progress() // an error means that it is damaged too
-	if p.Nspawn.alive() && p.Leader.alive() {
+	if p.Nspawn.Alive() && p.Leader.Alive() {
 		return damage
 	}
 	res := result{ready: true, running: p.Running, reason: "ended, and its record is damaged: " + damage.Error()}

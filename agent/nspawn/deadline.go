@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/muster-cloud/muster/agent/internal/shim"
 )
 
 // deadlineRoot has the times at which supervisors have to act without the agent. They are in memory, so that a full
@@ -21,21 +21,14 @@ const (
 	pauseEnd = ".pause"
 )
 
-// bootTime returns CLOCK_BOOTTIME, which cannot be set, and advances while the host is suspended.
-func bootTime() time.Duration {
-	var now unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now) // fails only for an unknown clock
-	return time.Duration(now.Nano())
-}
-
 func deadlinesOf(state string) string { return filepath.Join(deadlineRoot, state) }
 
-// deadline returns a deadline by bootTime, and whether there is one.
-func (m machine) deadline(kind string) (time.Duration, bool) {
-	text, _ := os.ReadFile(filepath.Join(deadlinesOf(m.state), m.name+kind))
-	nanoseconds, err := strconv.ParseInt(string(text), 10, 64)
-	return time.Duration(nanoseconds), err == nil
+func (m machine) deadlineFile(kind string) shim.Deadline {
+	return shim.Deadline(filepath.Join(deadlinesOf(m.state), m.name+kind))
 }
+
+// deadline returns a deadline by shim.BootTime, and whether there is one.
+func (m machine) deadline(kind string) (time.Duration, bool) { return m.deadlineFile(kind).Read() }
 
 func (m machine) setDeadline(kind string, at time.Duration) error {
 	path := filepath.Join(deadlinesOf(m.state), m.name+kind)

@@ -2,7 +2,8 @@
 //
 // Each machine has a supervisor: this binary, executed again as `muster shim`. It mounts the root (an overlay on the
 // image) in its own mount namespace, starts systemd-nspawn in the machine's cgroup, reads the limits back, reports when
-// the payload runs, and records how it ended. It outlives the agent. The state directory contains:
+// the payload runs, and records how it ended. While the payload runs, the process is the small program muster-shim;
+// see package shim. It outlives the agent. The state directory contains:
 //
 //	machines/NAME/  machine.json (what to run), state.json (what runs), exit.json (how it ended), console.log (with
 //	                a hole in place of dropped output; console.json has the offsets)

@@ -63,7 +63,7 @@ func insidePrivileged(leader process, fn func() error) error {
 // enter moves the thread into the namespaces and the root of a machine. It returns the capability bounding set of the
 // machine's process 1.
 func enter(leader process) (bound uint64, err error) {
-	pidfd, err := leader.open()
+	pidfd, err := leader.Open()
 	if err != nil {
 		return 0, err
 	}
@@ -84,7 +84,7 @@ func enter(leader process) (bound uint64, err error) {
 	if bound, err = boundingSet(status); err != nil {
 		return 0, err
 	}
-	if !leader.alive() { // otherwise the PID may belong to another process
+	if !leader.Alive() { // otherwise the PID may belong to another process
 		return 0, errMachineEnded
 	}
 	if err := unix.Unshare(unix.CLONE_FS); err != nil { // threads share their root and working directory by default
@@ -157,9 +157,9 @@ func dropCapabilities(bound uint64) error {
 
 // stays reports whether the process exists and is not exiting. Process 1 of a killed machine keeps exiting until
 // processes that were started in the machine from outside have been reaped.
-func (p process) stays() bool {
+func stays(p process) bool {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID))
-	if err != nil || !p.alive() {
+	if err != nil || !p.Alive() {
 		return false
 	}
 	fields := strings.Fields(string(text[max(0, bytes.LastIndexByte(text, ')')):])) // its name may have blanks

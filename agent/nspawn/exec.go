@@ -48,29 +48,18 @@ func (d *Driver) Exec(ctx context.Context, spec driver.ExecSpec, streams driver.
 
 // execute starts the command's supervisor and serves it until it has ended. Then nothing of the command remains.
 func (d *Driver) execute(ctx context.Context, o execOrder, streams driver.Streams) (driver.Exit, error) {
-	cmd, sealed, err := d.shimCommand(verbExec, "-")
-	if err != nil {
-		return driver.Exit{}, err
-	}
-	defer sealed.Close()
 	pumps := newPumps(streams)
 	defer pumps.closeTheirs()
-	if cmd.Stdin, cmd.Stdout, cmd.Stderr, err = pumps.open(o.Window != nil); err != nil {
-		return driver.Exit{}, errors.Join(err, pumps.wait())
-	}
-	given, err := handOver(o)
+	stdin, stdout, stderr, err := pumps.open(o.Window != nil)
 	if err != nil {
 		return driver.Exit{}, errors.Join(err, pumps.wait())
 	}
-	defer given.Close()
 	control, theirs, err := controlPair()
 	if err != nil {
 		return driver.Exit{}, errors.Join(err, pumps.wait())
 	}
 	defer control.Close()
-	cmd.ExtraFiles = []*os.File{given, theirs}
-	err = errors.Join(cmd.Start(), theirs.Close())
-	pumps.closeTheirs()
+	wait, err := d.startCommand(o, [3]*os.File{stdin, stdout, stderr}, theirs)
 	if err != nil {
 		return driver.Exit{}, errors.Join(fmt.Errorf("start the supervisor of a command: %w", err), pumps.wait())
 	}
@@ -79,7 +68,7 @@ func (d *Driver) execute(ctx context.Context, o execOrder, streams driver.Stream
 	defer stop()
 	pumps.start(hangUp)
 	exit, err := pumps.follow(control)
-	ended := cmd.Wait()
+	ended := wait()
 	if err != nil { // clean up, in case the supervisor was killed
 		ended = errors.Join(ended, o.Group.Kill(), o.Group.Remove())
 	}
@@ -89,7 +78,7 @@ func (d *Driver) execute(ctx context.Context, o execOrder, streams driver.Stream
 		return driver.Exit{}, ctx.Err()
 	case failed != nil:
 		return driver.Exit{}, failed
-	case err != nil && !o.Leader.stays(): // the supervisor was in the machine's cgroup when the machine ended
+	case err != nil && !stays(o.Leader): // the supervisor was in the machine's cgroup when the machine ended
 		return exitOf(syscall.WaitStatus(unix.SIGKILL)), nil
 	case err != nil:
 		return driver.Exit{}, errors.Join(err, ended)

@@ -56,9 +56,14 @@ func execute(string) error {
 	if err != nil {
 		return err
 	}
+	return o.run([3]*os.File{os.Stdin, os.Stdout, os.Stderr}, control, here)
+}
+
+// run starts the command, moves this process to aside, and reports on control. Nothing of the command remains.
+func (o execOrder) run(stdio [3]*os.File, control *os.File, aside cgroup.Group) error {
 	var terminal, tty *os.File
-	c, err := o.start(o.Leader, o.Group, here, func() (_ *exec.Cmd, err error) {
-		cmd := &exec.Cmd{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
+	c, err := o.start(o.Leader, o.Group, aside, func() (_ *exec.Cmd, err error) {
+		cmd := &exec.Cmd{Stdin: stdio[0], Stdout: stdio[1], Stderr: stdio[2]}
 		if o.Window != nil {
 			if terminal, err = giveTerminal(cmd, *o.Window); err == nil {
 				tty, _ = cmd.Stdin.(*os.File)
@@ -72,8 +77,8 @@ func execute(string) error {
 	var exit driver.Exit
 	if err == nil {
 		// Otherwise the command's output would stay open until this process ends.
-		for fd := range 3 {
-			_ = unix.Close(fd)
+		for _, f := range stdio {
+			_ = f.Close()
 		}
 		exit, err = watchOver(c, control, terminal, o.Group)
 	} else {
@@ -99,6 +104,7 @@ func watchOver(c child, control, terminal *os.File, group cgroup.Group) (driver.
 		err = errors.Join(err, terminal.Close()) // the agent has a copy
 	}
 	if err != nil {
+		defer c.wait()
 		return driver.Exit{}, errors.Join(err, group.Kill())
 	}
 	var listening sync.WaitGroup

@@ -25,20 +25,15 @@ const (
 
 // FailedUnits implements driver.Health.
 func (d *Driver) FailedUnits(ctx context.Context) (found []model.NodeConditionInput) {
-	all, _, err := d.statuses()
-	if err != nil {
-		return nil // List reports the error
-	}
-	for _, m := range all {
-		r, err := d.machine(m.Spec.Machine).record()
-		if err != nil || !r.Boot || m.State != driver.Running {
+	for m, r := range d.runningRecords() {
+		if !r.Boot {
 			continue
 		}
-		if failed := d.failedUnits(ctx, m.Spec.Machine); len(failed) > 0 {
+		if failed := d.failedUnits(ctx, m.name); len(failed) > 0 {
 			found = append(found, model.NodeConditionInput{
-				Code: model.UnitsFailed, Object: m.Spec.Instance, Notice: true,
-				Message: "systemd inside instance " + m.Spec.Instance + " is degraded: " +
-					named(failed) + "; for the cause, run muster exec " + m.Spec.Instance +
+				Code: model.UnitsFailed, Object: r.Spec.Instance, Notice: true,
+				Message: "systemd inside instance " + r.Spec.Instance + " is degraded: " +
+					named(failed) + "; for the cause, run muster exec " + r.Spec.Instance +
 					" -- systemctl status " + failed[0],
 			})
 		}

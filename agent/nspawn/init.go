@@ -17,14 +17,15 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/internal/pid1"
-	"github.com/muster-cloud/muster/agent/internal/pid1/program"
+	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/model"
 )
 
 const (
+	initName = "muster-init"
 	// initSocket is the socket of muster-init in a machine's directory.
 	initSocket = "init.sock"
-	// initDir has the machine's own copy of muster-init and its policy, in the supervisor's mount namespace.
+	// initDir has muster-init and its policy, in the supervisor's mount namespace.
 	initDir = runtimeDir + "/muster.init"
 	// maxOpenFiles is the limit of open files in a machine, if the agent may have as many.
 	maxOpenFiles = 1 << 20
@@ -97,7 +98,7 @@ func (m machine) stageInit(r record) (*os.File, error) {
 	}
 	err = errors.Join(os.MkdirAll(filepath.Join(initDir, filepath.Base(pid1.Staging)), 0o755),
 		os.WriteFile(filepath.Join(initDir, filepath.Base(pid1.PolicyFile)), policy.Bytes(), 0o600),
-		os.WriteFile(filepath.Join(initDir, filepath.Base(pid1.Program)), []byte(program.Binary()), 0o700))
+		placeInit(policy))
 	if err != nil {
 		return nil, fmt.Errorf("write muster-init: %w", err)
 	}
@@ -128,6 +129,9 @@ func openSocket(path string, flags int, open func(fd int, at unix.Sockaddr) erro
 
 // startEntrypoint completes a machine whose muster-init runs, and starts its command if it has one.
 func (s *supervisor) startEntrypoint() (err error) {
+	if err := s.awaitNetwork(); err != nil {
+		return err
+	}
 	if s.entrypoint, err = dialInit(s.path(initSocket), s.record.StartTimeout); err != nil {
 		return err
 	}
@@ -147,8 +151,8 @@ func (s *supervisor) startEntrypoint() (err error) {
 	o := s.inMachine(s.record, order{Command: s.record.Command, Env: s.record.Spec.Env, User: cmp.Or(plan.User, "0")})
 	o.Kind, o.StopSignal = pid1.Entrypoint, plan.StopSignal
 	join := func(pid int) error {
-		s.progress.Payload, err = identify(pid)
-		s.payload, _ = s.progress.Payload.open() // the status also comes from muster-init
+		s.progress.Payload, err = shim.Identify(pid)
+		s.payload, _ = s.progress.Payload.Open() // the status also comes from muster-init
 		return err
 	}
 	return s.entrypoint.start(o, leader, join, func() (*exec.Cmd, error) { return &exec.Cmd{}, nil })

@@ -1,12 +1,15 @@
 package nspawn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
@@ -64,7 +67,7 @@ func (d *Driver) enter(ctx context.Context, spec driver.Spec) (image.Image, func
 		return image.Image{}, nil, ctx.Err()
 	}
 	var early sync.WaitGroup
-	early.Go(d.launcher(ctx).hasten)
+	early.Go(storePrograms)
 	return img, func() {
 		early.Wait()
 		<-d.slots
@@ -83,6 +86,7 @@ func (d *Driver) run(ctx context.Context, m machine, lock *os.File) error {
 	defer stop()
 	n, _ := ready.Read(make([]byte, 1))
 	if n == 1 {
+		m.at(failpoint.SuperviseTold) // muster-shim has no hook
 		return nil
 	}
 	if err := ctx.Err(); err != nil {
@@ -95,8 +99,8 @@ func (d *Driver) run(ctx context.Context, m machine, lock *os.File) error {
 	return d.recover(ctx, m)
 }
 
-// start prepares all resources outside of the state directory and runs the supervisor. It returns the pipe on which the
-// supervisor reports that the payload runs.
+// start prepares all resources outside of the state directory and runs the supervisor. It returns the socket on which
+// the supervisor reports that the payload runs.
 func (d *Driver) start(ctx context.Context, m machine, lock *os.File) (*os.File, error) {
 	defer lock.Close()
 	r, err := m.record()
@@ -109,26 +113,45 @@ func (d *Driver) start(ctx context.Context, m machine, lock *os.File) (*os.File,
 	if err := d.seedVolumes(ctx, r); err != nil {
 		return nil, err
 	}
-	// Before the supervisor starts, because its copy of the mounts has to include the network namespace.
-	if addr, gateway, _ := r.Spec.Network(); addr.IsValid() { // already validated
-		if err := d.network.Add(m.name, addr, gateway); err != nil {
-			return nil, err
+	// The supervisor starts while the network is connected, and waits for that before the payload runs.
+	namespace := make(chan error, 2)
+	var connecting errgroup.Group
+	connecting.Go(func() (err error) {
+		if addr, gateway, _ := r.Spec.Network(); addr.IsValid() { // already validated
+			err = d.network.AddAndNotify(m.name, addr, gateway, func() { namespace <- nil })
 		}
+		namespace <- err
+		return err
+	})
+	ready, err := d.startSupervisor(ctx, m, r, lock, namespace)
+	if err := cmp.Or(connecting.Wait(), err); err != nil {
+		_ = ready.Close() // may be nil
+		return nil, err
 	}
 	m.at(failpoint.LaunchNetwork)
+	if d.opts.Names && r.Spec.Addr != "" {
+		d.net.Attach(ctx, netInstance(r.Spec))
+	}
+	_, _ = ready.Write([]byte{networkIsUp}) // the caller notices if the supervisor has ended
+	m.at(failpoint.LaunchSupervisor)
+	return ready, nil
+}
+
+// startSupervisor prepares the cgroups, and starts the supervisor when the network namespace exists, which has to be in
+// its copy of the mounts.
+func (d *Driver) startSupervisor(
+	ctx context.Context, m machine, r record, lock *os.File, namespace <-chan error,
+) (*os.File, error) {
 	launcher := d.launcher(ctx)
 	if err := launcher.prepare(r); err != nil {
 		return nil, fmt.Errorf("prepare the cgroup of %s: %w", m.name, err)
 	}
 	d.limitPool(ctx, r)
 	m.at(failpoint.LaunchGroups)
-	if d.opts.Names && r.Spec.Addr != "" {
-		d.net.Attach(ctx, netInstance(r.Spec))
-	}
-	if err := ctx.Err(); err != nil {
+	if err := cmp.Or(<-namespace, ctx.Err()); err != nil {
 		return nil, err
 	}
-	ready, told, err := d.openReadyPipe(r)
+	ready, told, err := d.openReadySocket(r)
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +161,7 @@ func (d *Driver) start(ctx context.Context, m machine, lock *os.File) (*os.File,
 		return nil, errors.Join(err, ready.Close())
 	}
 	d.own(m, child)
-	m.at(failpoint.LaunchSupervisor)
+	launcher.hasten() // not earlier: meanwhile, the kernel creates no cgroup
 	return ready, nil
 }
 

@@ -26,7 +26,7 @@ const (
 type launcher interface {
 	// check returns an UNAVAILABLE error that names what the host lacks.
 	check(ctx context.Context) error
-	// hasten makes the next launch faster, if possible. It returns when that is done.
+	// hasten shortens the move of a new supervisor into its cgroup, if possible. It returns when that is done.
 	hasten()
 	// place records which cgroups the machine will have.
 	place(ctx context.Context, r *record) error

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/model"
 )
@@ -41,7 +42,7 @@ func Leftovers() ([]Leftover, error) {
 		if err != nil {
 			continue
 		}
-		p, err := identify(pid) // before the process is examined: another one can get its PID
+		p, err := shim.Identify(pid) // before the process is examined: another one can get its PID
 		m, ok := supervisedBy(pid)
 		seen := fmt.Sprintf("/proc/%d/root%s", pid, m.dir()) // a disk may be unmounted here only
 		if err != nil || !ok || exists(m.dir()) || exists(seen) || !sharesHost(pid) {
@@ -143,14 +144,14 @@ func endNet(ctx context.Context, stateDir string) error {
 	entries, err := os.ReadDir("/proc")
 	for _, entry := range entries {
 		pid, _ := strconv.Atoi(entry.Name())
-		p, missing := identify(pid)
+		p, missing := shim.Identify(pid)
 		verb, path := shimArguments(pid)
 		if missing != nil || verb != verbNet || filepath.Dir(path) != stateDir || !sharesHost(pid) {
 			continue
 		}
-		err = errors.Join(err, p.signal(unix.SIGTERM), poll(ctx, func() (bool, error) {
+		err = errors.Join(err, p.Signal(unix.SIGTERM), poll(ctx, func() (bool, error) {
 			threads, _ := strconv.Atoi(statusField(pid, "Threads")) // its files close with the last one
-			return !p.alive() && threads <= 1, nil
+			return !p.Alive() && threads <= 1, nil
 		}))
 	}
 	return err
@@ -158,18 +159,18 @@ func endNet(ctx context.Context, stateDir string) error {
 
 // endSupervised ends a machine by its supervisor, which then removes the machine's cgroup, mounts and network.
 func endSupervised(ctx context.Context, supervisor process, grace time.Duration) error {
-	if err := supervisor.signal(unix.SIGTERM); err != nil {
+	if err := supervisor.Signal(unix.SIGTERM); err != nil {
 		return err
 	}
 	if ended(ctx, supervisor, grace) {
 		return ctx.Err()
 	}
-	children, err := supervisor.children() // systemd-nspawn, whose end kills the machine
-	if err != nil && supervisor.alive() {
+	children, err := supervisor.Children() // systemd-nspawn, whose end kills the machine
+	if err != nil && supervisor.Alive() {
 		return err
 	}
 	for _, child := range children {
-		if err := child.signal(unix.SIGKILL); err != nil {
+		if err := child.Signal(unix.SIGKILL); err != nil {
 			return err
 		}
 	}
@@ -183,5 +184,5 @@ func endSupervised(ctx context.Context, supervisor process, grace time.Duration)
 func ended(ctx context.Context, p process, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	return poll(ctx, func() (bool, error) { return !p.alive(), nil }) == nil
+	return poll(ctx, func() (bool, error) { return !p.Alive(), nil }) == nil
 }

@@ -209,7 +209,7 @@ func freeLoop(dir string) (*os.File, error) {
 // the root of the machine's process 1.
 func (m machine) limitedUsage(r record) (int64, error) {
 	p, err := m.progress()
-	if err != nil || !p.Leader.alive() {
+	if err != nil || !p.Leader.Alive() {
 		var info unix.Stat_t // not mounted: use the allocated size of the sparse file
 		err := unix.Stat(r.limitFile(), &info)
 		return info.Blocks * 512, err

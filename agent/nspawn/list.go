@@ -66,7 +66,7 @@ func (d *Driver) statuses() (all []driver.Status, lost []string, err error) {
 		return nil, nil, err
 	}
 	for _, name := range names {
-		status, alone, err := observe(d.machine(name))
+		status, alone, err := d.observeSteady(d.machine(name))
 		if errors.Is(err, driver.ErrNotFound) {
 			continue // removed meanwhile
 		}
@@ -153,16 +153,19 @@ func (d *Driver) recover(ctx context.Context, m machine) error {
 		return err
 	}
 	res := result{ready: true, running: p.Running}
+	outcome, seen := m.files().Outcome(p.Nspawn)
 	switch {
 	case boot != r.HostBoot:
 		res.reason = hostRestarted
 	case !p.Running:
-		res.cut, res.failure = true, "its launch was interrupted"
+		res.cut, res.failure = true, errInterrupted.Error()
 		if log, _ := os.ReadFile(m.path("supervisor.log")); len(log) > 0 { // errors of the supervisor
 			res.failure += ": " + lastLine(string(log))
 		}
+	case seen:
+		res = res.with(outcome, r)
 	case r.Unit != "": // systemd has killed the remaining processes
-	case p.Nspawn.alive() && p.Leader.alive():
+	case p.Nspawn.Alive() && p.Leader.Alive():
 		return d.adopt(ctx, m, lock)
 	}
 	d.opts.Logger.Warn("an instance without a supervisor has ended", "machine", m.name, "instance", r.Spec.Instance)

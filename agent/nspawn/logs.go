@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/shim"
 )
 
 // ReadLog implements driver.Logs on the machine's console log.
@@ -40,9 +41,9 @@ func (m machine) readLog(r driver.LogRead, exited func() (bool, error)) (driver.
 // readConsole reads a part of the log. If the supervisor drops or moves output meanwhile, it reads again.
 func (m machine) readConsole(r driver.LogRead) (driver.LogPart, error) {
 	for range 10 {
-		before := m.span()
+		before := m.files().Span()
 		part, err := m.readSpan(before, r)
-		after := m.span()
+		after := m.files().Span()
 		if err != nil || before == after && !before.Cutting {
 			return part, err
 		}
@@ -54,7 +55,7 @@ func (m machine) readConsole(r driver.LogRead) (driver.LogPart, error) {
 	return driver.LogPart{Offset: max(r.Offset, 0), End: max(r.Offset, 0)}, nil
 }
 
-func (m machine) readSpan(s span, r driver.LogRead) (part driver.LogPart, err error) {
+func (m machine) readSpan(s shim.Span, r driver.LogRead) (part driver.LogPart, err error) {
 	f, err := os.Open(m.path("console.log"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return driver.LogPart{}, nil
@@ -83,8 +84,8 @@ func (m machine) readSpan(s span, r driver.LogRead) (part driver.LogPart, err er
 }
 
 // tail returns the offset at which the last lines begin, or that of the first complete line that is retained.
-func tail(f *os.File, s span, end int64, lines int) (int64, error) {
-	begin := max(s.Start, end-consoleLimit)
+func tail(f *os.File, s shim.Span, end int64, lines int) (int64, error) {
+	begin := max(s.Start, end-shim.ConsoleLimit)
 	text := make([]byte, end-begin)
 	n, err := f.ReadAt(text, begin-s.Base)
 	if err != nil && !errors.Is(err, io.EOF) {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/agent/internal/rawfile"
+	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 	"github.com/muster-cloud/muster/internal/replace"
 	"github.com/muster-cloud/muster/model"
@@ -30,6 +32,7 @@ func (m machine) at(step failpoint.Step) { m.reached.Reached(step, m.name) }
 
 func (m machine) dir() string          { return filepath.Join(m.state, "machines", m.name) }
 func (m machine) path(n string) string { return filepath.Join(m.dir(), n) }
+func (m machine) files() shim.Dir      { return shim.Dir(m.dir()) }
 func (m machine) lockPath() string     { return filepath.Join(m.state, "locks", m.name) }
 
 // machineAt returns the machine for a directory that machine.dir returned.
@@ -62,6 +65,7 @@ type record struct {
 	Init    *initPlan           `json:"init,omitempty"`    // nil: process 1 is systemd, or a stub of systemd-nspawn
 	Dropped model.CapabilitySet `json:"dropped,omitempty"` // from the default of systemd-nspawn
 	Devices []device            `json:"devices,omitempty"`
+	Gated   bool                `json:"gated,omitempty"` // the agent sends networkIsUp; earlier ones do not
 }
 
 // progress describes a live machine. The supervisor stores it.
@@ -108,10 +112,10 @@ func (m machine) supervisorLog() (*os.File, error) {
 
 func (m machine) read(name string, into any) error {
 	path := m.unsavedPath(name) // first, because save writes to the disk before it deletes
-	text, err := os.ReadFile(path)
+	text, err := rawfile.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		path = m.path(name)
-		text, err = os.ReadFile(path)
+		text, err = rawfile.Read(path)
 	}
 	if err != nil {
 		return err
@@ -138,7 +142,11 @@ func (m machine) setEnding(ending any) error {
 	if err != nil {
 		return err
 	}
-	return m.orUnsaved("exit.json", text, replace.FromReserve(m.path("exit.json"), m.path(reserveFile), text))
+	err = m.orUnsaved("exit.json", text, replace.FromReserve(m.path("exit.json"), m.path(reserveFile), text))
+	if err == nil {
+		_ = os.Remove(m.path(shim.OutcomeFile)) // if it stays, it matches no later process
+	}
+	return err
 }
 
 // reserveFile occupies disk space for the machine's last record.
@@ -204,21 +212,21 @@ func (m machine) tryLock() (*os.File, error) {
 // held reports whether a process holds the lock. It opens the file read-only, because Watch reports each closing of a
 // writer as an end.
 func (m machine) held() (bool, error) {
-	f, err := os.Open(m.lockPath())
+	fd, err := rawfile.Open(m.lockPath())
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	defer f.Close()
+	defer unix.Close(fd)
 	probe := unix.Flock_t{Type: unix.F_WRLCK}
-	err = unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &probe)
+	err = unix.FcntlFlock(uintptr(fd), unix.F_OFD_GETLK, &probe)
 	return probe.Type != unix.F_UNLCK, err
 }
 
 // hostBoot returns the kernel's ID of the current boot.
 func hostBoot() (string, error) {
-	text, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	text, err := rawfile.Read("/proc/sys/kernel/random/boot_id")
 	return strings.TrimSpace(string(text)), err
 }

@@ -33,6 +33,9 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "list" {
 		os.Exit(list(os.Args[2], os.Args[3]))
 	}
+	if len(os.Args) > 1 && os.Args[1] == "run-command" {
+		os.Exit(runCommand(os.Args[2], os.Args[3]))
+	}
 	if os.Getenv("MUSTER_TEST_NETNS") != "" {
 		if err := loopback(); err != nil {
 			fmt.Fprintln(os.Stderr, err)

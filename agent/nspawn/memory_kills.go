@@ -1,13 +1,14 @@
 package nspawn
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/rawfile"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -16,8 +17,9 @@ const killsShown = time.Hour
 
 // memoryKills remembers when the kernel last killed a process for lack of memory, in each running machine and service.
 type memoryKills struct {
-	mu   sync.Mutex
-	seen map[string]memoryKill // by machine and the name of the group in it
+	mu     sync.Mutex
+	seen   map[string]memoryKill // by machine and the name of the group in it
+	totals [2]string             // of the whole host, at the last two calls of isQuiet
 }
 
 type memoryKill struct {
@@ -51,27 +53,35 @@ func (k *memoryKills) retain(observed map[string]bool) {
 	}
 }
 
+// isQuiet reports whether no group has a kill, without reading each: none had one, and the host has had none since. The
+// kernel counts for the host first, so its total has to stand for two calls.
+func (k *memoryKills) isQuiet() bool {
+	text, _ := rawfile.Read("/proc/vmstat")
+	_, rest, found := bytes.Cut(text, []byte("\noom_kill "))
+	total, _, _ := bytes.Cut(rest, []byte("\n"))
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	before := k.totals
+	k.totals = [2]string{before[1], string(total)}
+	return found && k.totals == before && len(k.seen) == 0
+}
+
 // memoryProblems returns the running instances and services in which the kernel killed a process for lack of memory.
 func (d *Driver) memoryProblems(ctx context.Context) (found []model.NodeConditionInput) {
-	all, _, err := d.statuses()
-	if err != nil {
-		return nil // List reports the error
+	if d.kills.isQuiet() {
+		return nil
 	}
 	now, observed := time.Now(), map[string]bool{}
-	for _, m := range all {
-		r, err := d.machine(m.Spec.Machine).record()
-		if err != nil || m.State != driver.Running {
-			continue
-		}
+	for m, r := range d.runningRecords() {
 		for group, count := range r.Group.MemoryKills(isProcessGroup) {
-			name := m.Spec.Machine + "/" + group
+			name := m.name + "/" + group
 			observed[name] = true
 			if !d.kills.observe(name, count, now) {
 				continue
 			}
 			object, ofService := strings.CutPrefix(group, processGroup)
 			if !ofService {
-				object = m.Spec.Instance
+				object = r.Spec.Instance
 			}
 			found = append(found,
 				model.NodeConditionInput{Code: model.OutOfMemory, Object: object, Message: killMessage(r)})

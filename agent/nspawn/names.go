@@ -87,17 +87,23 @@ func netInstance(spec driver.Spec) netd.Instance {
 	}
 }
 
+// nodeResolvConf returns the settings that machines take from the node.
+func (d *Driver) nodeResolvConf() nameserver.ResolvConf {
+	conf := netd.ReadResolvConf(d.opts.resolverSources().Node)
+	// Docker sets this on a node that is its container. musl would not use the search domains.
+	conf.Options = slices.DeleteFunc(conf.Options, func(option string) bool { return option == "ndots:0" })
+	return conf
+}
+
 // namesResolver returns the /etc/resolv.conf that leads a machine to net, given the result of Resolver. It is empty if
 // the operator has chosen a file without net.
-func (d *Driver) namesResolver(text string, spec driver.Spec) string {
+func (d *Driver) namesResolver(text string, ofNode nameserver.ResolvConf, spec driver.Spec) string {
 	conf := nameserver.ParseResolvConf(text)
 	switch {
 	case !d.opts.Names:
 		return ""
 	case d.opts.ResolvConf == ResolvAuto:
-		conf = netd.ReadResolvConf(d.opts.resolverSources().Node)
-		// Docker sets this on a node that is its container. musl would not use the search domains.
-		conf.Options = slices.DeleteFunc(conf.Options, func(option string) bool { return option == "ndots:0" })
+		conf = ofNode
 	case !slices.Contains(conf.Servers, nameserver.Address):
 		return ""
 	}

@@ -1,10 +1,13 @@
 package nspawn
 
 import (
-	"net"
-	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/internal/shim"
 )
 
 // notice is a message from systemd-nspawn in the sd_notify protocol.
@@ -13,37 +16,26 @@ type notice struct {
 	ready  bool // the machine is set up; with systemd: it has booted
 }
 
-// farewell is the message that the supervisor sends itself when systemd-nspawn has ended.
-const farewell = "MUSTER_ENDED=1"
-
 // notifySocket is in the supervisor's private runtime directory, because a path in the state directory could exceed the
 // limit of socket addresses.
-func notifySocket() *net.UnixAddr {
-	return &net.UnixAddr{Name: filepath.Join(runtimeDir, "muster.notify"), Net: "unixgram"}
-}
+const notifySocket = runtimeDir + "/muster.notify"
 
-// readNotices forwards notices until it reads the farewell, which comes last, or until the socket is closed.
-func readNotices(conn *net.UnixConn, notices chan<- notice) {
-	buf := make([]byte, 4096)
-	for {
-		n, err := conn.Read(buf)
-		if err != nil || string(buf[:n]) == farewell {
-			return
-		}
-		notices <- parseNotice(string(buf[:n]))
-	}
-}
-
-// sayFarewell queues the farewell behind all messages of systemd-nspawn that were not read yet.
-func sayFarewell(conn *net.UnixConn) {
-	to, err := net.DialUnix("unixgram", nil, notifySocket())
-	if err == nil {
-		defer to.Close()
-		_, err = to.Write([]byte(farewell))
-	}
+// listenForNotices returns a socket that stays open until the supervisor ends.
+func listenForNotices() (shim.FD, error) {
+	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {
-		_ = conn.Close() // makes readNotices return too
+		return 0, err
 	}
+	return shim.FD(fd), unix.Bind(fd, &unix.SockaddrUnix{Name: notifySocket})
+}
+
+// readNotice returns the next notice, or false if none arrives in time. A signal shortens the wait.
+func readNotice(socket shim.FD, patience time.Duration) (notice, bool) {
+	timeout := unix.NsecToTimespec(int64(patience))
+	_, _ = unix.Ppoll([]unix.PollFd{{Fd: int32(socket), Events: unix.POLLIN}}, &timeout, nil)
+	buf := make([]byte, 4096)
+	n, err := unix.Read(int(socket), buf)
+	return parseNotice(string(buf[:max(n, 0)])), err == nil
 }
 
 func parseNotice(text string) notice {

@@ -56,6 +56,7 @@ type Driver struct {
 	kills   memoryKills
 	pool    memoryPool
 	secrets sync.Map // by machine, the values for its next launch
+	steady  sync.Map // by machine, a *steadyMachine
 
 	mu       sync.Mutex             // held while machines, disks or volumes are added or removed
 	swept    bool                   // leftovers of crashes were removed

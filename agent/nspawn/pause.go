@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/muster-cloud/muster/agent/internal/shim"
 )
 
 // Pause implements driver.VolumeFiles with the freezer of cgroup2, which the processes cannot notice.
@@ -13,12 +15,15 @@ func (d *Driver) Pause(ctx context.Context, name string, limit time.Duration) (r
 	if err != nil {
 		return nil, err
 	}
-	m, end := d.machine(name), bootTime()+limit
+	m, end := d.machine(name), shim.BootTime()+limit
 	if err := m.setDeadline(pauseEnd, end); err != nil {
 		return nil, err
 	}
+	if err := p.Supervisor.Signal(shim.Wake); err != nil { // it ends the pause if this process fails to
+		return nil, errors.Join(err, m.dropDeadline(pauseEnd))
+	}
 	resume = func() error {
-		late := bootTime() >= end
+		late := shim.BootTime() >= end
 		if err := m.resume(r); err != nil || !late {
 			return err
 		}
@@ -37,20 +42,4 @@ func (m machine) resume(r record) error {
 		return err
 	}
 	return m.dropDeadline(pauseEnd)
-}
-
-// limitPauses ends a pause that the agent has not ended in time, until quit is closed.
-func (m machine) limitPauses(r record, quit <-chan struct{}) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
-		select {
-		case <-quit:
-			return
-		case <-tick.C:
-		}
-		if end, paused := m.deadline(pauseEnd); paused && bootTime() >= end {
-			_ = m.resume(r) // the next round retries
-		}
-	}
 }

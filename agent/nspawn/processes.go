@@ -10,13 +10,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/pid1"
+	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 	"github.com/muster-cloud/muster/model"
 )
@@ -98,7 +96,10 @@ func (d *Driver) runningMachine(ctx context.Context, name string) (r record, p p
 		return r, p, fmt.Errorf("%w: %.80q", driver.ErrNotFound, name)
 	}
 	m := d.machine(name)
-	status, _, err := observe(m)
+	if s := d.supervisedRecords(m); s != nil {
+		return s.record, s.progress, ctx.Err()
+	}
+	status, _, err := d.observeSteady(m)
 	if err != nil {
 		return r, p, err
 	}
@@ -159,7 +160,7 @@ func (d *Driver) putService(ctx context.Context, at machine, r serviceRecord) (*
 			"machine", r.Spec.Machine, "service", r.Spec.Name, "file", at.path(processFile), "err", damage,
 		)
 	}
-	for _, file := range []string{"state.json", "stopping", stopFile, overdueFile, "exit.json"} {
+	for _, file := range []string{"state.json", "stopping", shim.StopFile, overdueFile, "exit.json"} {
 		if err := at.drop(file); err != nil {
 			return nil, errors.Join(err, lock.Close())
 		}
@@ -233,22 +234,11 @@ func (d *Driver) shimCommand(verb string, args ...string) (*exec.Cmd, *os.File, 
 	if err != nil {
 		return nil, nil, err
 	}
-	fd, err := unix.OpenTree(unix.AT_FDCWD, self, unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC)
+	sealed, err := sealProgram(self)
 	if err != nil {
-		return nil, nil, fmt.Errorf("mount %s: %w", self, err)
+		return nil, nil, err
 	}
-	sealed := os.NewFile(uintptr(fd), self)
-	if err := unix.MountSetattr(fd, "", unix.AT_EMPTY_PATH,
-		&unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY}); err != nil {
-		return nil, nil, errors.Join(fmt.Errorf("make the mount of %s read-only: %w", self, err), sealed.Close())
-	}
-	// Through the entry of this process, because in the child the descriptor may already be another file.
-	cmd := exec.Command(fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), fd), append([]string{"shim", verb}, args...)...)
-	cmd.Args[0] = self
-	cmd.Dir = "/"
-	cmd.Env = d.opts.environ()
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	return cmd, sealed, nil
+	return sealedCommand(sealed, append([]string{self, "shim", verb}, args...), d.opts.environ()), sealed, nil
 }
 
 // RemoveProcess implements driver.Processes.

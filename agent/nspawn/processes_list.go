@@ -34,6 +34,19 @@ func (d *Driver) ListProcesses(ctx context.Context) ([]driver.ProcessStatus, err
 	return all, nil
 }
 
+// FindProcess implements driver.ProcessFinder.
+func (d *Driver) FindProcess(ctx context.Context, ref driver.ProcessRef) (driver.ProcessStatus, bool, error) {
+	at := d.serviceAt(ref)
+	if !isName(at.name) {
+		return driver.ProcessStatus{}, false, nil
+	}
+	status, err := d.listedService(ctx, at)
+	if errors.Is(err, driver.ErrNotFound) {
+		return driver.ProcessStatus{}, false, nil
+	}
+	return status, err == nil, err
+}
+
 // listedService is observedService for callers that do not hold the process's lock in d.keys.
 func (d *Driver) listedService(ctx context.Context, at machine) (driver.ProcessStatus, error) {
 	status, lost, err := observeService(at)
@@ -124,7 +137,9 @@ func (d *Driver) recoverService(ctx context.Context, at machine) error {
 	}
 	var s serviceState
 	end := serviceEnd{}
-	switch err := at.read("state.json", &s); {
+	err = at.read("state.json", &s)
+	outcome, seen := at.files().Outcome(s.Main)
+	switch {
 	case boot != r.HostBoot:
 		end.restarted = true
 	case err != nil || s.Main.PID == 0:
@@ -134,7 +149,9 @@ func (d *Driver) recoverService(ctx context.Context, at machine) error {
 		}
 	case damage != nil:
 		end.failure = errors.New(damageText(damage))
-	case s.Main.alive() && r.Leader.alive():
+	case seen:
+		return concludeService(at, r, outcome)
+	case s.Main.Alive() && r.Leader.Alive():
 		return d.adoptService(at, lock)
 	}
 	if err := ctx.Err(); err != nil {
@@ -175,7 +192,7 @@ func (d *Driver) removeService(ctx context.Context, at machine) error {
 	leaving, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	// The supervisor releases the lock just before it ends. Its cgroup can be removed only afterwards.
-	_ = poll(leaving, func() (bool, error) { return !s.Supervisor.alive(), nil })
+	_ = poll(leaving, func() (bool, error) { return !s.Supervisor.Alive(), nil })
 	// The directory first, because the process is listed while it exists. A remaining lock file does no harm.
 	if err = os.RemoveAll(at.dir()); err != nil {
 		return at.orRemoved(err)

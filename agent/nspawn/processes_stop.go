@@ -10,41 +10,12 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/pid1"
+	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/model"
 )
 
-const (
-	stopFile    = "stop.json" // has a stopOrder
-	overdueFile = "overdue"   // exists if the process was killed after its grace period
-)
-
-// stopOrder tells the supervisor of a process how the agent is stopping it.
-type stopOrder struct {
-	Signal   unix.Signal   `json:"signal"`
-	Target   int           `json:"target"`   // who got the signal, as for kill(2)
-	Deadline time.Duration `json:"deadline"` // end of the grace period, since the host's boot
-}
-
-// awaitChildren gives the processes that outlive a stopped process its signal and the rest of its grace period.
-func (a *attendant) awaitChildren() {
-	var stop stopOrder
-	if a.read(stopFile, &stop) != nil {
-		return
-	}
-	pids, _ := a.record.Group.Processes() // after an error, they are killed at once
-	for _, pid := range pids {
-		if group, err := unix.Getpgid(pid); err == nil && -group != stop.Target {
-			_ = unix.Kill(pid, stop.Signal)
-		}
-	}
-	for len(pids) > 0 && bootTime() < stop.Deadline {
-		time.Sleep(10 * time.Millisecond)
-		pids, _ = a.record.Group.Processes()
-	}
-	if len(pids) > 0 {
-		_ = a.mark(overdueFile) // without it, only the reason is less exact
-	}
-}
+// overdueFile exists if the process was killed after its grace period.
+const overdueFile = "overdue"
 
 // StopProcess implements driver.Processes.
 func (d *Driver) StopProcess(
@@ -113,7 +84,7 @@ func (d *Driver) awaitExit(ctx context.Context, at machine, limit time.Duration)
 func (d *Driver) signalService(ctx context.Context, at machine, sig unix.Signal, grace time.Duration) error {
 	var s serviceState
 	if at.read("state.json", &s) == nil {
-		if !s.Main.alive() {
+		if !s.Main.Alive() {
 			return nil
 		}
 		// To its process group: a shell that waits for a program would not forward the signal.
@@ -122,7 +93,7 @@ func (d *Driver) signalService(ctx context.Context, at machine, sig unix.Signal,
 			target = pid1.StopTarget(s.Main.PID, sig)
 		}
 		// Without the record, its children are killed as soon as it has ended.
-		_ = at.keep(stopFile, stopOrder{Signal: sig, Target: target, Deadline: bootTime() + grace})
+		_ = at.keep(shim.StopFile, shim.StopOrder{Signal: sig, Target: target, Deadline: shim.BootTime() + grace})
 		if err := unix.Kill(target, sig); err != nil && !errors.Is(err, unix.ESRCH) {
 			return fmt.Errorf("signal %s: %w", at.name, err)
 		}
@@ -134,8 +105,8 @@ func (d *Driver) signalService(ctx context.Context, at machine, sig unix.Signal,
 	}
 	pids, err := r.Group.Processes()
 	for _, pid := range pids {
-		if p, gone := identify(pid); gone == nil {
-			err = errors.Join(err, p.signal(sig))
+		if p, gone := shim.Identify(pid); gone == nil {
+			err = errors.Join(err, p.Signal(sig))
 		}
 	}
 	return err
@@ -163,7 +134,7 @@ func (d *Driver) killService(ctx context.Context, at machine) error {
 			if err := at.read("state.json", &s); err != nil {
 				return err
 			}
-			return errors.Join(s.Supervisor.signal(unix.SIGKILL), d.awaitEnd(ctx, at))
+			return errors.Join(s.Supervisor.Signal(unix.SIGKILL), d.awaitEnd(ctx, at))
 		}
 	}
 }

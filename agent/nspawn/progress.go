@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/internal/shim"
 )
 
 // progressFile describes what runs of a machine or process.
@@ -80,20 +82,20 @@ func (m machine) findProgress(r record) (p progress, err error) {
 	if i < 0 {
 		return p, nil
 	}
-	if p.Leader, err = identify(pids[i]); err != nil {
+	if p.Leader, err = shim.Identify(pids[i]); err != nil {
 		return p, nil //nolint:nilerr // it has just ended
 	}
-	if p.Nspawn, err = p.Leader.parent(); err != nil {
+	if p.Nspawn, err = parentOf(p.Leader); err != nil {
 		return p, nil //nolint:nilerr // as above
 	}
 	if p.Supervisor, err = m.findSupervisor(r, p.Nspawn); err != nil {
 		return p, err
 	}
-	if p.Started, err = p.Leader.started(); err != nil {
+	if p.Started, err = startTimeOf(p.Leader); err != nil {
 		return p, err
 	}
-	p.Capabilities = r.ofPrograms(p.Leader.capabilities())
-	if !p.Leader.runsSameProgram(p.Nspawn) { // it is systemd or muster-init
+	p.Capabilities = r.ofPrograms(capabilitiesOf(p.Leader))
+	if !runSameProgram(p.Leader, p.Nspawn) { // it is systemd or muster-init
 		p.Running = true
 		return p, nil
 	}
@@ -101,8 +103,8 @@ func (m machine) findProgress(r record) (p progress, err error) {
 	return p, nil
 }
 
-// runsSameProgram reports whether two processes run the same program. It is true if one has ended.
-func (p process) runsSameProgram(other process) bool {
+// runSameProgram reports whether two processes run the same program. It is true if one has ended.
+func runSameProgram(p, other process) bool {
 	one, err := os.Stat(fmt.Sprintf("/proc/%d/exe", p.PID))
 	two, gone := os.Stat(fmt.Sprintf("/proc/%d/exe", other.PID))
 	return err != nil || gone != nil || os.SameFile(one, two)
@@ -122,7 +124,7 @@ func (m machine) findSupervisor(r record, nspawn process) (process, error) {
 	if err != nil {
 		return process{}, err
 	}
-	if parent, err := nspawn.parent(); err == nil {
+	if parent, err := parentOf(nspawn); err == nil {
 		pids = append(pids, parent.PID)
 	}
 	for _, pid := range pids {
@@ -132,23 +134,23 @@ func (m machine) findSupervisor(r record, nspawn process) (process, error) {
 		}
 		words := strings.Split(strings.TrimRight(string(line), "\x00"), "\x00")
 		if len(words) == 4 && words[1] == "shim" && words[3] == m.dir() {
-			return identify(pid)
+			return shim.Identify(pid)
 		}
 	}
 	return process{}, nil
 }
 
-// parent returns the parent of a process.
-func (p process) parent() (process, error) {
+// parentOf returns the parent of a process.
+func parentOf(p process) (process, error) {
 	pid, err := strconv.Atoi(statusField(p.PID, "PPid"))
 	if err != nil {
 		return process{}, fmt.Errorf("read the parent of process %d: %w", p.PID, err)
 	}
-	return identify(pid)
+	return shim.Identify(pid)
 }
 
-// started returns the time at which a process started.
-func (p process) started() (time.Time, error) {
+// startTimeOf returns the time at which a process started.
+func startTimeOf(p process) (time.Time, error) {
 	const tick = time.Second / 100 // the same on all architectures that muster supports
 	var up unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &up); err != nil {
@@ -167,3 +169,6 @@ func statusField(pid int, name string) string {
 	}
 	return ""
 }
+
+// process identifies a process.
+type process = shim.Process

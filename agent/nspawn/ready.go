@@ -12,6 +12,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/internal/pid1"
+	"github.com/muster-cloud/muster/agent/internal/shim"
 )
 
 // ignoredRemedy is the advice for hosts whose systemd accepts limits but does not apply them.
@@ -35,7 +36,7 @@ func (s *supervisor) notice(n notice) error {
 		return errors.New("systemd-nspawn did not report process 1 of the instance")
 	}
 	s.result.ready = true
-	return s.settle()
+	return nil
 }
 
 // limit sets the CPU quota, reads all limits back, and checks that they apply to the leader.
@@ -78,8 +79,8 @@ func (s *supervisor) inGroup(leader int) (now process, err error) {
 		if err != nil {
 			return false, err
 		}
-		now, err = identify(leader)
-		return has || err != nil || !now.alive(), nil
+		now, err = shim.Identify(leader)
+		return has || err != nil || !now.Alive(), nil
 	})
 	if errors.Is(outside, context.DeadlineExceeded) {
 		return now, fmt.Errorf("process %d is outside of its cgroup: its limits have no effect", leader)
@@ -142,19 +143,13 @@ func (s *supervisor) settle() error {
 		s.progress.Payload = payload
 	}
 	s.result.running, s.progress.Running = true, true
-	s.progress.Capabilities = s.record.ofPrograms(s.progress.Leader.capabilities())
+	s.progress.Capabilities = s.record.ofPrograms(capabilitiesOf(s.progress.Leader))
 	if err := s.setProgress(s.progress); err != nil {
 		return err
 	}
 	s.at(failpoint.SuperviseRunning)
 	_, _ = daemon.SdNotify(false, daemon.SdNotifyReady) // in a unit, tells systemd that it has started
-	_, err := s.ready.WriteString("R")
-	if errors.Is(err, unix.EPIPE) { // the agent has ended: the next one finds the machine
-		err = nil
-	}
-	err = errors.Join(err, s.ready.Close())
-	s.at(failpoint.SuperviseTold)
-	return err
+	return nil
 }
 
 // openPayload opens a pidfd of the payload as soon as it exists, even before it is executed. Otherwise the status of a
@@ -163,8 +158,8 @@ func (s *supervisor) openPayload() {
 	if s.payload >= 0 {
 		return
 	}
-	if children, err := s.progress.Leader.children(); err == nil && len(children) > 0 {
-		s.payload, _ = children[0].open()
+	if children, err := s.progress.Leader.Children(); err == nil && len(children) > 0 {
+		s.payload, _ = children[0].Open()
 	}
 }
 
@@ -174,7 +169,7 @@ func (s *supervisor) executed() (process, bool) {
 	if err != nil {
 		return process{}, false
 	}
-	children, err := s.progress.Leader.children()
+	children, err := s.progress.Leader.Children()
 	if err != nil {
 		return process{}, false
 	}
@@ -188,21 +183,12 @@ func (s *supervisor) executed() (process, bool) {
 }
 
 // terminate asks the payload to stop. It reports whether there was a process to ask.
-func terminate(r record, leader process) (bool, error) {
-	if r.Boot {
-		const poweroff = unix.Signal(34 + 4) // SIGRTMIN+4
-		return leader.alive(), leader.signal(poweroff)
+func terminate(r record, leader process) (bool, error) { return shim.Terminate(leader, r.stopSignal()) }
+
+// stopSignal returns the signal with which process 1 stops the machine, or 0 if it is the stub of systemd-nspawn.
+func (r record) stopSignal() unix.Signal {
+	if r.Boot || r.Init != nil {
+		return pid1.Stop // for systemd, it means power-off
 	}
-	if r.Init != nil {
-		return leader.alive(), leader.signal(pid1.Stop)
-	}
-	// Process 1 is a stub that ignores SIGTERM. Its children are the payload and orphans.
-	children, err := leader.children()
-	if errors.Is(err, os.ErrNotExist) {
-		return false, nil
-	}
-	for _, child := range children {
-		err = errors.Join(err, child.signal(unix.SIGTERM))
-	}
-	return len(children) > 0, err
+	return 0
 }

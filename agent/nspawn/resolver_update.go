@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -28,18 +27,23 @@ func (d *Driver) UpdateResolvers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	all, _, err := d.statuses()
-	if err != nil {
-		return err
-	}
+	ofNode := d.nodeResolvConf()
 	var errs []error
-	for _, m := range all {
+	for m, r := range d.runningRecords() {
 		hides := func(f model.FileMount) bool { return model.Within("/"+resolvConf, f.Path) }
-		if m.State != driver.Running || m.Spec.Addr == "" || slices.ContainsFunc(m.Spec.Runtime.MountFiles, hides) {
+		if r.Spec.Addr == "" || slices.ContainsFunc(r.Spec.Runtime.MountFiles, hides) {
 			continue
 		}
-		if err := d.updateResolver(ctx, d.machine(m.Spec.Machine), text); err != nil && ctx.Err() == nil {
-			errs = append(errs, fmt.Errorf("update the name servers of machine %s: %w", m.Spec.Machine, err))
+		wanted := text
+		if r.Names {
+			wanted = d.namesResolver(text, ofNode, r.Spec)
+		}
+		// Without name servers, as while the host changes networks, keep the old ones.
+		if wanted == "" || wanted == r.ResolvConf && !exists(m.path(resolversFile)) {
+			continue
+		}
+		if err := d.updateResolver(ctx, m, wanted); err != nil && ctx.Err() == nil {
+			errs = append(errs, fmt.Errorf("update the name servers of machine %s: %w", m.name, err))
 		}
 	}
 	return errors.Join(errs...)
@@ -52,15 +56,8 @@ func (d *Driver) updateResolver(ctx context.Context, m machine, text string) err
 		return err
 	}
 	defer unlock()
-	r, err := m.record()
-	p, unknown := m.progress()
-	if err != nil || unknown != nil { // a damaged record is reported elsewhere
-		return nil
-	}
-	if r.Names {
-		text = d.namesResolver(text, r.Spec)
-	}
-	if text == "" { // without name servers, as while the host changes networks, keep the old ones
+	r, p, err := d.records(m)
+	if err != nil { // a damaged record is reported elsewhere
 		return nil
 	}
 	path := fmt.Sprintf("/proc/%d/root", p.Leader.PID)
@@ -73,7 +70,7 @@ func (d *Driver) updateResolver(ctx context.Context, m machine, text string) err
 		return nil
 	}
 	defer root.Close()
-	if !p.Leader.alive() { // the PID may belong to another process
+	if !p.Leader.Alive() { // the PID may belong to another process
 		return nil
 	}
 	text = r.withSettings(text)

@@ -30,33 +30,26 @@ func (d *Driver) SetSecrets(machine string, values map[string][]byte) {
 	}
 }
 
-// openReadyPipe returns the agent's and the supervisor's end of the pipe on which the latter reports. A unit inherits
-// no further descriptor, so for a machine with secrets it is a socket, in which their values wait.
-func (d *Driver) openReadyPipe(r record) (ours, theirs *os.File, err error) {
+// sendSecrets leaves the values of a machine's secrets in the socket to its supervisor, because a unit inherits no
+// further descriptor.
+func (d *Driver) sendSecrets(r record, socket int) error {
 	if len(r.Spec.Runtime.SecretMounts()) == 0 {
-		return os.Pipe()
+		return nil
 	}
 	values, provided := d.secrets.Load(r.Spec.Machine)
 	if !provided {
-		return nil, nil, errors.New("the values of its secrets are missing")
+		return errors.New("the values of its secrets are missing")
 	}
 	fd, err := unix.MemfdCreate("secrets", unix.MFD_CLOEXEC)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	memory := os.NewFile(uintptr(fd), "secrets")
 	defer memory.Close()
 	if err := gob.NewEncoder(memory).Encode(values); err != nil {
-		return nil, nil, err
+		return err
 	}
-	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
-	if err != nil {
-		return nil, nil, err
-	}
-	if err := unix.Sendmsg(pair[0], []byte{0}, unix.UnixRights(fd), nil, 0); err != nil {
-		return nil, nil, errors.Join(err, unix.Close(pair[0]), unix.Close(pair[1]))
-	}
-	return os.NewFile(uintptr(pair[0]), "ready"), os.NewFile(uintptr(pair[1]), "ready"), nil
+	return unix.Sendmsg(socket, []byte{0}, unix.UnixRights(fd), nil, 0)
 }
 
 func receiveSecrets(agent *os.File) (values map[string][]byte, err error) {

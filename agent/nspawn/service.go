@@ -126,7 +126,11 @@ func (o order) start(leader process, group, aside cgroup.Group, stdio func() (*e
 	if err != nil {
 		return nil, err
 	}
-	return c, c.start(o, leader, group.Join, stdio)
+	if err := c.start(o, leader, group.Join, stdio); err != nil {
+		_ = c.conn.Close()
+		return nil, err
+	}
+	return c, nil
 }
 
 // fork starts the order as a child of this process. A child inherits the group of its parent, so the caller joins the

@@ -12,6 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/cgroupfs"
+	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -19,40 +21,45 @@ import (
 const (
 	verbService      = "service"       // start the process
 	verbServiceAdopt = "service-adopt" // take over a process whose supervisor was killed
+	verbServiceEnd   = "service-end"   // record the end that muster-shim has seen
 
 	orderFD = 3
 )
 
 // attendant is the supervisor of a process in a machine.
 type attendant struct {
-	machine  // locates the files of the process
-	record   serviceRecord
-	state    serviceState
-	recorder *recorder // nil: the process writes to its log itself
+	machine // locates the files of the process
+	record  serviceRecord
+	state   serviceState
+	lock    shim.FD
+	plan    shim.Plan
 }
 
 // serviceState describes a live process. The supervisor stores it.
 type serviceState struct {
-	Supervisor process   `json:"supervisor"`
-	Main       process   `json:"main"`
-	Started    time.Time `json:"started"`
-	Pipes      [2]uint64 `json:"pipes,omitzero"` // inodes of the recorder's pipes
+	Supervisor process     `json:"supervisor"`
+	Main       process     `json:"main"`
+	Started    time.Time   `json:"started"`
+	Pipes      [2]uint64   `json:"pipes,omitzero"` // inodes of the recorder's pipes
+	StopSignal unix.Signal `json:"stopSignal"`     // for the end of the machine's lease
 }
 
 // attend is the main function of a process's supervisor. It starts or adopts the process, limits its log, and records
 // how it ended.
 func attend(verb, dir string) error {
-	ready, err := takeOver()
+	lock, ready, err := takeOver()
 	if err != nil {
 		return err
 	}
 	defer ready.Close()
 	swallowed := make(chan os.Signal, 1) // ignore signals that end sessions: the supervisor ends with its process
 	signal.Notify(swallowed, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
-	a := &attendant{machine: machineAt(dir)}
+	a := &attendant{machine: machineAt(dir), lock: lock}
 	if a.record, _, err = a.service(); err != nil {
 		return err
 	}
+	a.plan = shim.Plan{Role: shim.Service, Dir: a.files(), Group: cgroupfs.Of(a.record.Group.Dirs)}
+	a.state.StopSignal, _ = signalOf(a.record.Spec.StopSignal) // it was validated
 	if verb == verbServiceAdopt {
 		return a.adopt()
 	}
@@ -64,34 +71,59 @@ func attend(verb, dir string) error {
 
 func (a *attendant) run(ready *os.File) error {
 	c, err := a.start()
-	stop := a.keepLogs()
+	if err == nil {
+		err = a.noteStart(c)
+	}
 	if err != nil {
-		stop()
+		shim.Watch(a.plan) // without a process, it only records the output so far
 		return a.finish(nil, err)
 	}
-	a.state.Main, err = identify(c.pid())
-	if _, reaps := c.(*initChild); reaps && err != nil { // it has ended already
-		a.state.Main, err = process{PID: c.pid()}, nil
+	if started, ok := c.(*initChild); ok {
+		a.plan.Init = takeDescriptor(started.conn)
+	} else {
+		a.plan.Child = true
+	}
+	a.plan.Agent = takeDescriptor(ready)
+	return a.watch()
+}
+
+func (a *attendant) noteStart(c child) (err error) {
+	a.state.Main, err = shim.Identify(c.pid())
+	if _, reaps := c.(*initChild); err != nil && !reaps { // else it has ended already
+		return err
 	}
 	a.state.Started = time.Now()
-	if err == nil {
-		err = a.note()
-	}
+	return a.note()
+}
+
+// watch waits until the process has ended, and records how.
+func (a *attendant) watch() error {
+	a.plan.Main = a.state.Main
+	becomeShim(a.plan, verbServiceEnd, a.record, a.lock)
+	return concludeService(a.machine, a.record, shim.Watch(a.plan))
+}
+
+// resumeService continues the supervisor of a process after muster-shim.
+func resumeService(dir string) error {
+	var r serviceRecord
+	outcome, err := returnFromShim(&r)
 	if err != nil {
-		stop()
-		return errors.Join(err, a.finish(nil, err))
+		return err
 	}
-	_, _ = ready.WriteString("R") // if the agent has ended, the next one finds the process
-	_ = ready.Close()
-	status, withMachine := c.wait()
-	a.awaitChildren()
-	stop()
-	return finishService(a.machine, a.record, serviceEnd{status: &status, withMachine: withMachine})
+	return concludeService(machineAt(dir), r, outcome)
+}
+
+// concludeService is finishService for an end that the supervisor has seen.
+func concludeService(at machine, r serviceRecord, o shim.Outcome) error {
+	if o.Overdue {
+		_ = at.mark(overdueFile) // without it, only the reason is less exact
+	}
+	return finishService(at, r, serviceEnd{status: o.Status, withMachine: o.WithMachine})
 }
 
 // note records the supervisor and its process.
 func (a *attendant) note() (err error) {
-	if a.state.Supervisor, err = identify(os.Getpid()); err != nil {
+	if a.state.Supervisor, err = shim.Identify(os.Getpid()); err != nil {
 		return err
 	}
 	return a.setProgress(a.state)
@@ -107,7 +139,7 @@ func (a *attendant) start() (child, error) {
 	if err := portIsFree(a.record.Leader, a.record.Spec.Port); err != nil {
 		return nil, err
 	}
-	log, err := a.openLog()
+	log, err := a.files().OpenLog()
 	if err != nil {
 		return nil, err
 	}
@@ -131,20 +163,6 @@ func (a *attendant) start() (child, error) {
 	})
 }
 
-func (a *attendant) openLog() (*os.File, error) {
-	return os.OpenFile(a.path("console.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-}
-
-// keepLogs records the output of a replica and limits the process's own log, until the returned function is called.
-func (a *attendant) keepLogs() (stop func()) {
-	stopRecording := a.recorder.start()
-	stopLimiting := a.keepBound()
-	return func() {
-		stopRecording()
-		stopLimiting()
-	}
-}
-
 // adopt waits until the process has ended, which is not a child of the supervisor.
 func (a *attendant) adopt() error {
 	if err := a.read("state.json", &a.state); err != nil {
@@ -153,29 +171,16 @@ func (a *attendant) adopt() error {
 	if err := errors.Join(a.record.Aside.Join(os.Getpid()), a.note()); err != nil {
 		return err
 	}
-	fd, err := a.state.Main.open()
+	fd, err := a.state.Main.Open()
 	if err != nil {
 		return err
 	}
 	if fd < 0 { // it has ended meanwhile
 		return a.finish(nil, nil)
 	}
-	defer unix.Close(fd)
+	a.plan.Payload = shim.FD(fd)
 	a.adoptPipes()
-	stop := a.keepLogs()
-	_ = a.state.Main.wait() // if waiting fails, it counts as ended
-	a.awaitChildren()
-	stop()
-	return a.finish(collected(fd), nil)
-}
-
-// collected returns the exit status of an ended process. It waits up to 3 s until the host's process 1 has reaped it.
-func collected(fd int) *syscall.WaitStatus {
-	for deadline := time.Now().Add(3 * time.Second); ; time.Sleep(5 * time.Millisecond) {
-		if status := exitStatus(fd); status != nil || time.Now().After(deadline) {
-			return status
-		}
-	}
+	return a.watch()
 }
 
 // finish kills the remaining child processes and records how the process ended.
@@ -200,7 +205,7 @@ type serviceEnding struct {
 // finishService kills what remains of a process and records how it ended. The caller holds the process's lock file.
 func finishService(at machine, r serviceRecord, end serviceEnd) error {
 	killed := r.Group.Kill()
-	_ = at.bound() // fails if the process could not start, because it has no log
+	_ = at.files().Bound() // fails if the process could not start, because it has no log
 	e := at.judgeService(r, end)
 	return errors.Join(killed, r.Group.Remove(), at.setEnding(e))
 }
@@ -209,7 +214,7 @@ func finishService(at machine, r serviceRecord, end serviceEnd) error {
 // time. So after a SIGKILL, it waits up to 300 ms for the machine's end.
 func (r serviceRecord) machineEnded(status *syscall.WaitStatus) bool {
 	killed := status != nil && status.Signaled() && status.Signal() == syscall.SIGKILL
-	for deadline := time.Now().Add(300 * time.Millisecond); r.Leader.stays(); time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(300 * time.Millisecond); stays(r.Leader); time.Sleep(5 * time.Millisecond) {
 		if !killed || time.Now().After(deadline) {
 			return false
 		}

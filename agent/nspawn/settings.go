@@ -112,7 +112,7 @@ func (r record) applySettings(leader process) error {
 
 // setSysctls sets kernel parameters in the namespaces of a machine. It uses the node's /proc, which is writable.
 func setSysctls(leader process, entries ...string) error {
-	pidfd, err := leader.open()
+	pidfd, err := leader.Open()
 	if pidfd < 0 {
 		return cmp.Or(err, errMachineEnded)
 	}

@@ -18,13 +18,9 @@ func (d *Driver) Stats(ctx context.Context) (map[string]driver.Usage, error) {
 			return nil, ctx.Err()
 		}
 		m := d.machine(name)
-		p, err := m.progress()
+		r, p, err := d.records(m)
 		if err != nil || !p.Running || m.has("exit.json") {
-			continue // it does not run yet, or no longer
-		}
-		r, err := m.record()
-		if err != nil {
-			continue // List reports the damage
+			continue // it does not run yet, or no longer; List reports damage
 		}
 		u, err := r.Group.Usage()
 		if err != nil {

@@ -141,15 +141,15 @@ func (d *Driver) seize(ctx context.Context, m machine, r record) (lock *os.File,
 	leaving, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	// The supervisor releases the lock just before it ends. Its cgroup can be removed only afterwards.
-	_ = poll(leaving, func() (bool, error) { return !p.Supervisor.alive(), nil })
+	_ = poll(leaving, func() (bool, error) { return !p.Supervisor.Alive(), nil })
 	return lock, nil
 }
 
 // kill kills the processes of a machine. The supervisor of a unit is in the same cgroup. It is spared while it can
 // report how they ended, unless late is true.
 func (m machine) kill(r record, late bool) error {
-	if p, _ := m.progress(); r.Unit != "" && !late && p.Leader.PID != 0 && p.Supervisor.alive() {
-		return errors.Join(p.Nspawn.signal(unix.SIGKILL), p.Leader.signal(unix.SIGKILL))
+	if p, _ := m.progress(); r.Unit != "" && !late && p.Leader.PID != 0 && p.Supervisor.Alive() {
+		return errors.Join(p.Nspawn.Signal(unix.SIGKILL), p.Leader.Signal(unix.SIGKILL))
 	}
 	return r.Group.Kill()
 }
@@ -164,7 +164,7 @@ func (m machine) giveUp(ctx context.Context, r record) error {
 	if err != nil {
 		return err
 	}
-	return p.Supervisor.signal(unix.SIGKILL)
+	return p.Supervisor.Signal(unix.SIGKILL)
 }
 
 // Remove kills a machine if it runs, and deletes everything that belongs to it.

@@ -26,7 +26,7 @@ const testBinary = "/opt/nspawn.test"
 // of their host, so a host runs one test at a time. Each group gets a host.
 var onSystemd = map[string][]string{
 	"driver":    {"TestDriver_Conforms", "TestSurvive_AgentKilled", "TestLeak_FiftyLaunches", "TestUnsaved_"},
-	"processes": {"TestProcess_", "TestExec_", "TestHealth_", "TestService_"},
+	"processes": {"TestProcess_", "TestExec_", "TestHealth_", "TestService_", "TestShim_IsSmall"},
 	"limits and files": {
 		"TestLimits_CPU", "TestLimits_Memory", "TestLimits_EveryType", "TestPayload_KilledBySignal",
 		"TestPayload_EnvironmentIsSecret", "TestVolumes_", "TestInstall_",

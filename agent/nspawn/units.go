@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path"
 	"regexp"
 	"slices"
@@ -169,9 +170,14 @@ func startAsDependency(ctx context.Context, conn *systemd.Conn, name string, pro
 // process returns the properties that make the supervisor the unit's main process.
 func (l units) process(self string, m machine) []systemd.Property {
 	dir := strings.ReplaceAll(m.dir(), "$", "$$") // or systemd would expand variables
+	command := []string{self, "shim", verbUnit, dir}
+	if unshare, err := exec.LookPath("unshare"); err == nil { // starts much faster than this program
+		self = strings.ReplaceAll(self, "$", "$$")
+		command = []string{unshare, "--mount", "--propagation=unchanged", self, "shim", verbRun, dir}
+	}
 	return []systemd.Property{
 		systemd.PropSlice(l.opts.CgroupPrefix + ".slice"),
-		systemd.PropExecStart([]string{self, "shim", verbUnit, dir}, false),
+		systemd.PropExecStart(command, false),
 		property("Environment", l.opts.environ()),
 	}
 }

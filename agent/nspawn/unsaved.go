@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/internal/replace"
 )
 
@@ -17,7 +18,7 @@ const (
 	// broken. Each record has its path on the disk below it, and is newer than the record on the disk. List writes the
 	// records of ended machines to the disk as soon as that works. If the host restarts first, they are lost, and the
 	// machine has ended by the restart.
-	unsavedRoot = "/run/muster-agent/unsaved"
+	unsavedRoot = shim.UnsavedRoot
 	// removedMark marks a machine that was removed while its files could not be deleted. It is never on the disk.
 	removedMark = "removed"
 )

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 
+	"github.com/muster-cloud/muster/internal/applog/logfile"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -28,13 +30,13 @@ func (s Store) Read(r model.AppLogRequest) (*model.AppLogAnswerInput, error) {
 	if err := cmp.Or(model.CheckName("key", r.Key), r.Filter.Validate()); err != nil {
 		return nil, err
 	}
-	segments, err := listSegments(filepath.Join(s.Dir, r.Key))
+	segments, err := logfile.ListSegments(filepath.Join(s.Dir, r.Key))
 	if err != nil || len(segments) == 0 {
 		return &model.AppLogAnswerInput{}, err
 	}
 	c := scan{matcher: matcher{r.Filter, regexp.MustCompile(r.Filter.Grep)}}
 	c.Next = r.From
-	c.End = segments[len(segments)-1].end()
+	c.End = segments[len(segments)-1].End()
 	if r.From < 0 || r.From > c.End {
 		c.Next = c.End
 	}
@@ -43,8 +45,11 @@ func (s Store) Read(r model.AppLogRequest) (*model.AppLogAnswerInput, error) {
 	} else {
 		err = c.collectForward(segments)
 	}
-	c.More = c.More || err != nil // a segment was deleted meanwhile
-	return &c.AppLogAnswerInput, ignoreMissing(err)
+	if errors.Is(err, fs.ErrNotExist) { // a segment was deleted meanwhile
+		c.More = true
+		err = nil
+	}
+	return &c.AppLogAnswerInput, err
 }
 
 // scan is the state of one call of Read.
@@ -54,35 +59,35 @@ type scan struct {
 	windows int
 }
 
-func (c *scan) readWindow(s segment, from, to int64) ([]byte, error) {
+func (c *scan) readWindow(s logfile.Segment, from, to int64) ([]byte, error) {
 	c.windows++
-	f, err := os.Open(s.path)
+	f, err := os.Open(s.Path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
 	text := make([]byte, to-from)
-	if _, err := f.ReadAt(text, from-s.base); err != nil && !errors.Is(err, io.EOF) {
+	if _, err := f.ReadAt(text, from-s.Base); err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
 	return text, nil
 }
 
-func (c *scan) collectForward(segments []segment) error {
+func (c *scan) collectForward(segments []logfile.Segment) error {
 	for _, s := range segments {
-		if c.Next < s.base {
+		if c.Next < s.Base {
 			c.Dropped = c.Dropped || c.Next > 0
-			c.Next = s.base
+			c.Next = s.Base
 		}
 		if c.excludes(s) {
-			c.Next = max(c.Next, s.end())
+			c.Next = max(c.Next, s.End())
 		}
-		for c.Next < s.end() {
+		for c.Next < s.End() {
 			if c.windows >= maxWindows || len(c.Records) >= maxRecords {
 				c.More = true
 				return nil
 			}
-			to := min(c.Next+window, s.end())
+			to := min(c.Next+window, s.End())
 			text, err := c.readWindow(s, c.Next, to)
 			if err != nil {
 				return err
@@ -112,21 +117,21 @@ func (c *scan) collectRecords(text []byte) {
 	}
 }
 
-func (c *scan) countBackward(segments []segment, lines int) error {
+func (c *scan) countBackward(segments []logfile.Segment, lines int) error {
 	for _, s := range slices.Backward(segments) {
-		for c.Next > s.base && c.Count < lines && !c.excludes(s) {
+		for c.Next > s.Base && c.Count < lines && !c.excludes(s) {
 			if c.windows >= maxWindows {
 				c.More = true
 				return nil
 			}
-			c.Next = min(c.Next, s.end())
-			from := max(c.Next-window, s.base)
+			c.Next = min(c.Next, s.End())
+			from := max(c.Next-window, s.Base)
 			text, err := c.readWindow(s, from, c.Next)
 			if err != nil {
 				return err
 			}
 			records := slices.Collect(bytes.Lines(text))
-			if from > s.base && len(records) > 1 { // the next window has all of the first one
+			if from > s.Base && len(records) > 1 { // the next window has all of the first one
 				records = records[1:]
 			}
 			for _, record := range slices.Backward(records) {

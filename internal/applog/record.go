@@ -8,10 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/applog/logfile"
 	"github.com/muster-cloud/muster/model"
 )
-
-const timeLayout = "2006-01-02T15:04:05.000000000Z"
 
 // Source identifies the replica that writes. No field contains a space.
 type Source struct {
@@ -21,9 +20,9 @@ type Source struct {
 	Service model.ServiceID
 }
 
-// header returns what a record has before its text.
-func (s Source) header(at time.Time, stream model.LogStream) string {
-	return fmt.Sprintf("%s %s %d %s %s ", at.UTC().Format(timeLayout), stream, s.Release, s.Replica, s.Service)
+// Stream describes one output of the replica to a writer.
+func (s Source) Stream(stream model.LogStream) logfile.Stream {
+	return logfile.Stream{Key: s.Key, Label: fmt.Sprintf("%s %d %s %s", stream, s.Release, s.Replica, s.Service)}
 }
 
 // parseRecord returns false for a damaged record.
@@ -82,6 +81,6 @@ func (m matcher) matches(record []byte) bool {
 }
 
 // excludes reports whether a segment is too old to have a match. The times of files are less exact than those of lines.
-func (m matcher) excludes(s segment) bool {
-	return m.Since != nil && s.modified.Add(2*time.Second).Before(*m.Since)
+func (m matcher) excludes(s logfile.Segment) bool {
+	return m.Since != nil && s.Modified.Add(2*time.Second).Before(*m.Since)
 }

@@ -59,10 +59,10 @@ built_by=$(grep -aoE -m1 'go1\.[0-9]+\.[0-9]+' agent/internal/pid1/program/muste
 if [ "$built_by" = "$(go env GOVERSION)" ]; then
 	internal/build/pid1.sh
 else
-	echo "generate: left out: rebuilding muster-init: it was built by $built_by, and this is $(go env GOVERSION)" >&2
+	echo "generate: left out: rebuilding muster-init and muster-shim: they were built by $built_by, and this is $(go env GOVERSION)" >&2
 fi
 status=0
-for path in graph client server/console/assets server/console/ui/console/operations.ts agent/internal/pid1/program; do
+for path in graph client server/console/assets server/console/ui/console/operations.ts agent/internal/{pid1,shim}/program; do
 	diff --recursive --brief --exclude="*.test" --exclude="*.prof" --exclude=node_modules "$tree/$path" "$copy/$path" >&2 || status=1
 done
 if [ $status -ne 0 ]; then

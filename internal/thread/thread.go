@@ -10,6 +10,7 @@ package thread
 import (
 	"os"
 	"runtime"
+	"sync"
 	"syscall"
 )
 
@@ -19,6 +20,20 @@ import (
 func Run(fn func() error) error {
 	done := make(chan error, 1)
 	go lock(func() { done <- fn() })
+	return <-done
+}
+
+// Borrow is Run for a change that can be undone, which saves creating a thread each time. It calls undo after fn, and
+// the thread ends only if that fails.
+func Borrow(fn, undo func() error) error {
+	done := make(chan error, 1)
+	go lock(func() {
+		err := fn()
+		if undo() == nil {
+			runtime.UnlockOSThread()
+		}
+		done <- err
+	})
 	return <-done
 }
 
@@ -38,4 +53,19 @@ func lock(fn func()) {
 	}()
 	<-locked
 	runtime.UnlockOSThread()
+}
+
+// Reserve makes Go create n threads now, which it keeps. It aborts a program for which it cannot create one later.
+func Reserve(n int) {
+	var locked, unlocked sync.WaitGroup
+	locked.Add(n)
+	for range n {
+		unlocked.Go(func() {
+			runtime.LockOSThread()
+			defer runtime.UnlockOSThread()
+			locked.Done()
+			locked.Wait()
+		})
+	}
+	unlocked.Wait()
 }

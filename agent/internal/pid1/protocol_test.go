@@ -1,11 +1,6 @@
 package pid1_test
 
 import (
-	"crypto/sha256"
-	"debug/elf"
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -42,29 +37,4 @@ func FuzzParseOrder(f *testing.F) {
 			t.Errorf("%+v became %+v, %v", o, again, err)
 		}
 	})
-}
-
-func TestProgram_IsCurrentAndStatic(t *testing.T) {
-	sources, _ := filepath.Glob("init/*.go")
-	sum := sha256.New()
-	for _, path := range append([]string{"policy.go", "protocol.go", "stop.go"}, sources...) {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		sum.Write(text)
-	}
-	if built, err := os.ReadFile("program/source"); err != nil || string(built) != fmt.Sprintf("%x\n", sum.Sum(nil)) {
-		t.Errorf("muster-init was built from another source (%v): run internal/build/pid1.sh", err)
-	}
-	for architecture, machine := range map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64} {
-		f, err := elf.Open("program/muster-init." + architecture)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer f.Close()
-		if f.Machine != machine || slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
-			t.Errorf("%s is for %s, or needs a loader", architecture, f.Machine)
-		}
-	}
 }

@@ -10,32 +10,33 @@ import (
 	"slices"
 	"strings"
 	"time"
-)
 
-const freezeFile = "cgroup.freeze"
+	"github.com/muster-cloud/muster/agent/internal/cgroupfs"
+)
 
 // Freeze stops the processes of the group, and waits until they have stopped. It spares the groups inside it that have
 // the process spared, and returns an error unless the process needed has stopped. Call Thaw after an error too.
 func (g Group) Freeze(ctx context.Context, spared, needed int) error {
 	top, ok := g.Dirs[unified]
-	if _, err := os.Stat(filepath.Join(top, freezeFile)); !ok || err != nil {
+	if _, err := os.Stat(filepath.Join(top, cgroupfs.FreezeFile)); !ok || err != nil {
 		return errors.New("the host has no cgroup2 hierarchy with a freezer")
 	}
-	dirs, err := tree(top)
+	dirs, err := cgroupfs.Tree(top)
 	if err != nil {
 		return err
 	}
 	var frozen []string
 	found := false
 	for _, dir := range dirs {
-		pids, err := procs(dir)
+		pids, err := cgroupfs.Procs(dir)
 		if err != nil {
 			return err
 		}
 		if slices.Contains(pids, spared) || slices.Contains(frozen, filepath.Dir(dir)) {
 			continue
 		}
-		if err := write(filepath.Join(dir, freezeFile), "1"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		err = cgroupfs.Write(filepath.Join(dir, cgroupfs.FreezeFile), "1")
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("freeze cgroup: %w", err)
 		}
 		frozen, found = append(frozen, dir), found || slices.Contains(pids, needed)
@@ -66,16 +67,4 @@ func awaitFrozen(ctx context.Context, dir string) error {
 }
 
 // Thaw lets the processes of the group and of those inside it continue. A group that does not exist has none.
-func (g Group) Thaw() error {
-	top, ok := g.Dirs[unified]
-	if !ok {
-		return nil
-	}
-	dirs, err := tree(top)
-	for _, dir := range dirs {
-		if failed := write(filepath.Join(dir, freezeFile), "0"); !errors.Is(failed, fs.ErrNotExist) {
-			err = errors.Join(err, failed)
-		}
-	}
-	return err
-}
+func (g Group) Thaw() error { return cgroupfs.Of(g.Dirs).Thaw() }

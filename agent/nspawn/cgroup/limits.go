@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/muster-cloud/muster/agent/internal/cgroupfs"
+	"github.com/muster-cloud/muster/agent/internal/rawfile"
 )
 
 const periodMicros = 100_000
@@ -41,7 +43,7 @@ func (g Group) LimitCPU(l Limits) error { return g.set(g.cpu(l)) }
 func (g Group) Verify(l Limits) error {
 	for _, s := range append(g.space(l), g.cpu(l)...) {
 		path := g.path(s)
-		got, err := os.ReadFile(path)
+		got, err := rawfile.Read(path)
 		if s.optional && errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -84,7 +86,7 @@ func (g Group) cpu(l Limits) []setting {
 
 func (g Group) set(settings []setting) error {
 	for _, s := range settings {
-		err := write(g.path(s), s.value)
+		err := cgroupfs.Write(g.path(s), s.value)
 		if err != nil && (!s.optional || !errors.Is(err, fs.ErrNotExist)) {
 			return fmt.Errorf("set the %s limit: %w", s.controller, err)
 		}
@@ -117,7 +119,7 @@ func (g Group) MemoryKills(below func(name string) bool) map[string]int {
 		top, file = g.Dirs[unified], "memory.events.local"
 	}
 	kills := map[string]int{}
-	dirs, _ := tree(top) // a group that was just removed has no counts
+	dirs, _ := cgroupfs.Tree(top) // a group that was just removed has no counts
 	for _, dir := range dirs {
 		if n := counter(filepath.Join(dir, file), "oom_kill"); n > 0 {
 			rel, _ := filepath.Rel(top, dir) // cannot fail: dir is below top
@@ -133,7 +135,7 @@ func (g Group) MemoryKills(below func(name string) bool) map[string]int {
 
 // counter reads the number after a name from a file with one pair a line; 0 if it is missing.
 func counter(path, name string) int {
-	text, err := os.ReadFile(path)
+	text, err := rawfile.Read(path)
 	if err != nil {
 		return 0
 	}

@@ -5,6 +5,9 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/muster-cloud/muster/agent/internal/cgroupfs"
+	"github.com/muster-cloud/muster/agent/internal/rawfile"
 )
 
 func (g Group) memoryLimitFile() string {
@@ -22,7 +25,7 @@ func (g Group) MemoryLimit() int64 {
 
 // LimitMemory sets the limit in bytes, and leaves that of swap as it is.
 func (g Group) LimitMemory(limit int64) error {
-	return write(g.memoryLimitFile(), strconv.FormatInt(limit, 10))
+	return cgroupfs.Write(g.memoryLimitFile(), strconv.FormatInt(limit, 10))
 }
 
 // Children returns the names of the groups directly inside this one.
@@ -54,7 +57,7 @@ func (g Group) StayedBelowLimit() bool {
 
 // pageCache returns the bytes of cached files, without those in a tmpfs, which cannot be reclaimed.
 func (g Group) pageCache() (bytes int64) {
-	text, _ := os.ReadFile(g.path(setting{controller: "memory", file: "memory.stat"})) // then all memory counts
+	text, _ := rawfile.Read(g.path(setting{controller: "memory", file: "memory.stat"})) // then all memory counts
 	prefix := "total_"
 	if g.V2 {
 		prefix = ""

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/muster-cloud/muster/agent/internal/cgroupfs"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -149,7 +150,7 @@ func (o *Own) Hasten() error {
 		return nil
 	}
 	// Any hierarchy will do: they share the lock.
-	return write(filepath.Join(o.dirs["pids"], "cgroup.procs"), strconv.Itoa(os.Getpid()))
+	return cgroupfs.Write(filepath.Join(o.dirs["pids"], "cgroup.procs"), strconv.Itoa(os.Getpid()))
 }
 
 // MakeRoom moves the process into a group inside its present one, so that the present one can enable controllers for
@@ -178,7 +179,7 @@ func moveDown(dir, name string) error {
 	if err := os.MkdirAll(below, 0o755); err != nil {
 		return fmt.Errorf("create cgroup: %w", err)
 	}
-	if err := write(filepath.Join(below, "cgroup.procs"), strconv.Itoa(os.Getpid())); err != nil {
+	if err := cgroupfs.Write(filepath.Join(below, "cgroup.procs"), strconv.Itoa(os.Getpid())); err != nil {
 		return fmt.Errorf("join cgroup: %w", err)
 	}
 	return nil

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/internal/cgroupfs"
 )
 
 // On v2, systemd-nspawn moves a machine into the group payload, which becomes the root of its cgroup namespace.
@@ -39,7 +41,7 @@ func (g Group) exists() bool {
 // limits cannot be set earlier, and a command would read them too soon.
 func (g Group) HoldPayload() error {
 	dir := g.Below(payloadGroup).Dirs[unified]
-	return errors.Join(os.MkdirAll(dir, 0o755), write(filepath.Join(dir, freezeFile), "1"))
+	return errors.Join(os.MkdirAll(dir, 0o755), cgroupfs.Write(filepath.Join(dir, cgroupfs.FreezeFile), "1"))
 }
 
 // ReleasePayload sets the limits of memory and processes in the group of HoldPayload, and lets the machine continue. It
@@ -84,7 +86,7 @@ func (g Group) vacatePayload() error {
 	for end := time.Now().Add(5 * time.Second); errors.Is(err, unix.EBUSY) && time.Now().Before(end); {
 		pids, _ := os.ReadFile(filepath.Join(from, "cgroup.procs"))
 		for pid := range strings.FieldsSeq(string(pids)) {
-			_ = write(filepath.Join(to, "cgroup.procs"), pid) // it may be ending; delegate notices the others
+			_ = cgroupfs.Write(filepath.Join(to, "cgroup.procs"), pid) // it may be ending; delegate notices the others
 		}
 		if err = g.delegate(); err != nil {
 			time.Sleep(time.Millisecond)
@@ -95,7 +97,7 @@ func (g Group) vacatePayload() error {
 	}
 	for _, s := range append(g.space(Limits{}), g.cpu(Limits{})...) {
 		if value, missing := os.ReadFile(filepath.Join(from, s.file)); missing == nil {
-			err = errors.Join(err, write(filepath.Join(to, s.file), string(value)))
+			err = errors.Join(err, cgroupfs.Write(filepath.Join(to, s.file), string(value)))
 		}
 	}
 	return err

@@ -1,13 +1,17 @@
 package cgroup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/muster-cloud/muster/agent/internal/rawfile"
 )
 
 // Usage is the CPU and memory usage of a group.
@@ -40,7 +44,7 @@ func (g Group) Usage() (u Usage, err error) {
 // usedCPU prefers cgroup2: if mounted, it counts CPU time even without controllers.
 func (g Group) usedCPU() (time.Duration, error) {
 	if dir, ok := g.Dirs[unified]; ok {
-		if text, err := os.ReadFile(filepath.Join(dir, "cpu.stat")); err == nil {
+		if text, err := rawfile.Read(filepath.Join(dir, "cpu.stat")); err == nil {
 			return usec(string(text))
 		}
 	}
@@ -59,9 +63,20 @@ func usec(stat string) (time.Duration, error) {
 }
 
 func number(path string) (int64, error) {
-	text, err := os.ReadFile(path)
+	text, err := rawfile.Read(path)
 	if err != nil {
 		return 0, err
 	}
 	return strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+}
+
+// ProcessesLeft returns how many more processes and threads the group's own limit allows; math.MaxInt without one.
+func (g Group) ProcessesLeft() int {
+	dir := cmp.Or(g.Dirs["pids"], g.Dirs[unified])
+	limit, err := number(filepath.Join(dir, "pids.max"))
+	if err != nil {
+		return math.MaxInt
+	}
+	used, _ := number(filepath.Join(dir, "pids.current")) // exists with pids.max
+	return int(limit - used)
 }

@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/muster-cloud/muster/agent/internal/pid1"
+	"github.com/muster-cloud/muster/agent/internal/smallheap"
 )
 
 // Constants of linux/seccomp.h, linux/prctl.h and linux/capability.h.
@@ -41,7 +42,7 @@ func confine() error {
 	if errno := dropCapabilities(policy.Own); errno != 0 {
 		return os.NewSyscallError("drop capabilities", errno)
 	}
-	return syscall.Exec(pid1.Program, []string{"muster-init"}, nil)
+	return syscall.Exec(pid1.Program, []string{"muster-init"}, smallheap.Environ())
 }
 
 func readPolicy() (pid1.Policy, error) {

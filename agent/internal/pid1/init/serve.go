@@ -5,12 +5,13 @@ import (
 	"math/bits"
 	"os"
 	"os/signal"
-	"runtime"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/muster-cloud/muster/agent/internal/pid1"
+	"github.com/muster-cloud/muster/agent/internal/smallheap"
+	"github.com/muster-cloud/muster/internal/thread"
 )
 
 // spareThreads are created at the start. The Go runtime aborts if it cannot create a thread, as when the instance has
@@ -56,12 +57,15 @@ func serve() error {
 	if err != nil {
 		return err
 	}
-	reserveThreads()
+	hideEnvironment()
+	thread.Reserve(spareThreads)
 	go s.accept(listener)
+	var heap smallheap.Trimmer
 	for {
 		select {
 		case <-ended:
 			s.reap()
+			heap.Trim()
 		case sig := <-signals:
 			s.forward(sig.(syscall.Signal)) //nolint:forcetypeassert // on Linux it is nothing else
 		}
@@ -90,20 +94,6 @@ func (s *server) takeOver() (int, error) {
 func redirect(stdout, stderr int) {
 	_ = syscall.Dup3(stdout, 1, 0) // cannot fail for open descriptors
 	_ = syscall.Dup3(stderr, 2, 0)
-}
-
-func reserveThreads() {
-	var locked, unlocked sync.WaitGroup
-	locked.Add(spareThreads)
-	for range spareThreads {
-		unlocked.Go(func() {
-			runtime.LockOSThread()
-			defer runtime.UnlockOSThread()
-			locked.Done()
-			locked.Wait()
-		})
-	}
-	unlocked.Wait()
 }
 
 func (s *server) accept(listener int) {

@@ -1,31 +1,32 @@
-package nspawn
+package shim
 
 import (
 	"bytes"
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/internal/rawfile"
 )
 
-// process identifies a process. The start time distinguishes it from later ones with the same PID.
-type process struct {
+// Process identifies a process. The start time distinguishes it from later ones with the same PID.
+type Process struct {
 	PID   int    `json:"pid"`
 	Start uint64 `json:"start"` // clock ticks since the host's boot
 }
 
-// identify returns the process that has a PID now.
-func identify(pid int) (process, error) {
+// Identify returns the process that has a PID now.
+func Identify(pid int) (Process, error) {
 	start, _, err := stat(pid)
-	return process{PID: pid, Start: start}, err
+	return Process{PID: pid, Start: start}, err
 }
 
-// alive reports whether the process exists and has not ended. A zombie has ended.
-func (p process) alive() bool {
+// Alive reports whether the process exists and has not ended. A zombie has ended.
+func (p Process) Alive() bool {
 	if p.PID == 0 {
 		return false
 	}
@@ -33,9 +34,9 @@ func (p process) alive() bool {
 	return err == nil && start == p.Start && state != 'Z' && state != 'X'
 }
 
-// signal sends a signal. If the process has ended, it does nothing.
-func (p process) signal(sig unix.Signal) error {
-	fd, err := p.open()
+// Signal sends a signal. If the process has ended, it does nothing.
+func (p Process) Signal(sig unix.Signal) error {
+	fd, err := p.Open()
 	if err != nil || fd < 0 {
 		return err
 	}
@@ -46,8 +47,8 @@ func (p process) signal(sig unix.Signal) error {
 	return nil
 }
 
-// open returns a pidfd, or -1 if the process has ended.
-func (p process) open() (int, error) {
+// Open returns a pidfd, or -1 if the process has ended.
+func (p Process) Open() (int, error) {
 	if p.PID == 0 {
 		return -1, nil
 	}
@@ -58,26 +59,11 @@ func (p process) open() (int, error) {
 	if err != nil {
 		return -1, fmt.Errorf("open process %d: %w", p.PID, err)
 	}
-	if !p.alive() { // checked after opening: if it is alive now, the pidfd refers to it
+	if !p.Alive() { // checked after opening: if it is alive now, the pidfd refers to it
 		unix.Close(fd)
 		return -1, nil
 	}
 	return fd, nil
-}
-
-// wait returns when the process has ended.
-func (p process) wait() error {
-	fd, err := p.open()
-	if err != nil || fd < 0 {
-		return err
-	}
-	defer unix.Close(fd)
-	for {
-		_, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, -1)
-		if !errors.Is(err, unix.EINTR) {
-			return err
-		}
-	}
 }
 
 // exitStatus returns how the process of a pidfd ended, after its parent has reaped it. It returns nil if the kernel
@@ -91,19 +77,19 @@ func exitStatus(fd int) *syscall.WaitStatus {
 	return &status
 }
 
-// children returns the child processes.
-func (p process) children() ([]process, error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", p.PID, p.PID))
+// Children returns the child processes.
+func (p Process) Children() ([]Process, error) {
+	text, err := rawfile.Read(fmt.Sprintf("/proc/%d/task/%d/children", p.PID, p.PID))
 	if err != nil {
 		return nil, err
 	}
-	var all []process
+	var all []Process
 	for _, field := range strings.Fields(string(text)) {
 		pid, err := strconv.Atoi(field)
 		if err != nil {
 			return nil, err
 		}
-		if child, err := identify(pid); err == nil { // else it has ended meanwhile
+		if child, err := Identify(pid); err == nil { // else it has ended meanwhile
 			all = append(all, child)
 		}
 	}
@@ -112,7 +98,7 @@ func (p process) children() ([]process, error) {
 
 // stat reads a process's start time and state.
 func stat(pid int) (start uint64, state byte, err error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	text, err := rawfile.Read(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return 0, 0, err
 	}

@@ -1,15 +1,14 @@
-package applog
+package logfile
 
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
 	"unicode/utf8"
-
-	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -18,14 +17,21 @@ const (
 	// batchSize is the number of bytes after which a writer releases the lock.
 	batchSize = 32 << 10
 	// limitsTTL is the time after which a writer reads the limits again.
-	limitsTTL = 10 * time.Second
+	limitsTTL  = 10 * time.Second
+	timeLayout = "2006-01-02T15:04:05.000000000Z"
 )
+
+// Stream says where a writer's lines belong.
+type Stream struct {
+	Key   string // names the directory of the log
+	Label string // what each record has between its time and its text
+}
 
 // Writer appends one stream of a replica to the log of its app. It is not safe for concurrent use.
 type Writer struct {
 	store      Store
-	source     Source
-	stream     model.LogStream
+	stream     Stream
+	records    []byte // reused by each batch
 	unfinished []byte // the beginning of a line
 	flushed    bool   // the last line was stored before its line break arrived
 	limits     Limits
@@ -33,8 +39,8 @@ type Writer struct {
 }
 
 // NewWriter returns a writer. It keeps no file open.
-func (s Store) NewWriter(source Source, stream model.LogStream) *Writer {
-	return &Writer{store: s, source: source, stream: stream}
+func (s Store) NewWriter(stream Stream) *Writer {
+	return &Writer{store: s, stream: stream}
 }
 
 // Write stores the complete lines with the present time, and holds back the rest. After an error, these lines are lost,
@@ -45,7 +51,7 @@ func (w *Writer) Write(p []byte) (int, error) {
 		text = bytes.TrimPrefix(text, []byte("\n"))
 		w.flushed = false
 	}
-	var lines [][]byte
+	lines := make([][]byte, 0, bytes.Count(text, []byte("\n")))
 	for {
 		line, rest, complete := bytes.Cut(text, []byte("\n"))
 		if len(line) > MaxLine {
@@ -79,14 +85,14 @@ func (w *Writer) Flush() error {
 }
 
 func (w *Writer) appendLines(lines [][]byte) error {
-	if err := model.CheckName("key", w.source.Key); err != nil {
-		return err
+	if key := w.stream.Key; key != filepath.Base(key) || key[0] == '.' || key == "/" {
+		return fmt.Errorf("%q is not the key of a log", key)
 	}
 	if time.Since(w.limitsRead) > limitsTTL {
-		w.limits = w.store.readLimits()
+		w.limits = w.store.ReadLimits()
 		w.limitsRead = time.Now()
 	}
-	dir := filepath.Join(w.store.Dir, w.source.Key)
+	dir := filepath.Join(w.store.Dir, w.stream.Key)
 	for len(lines) > 0 {
 		n, rotated, err := w.appendBatch(dir, lines)
 		// The directory is missing for a new log, and another process deletes it while it is empty.
@@ -96,7 +102,7 @@ func (w *Writer) appendLines(lines [][]byte) error {
 			}
 		}
 		if rotated {
-			_ = w.store.trimLogs(w.limits, time.Now()) // the agent retries, and reports the error
+			_ = w.store.Trim(w.limits, time.Now()) // the agent retries, and reports the error
 		}
 		if err != nil {
 			return err
@@ -114,36 +120,37 @@ func (w *Writer) appendBatch(dir string, lines [][]byte) (n int, rotated bool, e
 	}
 	defer lock.Close()
 	now := time.Now() // with the lock, so that the log is in order of time
-	header := w.source.header(now, w.stream)
-	var records []byte
+	header := now.UTC().Format(timeLayout) + " " + w.stream.Label + " "
+	records := w.records[:0]
 	for ; n < len(lines) && len(records) < batchSize; n++ {
 		records = append(append(append(records, header...), lines[n]...), '\n')
 	}
+	w.records = records
 	s, err := w.segmentFor(dir, int64(len(records)), now)
 	if err != nil {
 		return 0, false, err
 	}
-	f, err := os.OpenFile(s.path, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600)
+	f, err := os.OpenFile(s.Path, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600)
 	if err != nil {
 		return 0, false, err
 	}
 	last := make([]byte, 1)
-	if _, err := f.ReadAt(last, s.size-1); err == nil && last[0] != '\n' { // after a full disk or a power failure
+	if _, err := f.ReadAt(last, s.Size-1); err == nil && last[0] != '\n' { // after a full disk or a power failure
 		records = append([]byte{'\n'}, records...)
 	}
 	_, err = f.Write(records)
-	return n, s.size == 0 && err == nil, errors.Join(err, f.Close())
+	return n, s.Size == 0 && err == nil, errors.Join(err, f.Close())
 }
 
 // segmentFor returns the segment that takes the next bytes. Its file may not exist yet.
-func (w *Writer) segmentFor(dir string, size int64, now time.Time) (segment, error) {
-	segments, err := listSegments(dir)
+func (w *Writer) segmentFor(dir string, size int64, now time.Time) (Segment, error) {
+	segments, err := ListSegments(dir)
 	if len(segments) == 0 { // not at 0: a reader may have a position in a log that has expired
 		return segmentAt(dir, max(now.UnixMicro(), 1)), err
 	}
 	last, period := segments[len(segments)-1], w.limits.Keep/segmentsPerLimit
-	if last.size+size > w.limits.segmentSize() || now.Truncate(period).After(last.modified) {
-		return segmentAt(dir, last.end()), err
+	if last.Size+size > w.limits.segmentSize() || now.Truncate(period).After(last.Modified) {
+		return segmentAt(dir, last.End()), err
 	}
 	return last, err
 }

@@ -1,4 +1,4 @@
-package applog
+package logfile
 
 import (
 	"cmp"
@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
-
-	"github.com/muster-cloud/muster/internal/replace"
 )
 
 const (
@@ -17,7 +15,8 @@ const (
 	MinSize = 1 << 20
 	// segmentsPerLimit is the number of segments into which a limit of size or age is divided.
 	segmentsPerLimit = 10
-	limitsFile       = "limits.json"
+	// LimitsFile has the Limits for all writers as JSON, in the directory of the Store.
+	LimitsFile = "limits.json"
 )
 
 // Limits say how much output a node retains.
@@ -34,29 +33,17 @@ func (l Limits) WithDefaults() Limits {
 
 func (l Limits) segmentSize() int64 { return min(l.App, l.Total) / segmentsPerLimit }
 
-// readLimits returns the stored limits, or the defaults.
-func (s Store) readLimits() (l Limits) {
-	if text, err := os.ReadFile(filepath.Join(s.Dir, limitsFile)); err == nil {
-		_ = json.Unmarshal(text, &l) // ApplyLimits repairs it
+// ReadLimits returns the stored limits, or the defaults.
+func (s Store) ReadLimits() (l Limits) {
+	if text, err := os.ReadFile(filepath.Join(s.Dir, LimitsFile)); err == nil {
+		_ = json.Unmarshal(text, &l) // the agent repairs it
 	}
 	return l.WithDefaults()
 }
 
-// ApplyLimits deletes what exceeds the limits at a time, and stores them for the writers. These apply them too,
-// whenever they begin a segment.
-func (s Store) ApplyLimits(l Limits, now time.Time) error {
-	l = l.WithDefaults()
-	err := s.trimLogs(l, now)
-	if l == s.readLimits() {
-		return err
-	}
-	text, _ := json.Marshal(l) // cannot fail for numbers
-	return errors.Join(err, os.MkdirAll(s.Dir, 0o700), replace.File(filepath.Join(s.Dir, limitsFile), text))
-}
-
-// trimLogs applies the limits. At the limit of the node, the largest log loses lines, so that a noisy app cannot
+// Trim applies the limits. At the limit of the node, the largest log loses lines, so that a noisy app cannot
 // displace the few lines of a quiet one.
-func (s Store) trimLogs(l Limits, now time.Time) error {
+func (s Store) Trim(l Limits, now time.Time) error {
 	entries, err := os.ReadDir(s.Dir)
 	err = ignoreMissing(err)
 	var logs []*logUsage
@@ -72,7 +59,7 @@ func (s Store) trimLogs(l Limits, now time.Time) error {
 	}
 	for total > l.Total {
 		largest := slices.MaxFunc(logs, func(a, b *logUsage) int { return cmp.Compare(a.size, b.size) })
-		total -= largest.segments[0].size
+		total -= largest.segments[0].Size
 		err = errors.Join(err, largest.dropOldest())
 	}
 	return err
@@ -81,7 +68,7 @@ func (s Store) trimLogs(l Limits, now time.Time) error {
 // logUsage is the disk space of one log.
 type logUsage struct {
 	dir      string
-	segments []segment
+	segments []Segment
 	size     int64
 }
 
@@ -92,13 +79,13 @@ func (u *logUsage) trim(l Limits, now time.Time) error {
 		return ignoreMissing(err)
 	}
 	defer lock.Close()
-	u.segments, err = listSegments(u.dir)
+	u.segments, err = ListSegments(u.dir)
 	var growth int64
 	for _, s := range u.segments {
-		u.size += s.size
-		growth = max(l.segmentSize()-s.size, 0)
+		u.size += s.Size
+		growth = max(l.segmentSize()-s.Size, 0)
 	}
-	for len(u.segments) > 0 && (u.size+growth > l.App || now.Sub(u.segments[0].modified) > l.Keep) {
+	for len(u.segments) > 0 && (u.size+growth > l.App || now.Sub(u.segments[0].Modified) > l.Keep) {
 		err = errors.Join(err, u.dropOldest())
 	}
 	if len(u.segments) == 0 {
@@ -110,6 +97,6 @@ func (u *logUsage) trim(l Limits, now time.Time) error {
 func (u *logUsage) dropOldest() error {
 	oldest := u.segments[0]
 	u.segments = u.segments[1:]
-	u.size -= oldest.size
-	return ignoreMissing(os.Remove(oldest.path))
+	u.size -= oldest.Size
+	return ignoreMissing(os.Remove(oldest.Path))
 }

@@ -1,0 +1,79 @@
+package shim
+
+import (
+	"errors"
+	"os"
+	"os/signal"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+func watchMachine(p Plan) (o Outcome) {
+	terms := make(chan os.Signal, 1)
+	signal.Notify(terms, unix.SIGTERM)
+	tellAgent(p)
+	defer p.Dir.KeepBound()()
+	stopLease := KeepLease(p)
+	stopSignals := runUntilStopped(func(quit <-chan struct{}) { o.Terminated = handleSignals(p, terms, quit) })
+	if nspawn, _ := p.Main.Open(); nspawn >= 0 { // if waiting fails, it counts as ended
+		for awaitReadable(-1, FD(nspawn), p.Notices) != FD(nspawn) {
+			_, _ = unix.Read(p.Notices.number(), make([]byte, 1))
+		}
+	}
+	if p.Child {
+		o.Status = reapChild(p.Main)
+	}
+	stopSignals()
+	o.Main = p.Main
+	o.Expired = stopLease()
+	if exit, ok := readExit(p.Init, time.Second); ok {
+		o.Status = &exit.Status
+	} else if status := exitStatus(p.Payload.number()); status != nil && (o.Status == nil || o.Status.Exited()) {
+		o.Status = status // systemd-nspawn returns 255 after any signal
+	} else {
+		o.OfNspawn = o.Status != nil
+	}
+	return o
+}
+
+// handleSignals stops the payload at SIGTERM, and ends a pause that the agent has not ended in time.
+func handleSignals(p Plan, terms <-chan os.Signal, quit <-chan struct{}) (terminated bool) {
+	woken := make(chan os.Signal, 1)
+	signal.Notify(woken, Wake)
+	defer signal.Stop(woken)
+	for {
+		var again <-chan time.Time
+		if end, paused := p.PauseEnd.Read(); paused {
+			again = time.After(time.Second)
+			if BootTime() >= end && p.Group.Thaw() == nil {
+				_ = os.Remove(string(p.PauseEnd)) // the next round retries
+			}
+		}
+		select {
+		case <-quit:
+			return terminated
+		case <-terms:
+			terminated = true
+			_, _ = Terminate(p.Leader, p.StopSignal) // the sender repeats the signal if necessary
+		case <-woken:
+		case <-again:
+		}
+	}
+}
+
+// Terminate asks the payload to stop, by a signal to process 1. With the signal 0, that is a stub whose children get
+// SIGTERM: the payload and orphans. It reports whether there was a process to ask.
+func Terminate(leader Process, sig unix.Signal) (bool, error) {
+	if sig != 0 {
+		return leader.Alive(), leader.Signal(sig)
+	}
+	children, err := leader.Children()
+	if errors.Is(err, os.ErrNotExist) {
+		return false, nil
+	}
+	for _, child := range children {
+		err = errors.Join(err, child.Signal(unix.SIGTERM))
+	}
+	return len(children) > 0, err
+}

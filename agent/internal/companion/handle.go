@@ -11,12 +11,16 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/delay"
 )
 
 const (
 	pollInterval = 5 * time.Millisecond
-	// checkInterval is the time between two requests for the status, and between two attempts to start a process.
+	// checkInterval is the time between two attempts to start a process.
 	checkInterval = 2 * time.Second
+	// statusInterval is the time between two requests for the status of a process that runs.
+	statusInterval = 5 * time.Second
 )
 
 // ErrDisconnected is the result of a call without a connection.
@@ -157,13 +161,13 @@ func (h *Handle) ReapChildren() {
 	})
 }
 
-// AwaitEnd returns when the process or ctx ends, or after two seconds. It may run beside other calls.
+// AwaitEnd returns when the process or ctx ends, or after a few seconds. It may run beside other calls.
 func (h *Handle) AwaitEnd(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, checkInterval)
+	ctx, cancel := context.WithTimeout(ctx, statusInterval)
 	defer cancel()
 	watch, err := Dial(h.Dir)
 	if err != nil {
-		<-ctx.Done()
+		delay.Sleep(ctx, checkInterval)
 		return
 	}
 	defer watch.Close()

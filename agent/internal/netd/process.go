@@ -10,11 +10,15 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/internal/companion"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/directory"
 )
 
-// sweepInterval is the time between two looks for ended instances and for changes of the node's resolvers.
-const sweepInterval = time.Second
+// Times between two looks for ended instances and for changes of the node's resolvers.
+const (
+	sweepInterval          = time.Second // without an agent, net has to notice by itself that it is unused
+	connectedSweepInterval = 5 * time.Second
+)
 
 // process is the state of net.
 type process struct {
@@ -61,14 +65,10 @@ func Run(ctx context.Context, path string, log *slog.Logger) error {
 	}
 	defer listener.Close()
 	p.workers.Go(func() { companion.ServeLinks(ctx, listener, os.Geteuid(), p.serveClient) })
-	for tick := time.Tick(sweepInterval); ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick:
-			p.sweep(ctx)
-		}
+	for pause := sweepInterval; delay.Sleep(ctx, pause); {
+		pause = p.sweep(ctx)
 	}
+	return nil
 }
 
 func (p *process) close() {
@@ -83,17 +83,18 @@ func (p *process) close() {
 
 func (p *process) nodeResolvers() []netip.AddrPort { return *p.resolvers.Load() }
 
-func (p *process) sweep(ctx context.Context) {
+func (p *process) sweep(ctx context.Context) (pause time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.resolvers.Store(new(p.sources.Resolvers()))
 	if p.clients > 0 { // its requests for the status detach instances
-		return
+		return connectedSweepInterval
 	}
 	p.detachEnded()
 	if ctx.Err() == nil && time.Now().After(p.awaitUntil) {
 		p.quitIfUnused()
 	}
+	return sweepInterval
 }
 
 func (p *process) quitIfUnused() {

@@ -126,7 +126,7 @@ lint: ## formatting, vet, staticcheck and the rules of the house
 	cd internal/test/bench/peers && "$$(go -C ../../../.. tool -n staticcheck)" .
 	go test ./internal/test/deptest
 
-generate: ## write the generated code anew: gqlgen, genqlient, muster-init, the console, the JavaScript clients of tests
+generate: ## write the generated code anew: gqlgen, genqlient, muster-init, muster-shim, the console, the JavaScript clients of tests
 	@internal/build/setup.sh generate
 	@internal/build/generated.sh
 

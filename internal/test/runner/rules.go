@@ -44,6 +44,7 @@ func rules() []rule {
 		newRule(all, "failures of paths, and the journey across NATs", e2e+`\.TestPaths_.*`, "root"),
 		newRule(all, "the cost of probes among 250 peers", `agent/network\.TestProbes_.*`, "root"),
 		newRule(all, "moves with kills, and recovery of projects", e2e+`\.TestProjectData_.*`, "root"),
+		newRule(all, "the memory of 50 apps", e2e+`\.TestFootprint`, "root"),
 		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, "root"),
 		newRule(ci, "backups of volumes in S3", e2e+`\.TestOCI_VolumeBackupsInS3`, "root", "weed"),
 		newRule(ci, "end-to-end scenarios", e2e+`\..*`, "root"),

@@ -108,12 +108,18 @@ func TestExamples_FitTheSchema(t *testing.T) {
 		}
 	}
 	files, blocks := 0, 0
+	var console []byte // its files share fragments
 	eachFile(t, func(path string, data []byte) {
-		if strings.HasSuffix(path, ".graphql") {
+		switch {
+		case !strings.HasSuffix(path, ".graphql"):
+		case strings.HasPrefix(path, "server/console/ui/console/"):
+			console = append(console, data...)
+		default:
 			files++
 			valid(path, string(data))
 		}
 	})
+	valid("the console", string(console))
 	eachPage(t, func(path, text string) {
 		for _, m := range fence.FindAllStringSubmatch(text, -1) {
 			if m[1] == "graphql" {

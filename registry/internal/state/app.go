@@ -5,8 +5,6 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/hashicorp/go-memdb"
-
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -28,7 +26,7 @@ func apps() kind[model.AppID, model.App] {
 		saved:  func(b *model.Batch) (*[]*model.App, *[]model.AppID) { return &b.Apps, &b.DeletedApps },
 		logged: func(c *model.Change) **model.App { return &c.App },
 
-		indexes:  func() []*memdb.IndexSchema { return []*memdb.IndexSchema{index(byName, appPath, text)} },
+		indexes:  func() []*tableIndex { return []*tableIndex{index(byName, appPath, text)} },
 		sequence: model.AppSequence,
 		status:   func(a *model.App) (string, string) { return string(a.Status), a.StatusReason },
 	}
@@ -47,8 +45,8 @@ func releases() kind[string, model.Release] {
 		saved:  func(b *model.Batch) (*[]*model.Release, *[]string) { return &b.Releases, &b.DeletedReleases },
 		logged: func(c *model.Change) **model.Release { return &c.Release },
 
-		indexes: func() []*memdb.IndexSchema {
-			return []*memdb.IndexSchema{index(byApp, func(r *model.Release) model.AppID { return r.AppID }, text)}
+		indexes: func() []*tableIndex {
+			return []*tableIndex{index(byApp, func(r *model.Release) model.AppID { return r.AppID }, text)}
 		},
 		status: func(r *model.Release) (string, string) { return string(r.Status), r.StatusReason },
 	}

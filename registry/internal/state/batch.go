@@ -7,15 +7,12 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/hashicorp/go-memdb"
-
 	"github.com/muster-cloud/muster/model"
 )
 
 // Batch collects the mutations of one database transaction. The same changes are applied to memory first,
-// in a transaction that becomes visible after the database has committed.
+// in a draft that becomes visible after the database has committed.
 type Batch struct {
-	txn  *memdb.Txn
 	View View
 	seen func(model.NodeUID) time.Time // last heartbeat of a node
 	meta *Meta
@@ -38,14 +35,12 @@ type Batch struct {
 	broken        error            // applying a mutation panicked half-way: the batch must be aborted
 }
 
-func newBatch(db *memdb.MemDB, now time.Time, seen func(model.NodeUID) time.Time) *Batch {
-	txn := db.Txn(true)
+func newBatch(committed *tables, now time.Time, seen func(model.NodeUID) time.Time) *Batch {
 	b := &Batch{
-		txn: txn, View: View{txn: txn}, seen: seen, tag: randomTag(), Nudges: map[model.NodeUID]Nudge{},
+		View: View{tables: committed.draft()}, seen: seen, tag: randomTag(), Nudges: map[model.NodeUID]Nudge{},
 		edits: map[string]objectStep{},
 	}
-	b.meta = b.View.Meta().clone()
-	b.View.now = b.meta
+	b.meta = b.View.Meta()
 	b.from = b.meta.Head.Revision
 	if now.After(b.meta.at) {
 		b.meta.at = now
@@ -89,12 +84,6 @@ func (b *Batch) Run(actor model.Actor, mutation Mutation) (err error) {
 		s.apply(b, actor)
 	}
 	return nil
-}
-
-// finish makes the batch visible to readers, together with its revision.
-func (b *Batch) finish() {
-	tableMeta.put(b, b.meta)
-	b.txn.Commit()
 }
 
 // log appends a change to the change log and gives it the next revision.

@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/go-memdb"
-
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -62,8 +60,8 @@ type CommitterOptions struct {
 // Committer runs all mutations, one after the other, and commits many of them in one database transaction.
 type Committer struct {
 	CommitterOptions
-	queue chan call
-	db    atomic.Pointer[memdb.MemDB]
+	queue     chan call
+	committed atomic.Pointer[tables]
 
 	epochs chan epochCall
 	Began  atomic.Bool // whether a new epoch has begun since the start
@@ -102,13 +100,12 @@ func (c *Committer) Ready() error {
 }
 
 // Snapshot returns the committed state.
-func (c *Committer) Snapshot() View { return View{txn: c.db.Load().Txn(false), read: c.read} }
+func (c *Committer) Snapshot() View { return View{tables: c.committed.Load(), read: c.read} }
 
 // Try runs a mutation on a copy of the committed state, and discards its changes.
 func (c *Committer) Try(m Mutation) error {
-	b := newBatch(c.db.Load().Snapshot(), Stamp(c.Now()), c.Hooks.LastSeen)
+	b := newBatch(c.committed.Load(), Stamp(c.Now()), c.Hooks.LastSeen)
 	b.ports, b.freeShare = c.Ports, c.FreeShare
-	defer b.txn.Abort()
 	return b.Run(model.Actor{}, m)
 }
 
@@ -277,10 +274,9 @@ func (c *Committer) drain(calls []call) []call {
 // commit runs the calls in one database transaction and answers them. Readers see the changes, and callers get their
 // answers, only after the transaction is durable.
 func (c *Committer) commit(ctx context.Context, calls []call) {
-	b := newBatch(c.db.Load(), Stamp(c.Now()), c.Hooks.LastSeen)
+	b := newBatch(c.committed.Load(), Stamp(c.Now()), c.Hooks.LastSeen)
 	b.View.read = c.read
 	b.ports, b.freeShare = c.Ports, c.FreeShare
-	defer b.txn.Abort() // no effect after a commit
 	outcomes := make([]outcome, len(calls))
 	for i, call := range calls {
 		err := b.Run(call.actor, call.mutation)
@@ -295,7 +291,7 @@ func (c *Committer) commit(ctx context.Context, calls []call) {
 	case err == nil:
 		if !b.empty() {
 			c.Hooks.Heard(b.heard)
-			b.finish()
+			c.committed.Store(b.View.tables.freeze())
 			c.Hooks.Committed(b)
 		}
 		for i, call := range calls {
@@ -311,7 +307,6 @@ func (c *Committer) commit(ctx context.Context, calls []call) {
 		c.Logger.Warn("a commit failed", "calls", len(calls), "err", err)
 		refuse(calls, err)
 	case len(calls) > 1:
-		b.txn.Abort()
 		c.splits.Add(1)
 		c.Logger.Warn("a batch was refused; committing its calls one by one", "calls", len(calls), "err", err)
 		c.split(ctx, calls)

@@ -1,10 +1,7 @@
 package state
 
 import (
-	"fmt"
 	"iter"
-
-	"github.com/hashicorp/go-memdb"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -27,10 +24,10 @@ func entries() kind[string, model.Entry] {
 		saved:  func(b *model.Batch) (*[]*model.Entry, *[]string) { return &b.Entries, &b.DeletedEntries },
 		logged: func(c *model.Change) **model.Entry { return &c.Entry },
 
-		indexes: func() []*memdb.IndexSchema {
-			return []*memdb.IndexSchema{
+		indexes: func() []*tableIndex {
+			return []*tableIndex{
 				index(byName, func(e *model.Entry) string { return e.Service }, text),
-				{Name: byOwner, AllowMissing: true, Indexer: ownerIndex{}},
+				listIndex(byOwner, owningServices),
 			}
 		},
 		id:     (*model.Entry).ObjectID,
@@ -38,23 +35,13 @@ func entries() kind[string, model.Entry] {
 	}
 }
 
-// ownerIndex indexes entries by each of their owners.
-type ownerIndex struct{}
-
-func (ownerIndex) FromObject(row any) (bool, [][]byte, error) {
-	e, ok := row.(*model.Entry)
-	if !ok {
-		return false, nil, fmt.Errorf("index: want an entry, got %T", row)
+func owningServices(e *model.Entry) (ids []string) {
+	for _, owner := range e.Owners {
+		if owner != model.ManualOwner {
+			ids = append(ids, owner)
+		}
 	}
-	keys := make([][]byte, len(e.Owners))
-	for i, owner := range e.Owners {
-		keys[i] = text(owner)
-	}
-	return len(keys) > 0, keys, nil
-}
-
-func (ownerIndex) FromArgs(args ...any) ([]byte, error) {
-	return indexer[model.Entry, string]{encode: text[string]}.FromArgs(args...)
+	return ids
 }
 
 // Entry writes an entry of the registration feed. The caller passes a copy and does not change it afterwards.

@@ -3,8 +3,6 @@ package state
 import (
 	"iter"
 
-	"github.com/hashicorp/go-memdb"
-
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -36,8 +34,8 @@ func instances() kind[model.InstanceID, model.Instance] {
 	}
 }
 
-func instanceIndexes() []*memdb.IndexSchema {
-	return []*memdb.IndexSchema{
+func instanceIndexes() []*tableIndex {
+	return []*tableIndex{
 		index(byNode, func(i *model.Instance) model.NodeUID { return i.NodeUID }, optional),
 		index(byName, givenName, optional),
 		index(byStatus, func(i *model.Instance) model.InstanceStatus { return i.Status }, text),

@@ -3,8 +3,6 @@ package state
 import (
 	"iter"
 
-	"github.com/hashicorp/go-memdb"
-
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -22,8 +20,8 @@ func keys() kind[model.KeyID, model.AccessKey] {
 		saved:  func(b *model.Batch) (*[]*model.AccessKey, *[]model.KeyID) { return &b.Keys, &b.DeletedKeys },
 		logged: func(c *model.Change) **model.AccessKey { return &c.Key },
 
-		indexes: func() []*memdb.IndexSchema {
-			return []*memdb.IndexSchema{
+		indexes: func() []*tableIndex {
+			return []*tableIndex{
 				index(byNode, func(k *model.AccessKey) model.NodeUID { return k.NodeUID }, optional),
 				index(byName, keyName, optional),
 			}

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/hashicorp/go-memdb"
-
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -24,7 +22,7 @@ type kind[K ~string, T any] struct {
 
 	// The other fields are optional.
 
-	indexes   func() []*memdb.IndexSchema      // beside byID
+	indexes   func() []*tableIndex             // beside byID
 	id        func(*T) string                  // in the change log, unique among all objects; nil: the key
 	name      func(*T) string                  // in the audit and in errors; nil: the id
 	sequence  string                           // issues the numbers in the keys
@@ -168,9 +166,9 @@ func mayBecome[S interface {
 	return S(from).MayBecome(S(to))
 }
 
-// schema returns the definition of the table for memdb.
-func (k kind[K, T]) schema() *memdb.TableSchema {
-	indexes := []*memdb.IndexSchema{primary(k.key, k.encode)}
+// schema returns the definition of the table.
+func (k kind[K, T]) schema() *tableSchema {
+	indexes := []*tableIndex{primary(k.key, k.encode)}
 	if k.indexes != nil {
 		indexes = append(indexes, k.indexes()...)
 	}

@@ -1,27 +1,20 @@
 package state
 
 import (
-	"fmt"
 	"time"
-
-	"github.com/hashicorp/go-memdb"
 
 	"github.com/muster-cloud/muster/model"
 )
 
 // Load replaces the state in memory. at is the time of its newest change.
 func (c *Committer) Load(s *model.State, at time.Time) error {
-	db, err := memdb.NewMemDB(schema())
-	if err != nil {
-		return fmt.Errorf("make the state in memory: %w", err)
-	}
 	m := &Meta{ClusterUID: s.ClusterUID, Epoch: s.Epoch, term: s.Term, Head: s.Head, at: at, Sequences: s.Sequences}
 	m.Lineage = &Lineage{cluster: ShortID(s.ClusterUID), epoch: s.Epoch, Starts: s.Starts, Former: s.FormerEpochs}
 	if m.Sequences == nil {
 		m.Sequences = map[string]int64{}
 	}
-	b := &Batch{txn: db.Txn(true), meta: m, freeShare: c.FreeShare}
-	b.View = View{txn: b.txn}
+	draft := newTables(schemas(), m).draft()
+	b := &Batch{View: View{tables: draft}, meta: draft.meta, freeShare: c.FreeShare}
 	for _, k := range kinds() {
 		k.load(b, s)
 	}
@@ -29,9 +22,7 @@ func (c *Committer) Load(s *model.State, at time.Time) error {
 		tableRequest.put(b, request)
 	}
 	b.derive(s)
-	tableMeta.put(b, m)
-	b.txn.Commit()
-	c.db.Store(db)
+	c.committed.Store(draft.freeze())
 	return nil
 }
 

@@ -33,7 +33,7 @@ func serviceName(s *model.Service) string { return s.Name }
 
 func keyName(k *model.AccessKey) string { return k.Name }
 
-// named compares the names again, because memdb matches by prefix: an empty text, or one with a zero byte, would find
+// named compares the names again, because keys match by prefix: an empty text, or one with a zero byte, would find
 // other rows.
 func named[T any](v View, t table[T], name string, nameOf func(*T) string) iter.Seq[*T] {
 	return Where(t.all(v, byName, name), func(row *T) bool { return nameOf(row) == name })

@@ -3,8 +3,6 @@ package state
 import (
 	"iter"
 
-	"github.com/hashicorp/go-memdb"
-
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -37,8 +35,8 @@ func nodes() kind[model.NodeUID, model.Node] {
 	}
 }
 
-func nodeIndexes() []*memdb.IndexSchema {
-	return []*memdb.IndexSchema{
+func nodeIndexes() []*tableIndex {
+	return []*tableIndex{
 		index(byName, func(n *model.Node) model.NodeID { return n.ID }, text),
 		index(bySubnet, func(n *model.Node) string { return n.Subnet }, text),
 		index(byBirth, func(n *model.Node) string { return n.BirthHash }, optional),

@@ -4,8 +4,6 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/hashicorp/go-memdb"
-
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -28,11 +26,11 @@ func services() kind[model.ServiceID, model.Service] {
 		},
 		logged: func(c *model.Change) **model.Service { return &c.Service },
 
-		indexes: func() []*memdb.IndexSchema {
-			return []*memdb.IndexSchema{
+		indexes: func() []*tableIndex {
+			return []*tableIndex{
 				index(byInstance, func(s *model.Service) model.InstanceID { return s.InstanceID }, InstanceNumber),
 				index(byName, serviceName, text),
-				{Name: byUpload, AllowMissing: true, Indexer: uploadIndex{}},
+				listIndex(byUpload, (*model.Service).StoredFiles),
 				index(byApp, appOf, optional),
 			}
 		},

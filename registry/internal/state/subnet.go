@@ -37,11 +37,7 @@ func (v View) FreeSubnet(network netip.Prefix) (free netip.Prefix, ok bool) {
 
 // gapWith returns the gap that contains a network, or nil.
 func (v View) gapWith(number uint32) *gap {
-	it, err := v.txn.ReverseLowerBound(string(tableGap), byID, number)
-	if err != nil {
-		panic("state: find a gap: " + err.Error())
-	}
-	if g, ok := v.counted(it).Next().(*gap); ok && number < g.to {
+	if g := tableGap.floor(v, number); g != nil && number < g.to {
 		return g
 	}
 	return nil

@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/hashicorp/go-memdb"
-
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -22,89 +20,84 @@ const (
 	byNode = "node"
 )
 
+func (t table[T]) index(v View, name string) *tableIndex {
+	return v.tables.schemas[string(t)].index(name)
+}
+
 // get returns the first row with the key in the index, or nil.
-func (t table[T]) get(v View, index string, key ...any) *T {
-	row, _ := v.one(string(t), index, key...).(*T)
-	return row
+func (t table[T]) get(v View, index string, key any) (found *T) {
+	v.count()
+	i := t.index(v, index)
+	rows, encoded := v.tables.trees[i.tree], string(i.encode(key))
+	if index == byID {
+		row, _ := rows.Get(encoded)
+		found, _ = row.(*T)
+		return found
+	}
+	rows.Ascend(encoded, func(at string, row any) bool {
+		if strings.HasPrefix(at, encoded) {
+			found = row.(*T)
+		}
+		return false
+	})
+	return found
+}
+
+// floor returns the last row whose id is not after the key, or nil.
+func (t table[T]) floor(v View, key any) (found *T) {
+	v.count()
+	i := t.index(v, byID)
+	v.tables.trees[i.tree].Descend(string(i.encode(key)), func(_ string, row any) bool {
+		found = row.(*T)
+		return false
+	})
+	return found
 }
 
 // all walks the rows with the key in the index, or without a key all rows, in the order of the index.
 func (t table[T]) all(v View, index string, key ...any) iter.Seq[*T] {
-	return func(yield func(*T) bool) { drain(v.iterator(string(t), index, key...), yield) }
+	i, prefix := t.index(v, index), ""
+	if len(key) > 0 {
+		prefix = string(i.encode(key[0]))
+	}
+	return t.ascend(v, i, prefix, prefix)
 }
 
 // from walks the rows from the key on, in the order of the index.
 func (t table[T]) from(v View, index string, key any) iter.Seq[*T] {
-	return func(yield func(*T) bool) {
-		it, err := v.txn.LowerBound(string(t), index, key)
-		if err != nil {
-			panic(fmt.Sprintf("state: list %s from %v: %v", t, key, err))
-		}
-		drain(v.counted(it), yield)
-	}
+	i := t.index(v, index)
+	return t.ascend(v, i, string(i.encode(key)), "")
 }
 
-func drain[T any](it memdb.ResultIterator, yield func(*T) bool) {
-	for row := it.Next(); row != nil; row = it.Next() {
-		if !yield(row.(*T)) {
-			return
-		}
+// ascend walks the rows from an encoded key on, as long as their keys have the prefix.
+func (table[T]) ascend(v View, i *tableIndex, first, prefix string) iter.Seq[*T] {
+	return func(yield func(*T) bool) {
+		v.tables.stable(i).Ascend(first, func(at string, row any) bool {
+			if !strings.HasPrefix(at, prefix) {
+				return false
+			}
+			v.count()
+			return yield(row.(*T))
+		})
 	}
 }
 
 // put inserts the row, or replaces the one with the same id.
-func (t table[T]) put(b *Batch, row *T) {
-	if err := b.txn.Insert(string(t), row); err != nil {
-		panic(fmt.Sprintf("state: insert into %s: %v", t, err))
-	}
-}
+func (t table[T]) put(b *Batch, row *T) { b.View.tables.put(string(t), row) }
 
 func (t table[T]) delete(b *Batch, row *T) {
-	if err := b.txn.Delete(string(t), row); err != nil {
-		panic(fmt.Sprintf("state: delete from %s: %v", t, err))
+	if !b.View.tables.delete(string(t), row) {
+		panic(fmt.Sprintf("state: delete from %s: the row does not exist", t))
 	}
 }
 
-// schema returns the definition of the table for memdb.
-func (t table[T]) schema(indexes ...*memdb.IndexSchema) *memdb.TableSchema {
-	s := &memdb.TableSchema{Name: string(t), Indexes: map[string]*memdb.IndexSchema{}}
-	for _, index := range indexes {
-		s.Indexes[index.Name] = index
-	}
-	return s
-}
-
-// primary returns the index byID. Rows are ordered by their encoded key.
-func primary[T, K any](key func(*T) K, encode func(K) []byte) *memdb.IndexSchema {
-	return &memdb.IndexSchema{Name: byID, Unique: true, Indexer: indexer[T, K]{key, encode}}
-}
-
-// index returns an index in which several rows may have the same key. Rows whose encoded key is nil are not in it.
-func index[T, K any](name string, key func(*T) K, encode func(K) []byte) *memdb.IndexSchema {
-	return &memdb.IndexSchema{Name: name, AllowMissing: true, Indexer: indexer[T, K]{key, encode}}
-}
-
-// indexer implements memdb.SingleIndexer.
-type indexer[T, K any] struct {
-	key    func(*T) K
-	encode func(K) []byte
-}
-
-func (i indexer[T, K]) FromObject(row any) (bool, []byte, error) {
-	key := i.encode(i.key(row.(*T)))
-	return key != nil, key, nil
-}
-
-func (i indexer[T, K]) FromArgs(args ...any) ([]byte, error) {
-	key, ok := args[0].(K)
-	if !ok || len(args) != 1 {
-		return nil, fmt.Errorf("index: want one %T, got %v", key, args)
-	}
-	return i.encode(key), nil
+// schema returns the definition of the table. The first index must be byID.
+func (t table[T]) schema(indexes ...*tableIndex) *tableSchema {
+	return &tableSchema{string(t), indexes}
 }
 
 // text encodes a string. The final zero byte keeps a name from matching as a prefix of another.
-func text[S ~string](s S) []byte { return append([]byte(s), 0) }
+func text[S ~string](s S) []byte { return append(append(make([]byte, 0, len(s)+1), s...), 0) }
 
 // optional encodes a string like text, and leaves rows out of the index whose string is empty.
 func optional[S ~string](s S) []byte {

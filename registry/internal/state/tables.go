@@ -1,12 +1,6 @@
 package state
 
-import (
-	"slices"
-
-	"github.com/hashicorp/go-memdb"
-
-	"github.com/muster-cloud/muster/model"
-)
+import "github.com/muster-cloud/muster/model"
 
 // kinds lists the kinds of objects in the state.
 func kinds() []anyKind {
@@ -18,34 +12,28 @@ func kinds() []anyKind {
 
 // anyKind is a kind whose types do not matter.
 type anyKind interface {
-	schema() *memdb.TableSchema
+	schema() *tableSchema
 	load(*Batch, *model.State)
 }
 
 // The tables whose rows are not objects, because their changes are not in the change log.
 const (
-	tableMeta    table[Meta]          = "meta"
 	tableRequest table[model.Request] = "request"
 	tableUse     table[Allocation]    = "use"
 	tableGap     table[gap]           = "gap"
 )
 
-func schema() *memdb.DBSchema {
-	s := &memdb.DBSchema{Tables: map[string]*memdb.TableSchema{}}
-	for _, t := range []*memdb.TableSchema{
-		tableMeta.schema(primary(func(*Meta) string { return "" }, text)),
+func schemas() []*tableSchema {
+	all := []*tableSchema{
 		tableRequest.schema(primary(idOfRequest, requestID.encode)),
 		tableUse.schema(
 			primary(func(u *Allocation) model.NodeUID { return u.uid }, text),
-			index(byFree, func(u *Allocation) []byte { return u.rank }, slices.Clip), // memdb appends to it
+			index(byFree, func(u *Allocation) []byte { return u.rank }, func(rank []byte) []byte { return rank }),
 		),
 		tableGap.schema(primary(func(g *gap) uint32 { return g.from }, gapKey)),
-	} {
-		s.Tables[t.Name] = t
 	}
 	for _, k := range kinds() {
-		t := k.schema()
-		s.Tables[t.Name] = t
+		all = append(all, k.schema())
 	}
-	return s
+	return all
 }

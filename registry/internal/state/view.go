@@ -1,18 +1,15 @@
 package state
 
 import (
-	"fmt"
 	"iter"
 	"maps"
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/go-memdb"
-
 	"github.com/muster-cloud/muster/model"
 )
 
-// Meta is the only row of its table. It holds the revision of a snapshot and data that belongs to no object.
+// Meta holds the revision of a snapshot and data that belongs to no object.
 type Meta struct {
 	ClusterUID string
 	Epoch      string
@@ -33,38 +30,21 @@ func (m *Meta) clone() *Meta {
 // View reads one consistent state: a snapshot or, inside a mutation, the batch so far. A mutation must not retain its
 // view; a snapshot may be retained.
 type View struct {
-	txn *memdb.Txn
-	now *Meta // of the batch so far; nil in a snapshot, which reads it from its table
+	tables *tables
 	// Scope hides objects from LiveNode, LiveNodes, Instance, Instances, InstancesOn, Service and Services.
 	// The zero value hides nothing.
 	Scope Scope
 	read  *atomic.Int64 // counts the rows that are read; nil: they are not counted
 }
 
-func (v View) one(table, index string, args ...any) any {
-	v.count()
-	object, err := v.txn.First(table, index, args...)
-	if err != nil {
-		panic(fmt.Sprintf("state: read %s by %s: %v", table, index, err)) // a defect: table and index are constants
+func (v View) count() {
+	if v.read != nil {
+		v.read.Add(1)
 	}
-	return object
-}
-
-func (v View) iterator(table, index string, args ...any) memdb.ResultIterator {
-	it, err := v.txn.Get(table, index, args...)
-	if err != nil {
-		panic(fmt.Sprintf("state: list %s by %s: %v", table, index, err))
-	}
-	return v.counted(it)
 }
 
 // Meta returns the revision of the view and the data that belongs to no object. Callers must not change it.
-func (v View) Meta() *Meta {
-	if v.now != nil {
-		return v.now
-	}
-	return tableMeta.get(v, byID)
-}
+func (v View) Meta() *Meta { return v.tables.meta }
 
 // Head returns the revision of the view.
 func (v View) Head() model.Position { return v.Meta().Head }

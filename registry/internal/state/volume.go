@@ -3,8 +3,6 @@ package state
 import (
 	"iter"
 
-	"github.com/hashicorp/go-memdb"
-
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -50,7 +48,7 @@ func volumeJobs() kind[string, model.VolumeJob] {
 		saved:  func(b *model.Batch) (*[]*model.VolumeJob, *[]string) { return &b.VolumeJobs, &b.DeletedVolumeJobs },
 		logged: func(c *model.Change) **model.VolumeJob { return &c.VolumeJob },
 
-		indexes:  func() []*memdb.IndexSchema { return []*memdb.IndexSchema{index(byOpen, open, optional)} },
+		indexes:  func() []*tableIndex { return []*tableIndex{index(byOpen, open, optional)} },
 		sequence: model.VolumeJobSequence,
 		status:   func(j *model.VolumeJob) (string, string) { return string(j.Status), j.StatusReason },
 		changed:  (*Batch).volumeJobChanged,

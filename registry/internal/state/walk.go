@@ -8,10 +8,11 @@ type Walk func() (*model.Change, bool)
 
 // walk walks the objects that keep selects, in the order of an index.
 func (k kind[K, T]) walk(v View, index string, keep func(*T) bool) Walk {
-	it, at := v.iterator(string(k.table), index), v.Meta().at
+	it, at := v.tables.stable(k.table.index(v, index)).Iter(), v.Meta().at
 	return func() (*model.Change, bool) {
-		for row := it.Next(); row != nil; row = it.Next() {
-			if object := row.(*T); keep(object) {
+		for it.Next() {
+			v.count()
+			if object := it.Value().(*T); keep(object) {
 				status, reason := k.status(object)
 				c := &model.Change{
 					Revision: *k.revision(object), At: at, Kind: k.log, ObjectID: k.idOf(object),

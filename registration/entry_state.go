@@ -15,9 +15,10 @@ type slot struct {
 	subject string
 	want    *model.Registration // desired entry; nil: none
 	version int                 // incremented with each change of want
-	there   bool                // the feed has the desired state, as far as known
+	digest  uint64              // of the message for want; 0: not encoded yet
 	seq     uint64              // sequence of the last message on the subject, as far as known
 	ours    bool                // that message has our origin
+	there   bool                // the feed has the desired state, as far as known
 	tried   bool                // a message of ours may still be in flight
 	busy    bool                // a worker is processing it
 	fails   int                 // consecutive failures
@@ -31,6 +32,7 @@ type slot struct {
 type job struct {
 	subject string
 	want    *model.Registration
+	data    []byte // want, encoded
 	version int
 	seq     uint64
 	ours    bool
@@ -42,6 +44,19 @@ type job struct {
 
 func (s *slot) job() job {
 	return job{subject: s.subject, want: s.want, version: s.version, seq: s.seq, ours: s.ours, tried: s.tried, refresh: s.there}
+}
+
+// onlyChecks reports whether the job refreshes an entry that never expires, which is written only if it is missing.
+func (j *job) onlyChecks() bool {
+	return j.refresh && j.want.TTL != nil && *j.want.TTL == model.RegistrationTTLForever
+}
+
+func (j *job) outcomeOfPublish(seq uint64, err error) outcome {
+	did := published
+	if j.refresh {
+		did = refreshed
+	}
+	return outcome{did: did, seq: seq, known: err == nil, ours: err == nil, err: err}
 }
 
 // action is the completed action of a worker.
@@ -99,20 +114,16 @@ func (k *Keeper) perform(ctx context.Context, j job) outcome {
 	if j.want == nil {
 		return k.remove(ctx, j)
 	}
-	did := published
-	if j.refresh {
-		did = refreshed
-		if j.want.TTL != nil && *j.want.TTL == model.RegistrationTTLForever {
-			if last, err := k.pub.Last(ctx, j.subject); err != nil || last != nil && last.Sequence == j.seq {
-				return outcome{err: err, ours: err == nil}
-			}
+	if j.onlyChecks() {
+		if last, err := k.pub.Last(ctx, j.subject); err != nil || last != nil && last.Sequence == j.seq {
+			return outcome{err: err, ours: err == nil}
 		}
 	}
 	seq, err := k.pub.Publish(ctx, j.want, j.seq)
 	if errors.Is(err, ErrOvertaken) {
 		return k.look(ctx, j, err)
 	}
-	return outcome{did: did, seq: seq, known: err == nil, ours: err == nil, err: err}
+	return j.outcomeOfPublish(seq, err)
 }
 
 // look reads the last message on the subject of a rejected write. If it is the desired entry, as after a restart of

@@ -13,6 +13,10 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// privateBatch is the number of messages that are sent or fetched at once if the server in this process has no port.
+// That server does not sync each message, and has no large ones of other publishers.
+const privateBatch = 128
+
 // FeedOptions contains the settings of a Feed. Without a URL, context or host in Connect, the feed starts a NATS server
 // in this process.
 type FeedOptions struct {
@@ -25,7 +29,7 @@ type FeedOptions struct {
 	Mirror   MirrorOptions
 	// Follower is notified of the entries in the stream, including our own. It may be nil.
 	Follower Follower
-	// Permit is called before each message, and may block. If it fails, the message is not sent. It may be nil.
+	// Permit is called before each message or batch, and may block. If it fails, nothing is sent. It may be nil.
 	Permit func(context.Context) error
 	// OnState is called when the state of the feed changes, one call at a time. It must not block.
 	OnState func(State)
@@ -143,6 +147,9 @@ func (f *Feed) build() {
 		stream.Heal = f.embedded.Heal
 	}
 	f.stream = NewStream(f.conn, stream)
+	if f.embedded != nil && f.opts.Embedded.Listen == "" {
+		keeper.Parallel = privateBatch
+	}
 	keeper.MaxAge = f.stream.MaxAge
 	keeper.OnState = func(s State) {
 		if !s.Up {
@@ -155,6 +162,7 @@ func (f *Feed) build() {
 		mirror.Logger = cmp.Or(mirror.Logger, f.log)
 		f.mirror = NewMirror(f.stream, both{f.Keeper, f.opts.Follower}, mirror)
 		f.mirror.keeper = f.Keeper
+		f.mirror.ahead = keeper.Parallel
 	}
 }
 
@@ -196,6 +204,9 @@ func (f *Feed) turn(s State) {
 
 // Run publishes and follows entries until the context ends.
 func (f *Feed) Run(ctx context.Context) error {
+	if f.mirror != nil {
+		f.awaitReading()
+	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return f.Keeper.Run(ctx) })
 	if f.stream != nil {
@@ -283,4 +294,14 @@ func (b both) Put(m Message) {
 func (b both) Gone(d Departure) {
 	b.keeper.Lost(d)
 	b.Follower.Gone(d)
+}
+
+func (b both) Synced() {
+	b.keeper.endReading(false)
+	b.Follower.Synced()
+}
+
+func (b both) Lost(err error) {
+	b.keeper.endReading(true)
+	b.Follower.Lost(err)
 }

@@ -70,6 +70,8 @@ func present(held []Message) []Message {
 type reader struct {
 	stream   *Stream
 	name     string
+	author   *Keeper // recognises its own messages; may be nil
+	ahead    int     // messages of one fetch
 	consumer jetstream.Consumer
 	fetch    jetstream.MessageBatch // nil: no fetch is active
 	stop     context.CancelFunc     // cancels the fetch
@@ -101,7 +103,7 @@ func (s *Stream) openReader(ctx context.Context, name string) (*reader, error) {
 		return nil, classify(because(asking, err))
 	}
 	return &reader{
-		stream: s, name: name, consumer: consumer, stop: func() {},
+		stream: s, name: name, consumer: consumer, stop: func() {}, ahead: readAhead,
 		created: info.Created, last: consumer.CachedInfo().NumPending == 0,
 	}, nil
 }
@@ -121,6 +123,9 @@ func (r *reader) caughtUp(ctx context.Context) (bool, error) {
 // next returns the next message, or nil when none arrived within `wait`. After an error the reader cannot be used;
 // another one must start again.
 func (r *reader) next(ctx context.Context, wait time.Duration) (*Message, error) {
+	if r.fetch != nil && len(r.fetch.Messages()) > 0 && ctx.Err() == nil { // needs no timer
+		return r.accept(<-r.fetch.Messages())
+	}
 	enough := time.NewTimer(wait)
 	defer enough.Stop()
 	for {
@@ -154,7 +159,7 @@ func (r *reader) ensureFetch(ctx context.Context) (err error) {
 		return nil
 	}
 	ctx, r.stop = context.WithCancel(context.WithoutCancel(ctx)) // Fetch would also use a deadline of ctx
-	r.fetch, err = r.consumer.Fetch(readAhead, jetstream.FetchContext(ctx), jetstream.FetchHeartbeat(heartbeat))
+	r.fetch, err = r.consumer.Fetch(r.ahead, jetstream.FetchContext(ctx), jetstream.FetchHeartbeat(heartbeat))
 	if err != nil {
 		r.stop()
 	}
@@ -172,7 +177,7 @@ func (r *reader) accept(msg jetstream.Msg) (*Message, error) {
 	}
 	r.seq = meta.Sequence.Stream
 	r.last = meta.NumPending == 0
-	m := read(msg.Subject(), msg.Headers(), msg.Data())
+	m := read(msg.Subject(), msg.Headers(), msg.Data(), r.author)
 	m.Sequence, m.At = r.seq, meta.Timestamp
 	return &m, nil
 }

@@ -34,8 +34,8 @@ type Message struct {
 	Err  error
 }
 
-// read parses a message of the stream.
-func read(subject string, header nats.Header, data []byte) Message {
+// read parses a message of the stream. It does not decode what author has encoded; author may be nil.
+func read(subject string, header nats.Header, data []byte, author *Keeper) Message {
 	m := Message{Subject: subject, Origin: header.Get(headerOrigin), TTL: header.Get(headerTTL)}
 	switch reason := Reason(header.Get(headerReason)); {
 	case reason == Expired || reason == Removed || reason == Purged:
@@ -47,6 +47,8 @@ func read(subject string, header nats.Header, data []byte) Message {
 		return m
 	}
 	m.Data = data
-	m.Entry, m.Err = Decode(subject, data)
+	if author == nil || !author.recognise(&m) {
+		m.Entry, m.Err = Decode(subject, data)
+	}
 	return m
 }

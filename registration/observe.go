@@ -10,6 +10,7 @@ import (
 func (k *Keeper) Observe(m Message) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	k.noteEarlierLocked(m)
 	s := k.slots[m.Subject]
 	if s == nil || s.busy || m.Sequence <= s.seq {
 		return
@@ -32,6 +33,7 @@ func (k *Keeper) Observe(m Message) {
 func (k *Keeper) Lost(d Departure) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	delete(k.earlier, d.Subject)
 	s := k.slots[d.Subject]
 	if s == nil || s.want == nil || d.Sequence != 0 && d.Sequence <= s.seq {
 		return

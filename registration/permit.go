@@ -3,6 +3,7 @@ package registration
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -17,6 +18,9 @@ type permitted struct {
 func withPermit(p Publisher, permit func(context.Context) error) Publisher {
 	if permit == nil {
 		return p
+	}
+	if batches, ok := p.(batchPublisher); ok {
+		return permittedBatches{permitted{p, permit}, batches}
 	}
 	return permitted{p, permit}
 }
@@ -33,4 +37,17 @@ func (p permitted) Remove(ctx context.Context, subject string, after uint64) (ui
 		return 0, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	return p.Publisher.Remove(ctx, subject, after)
+}
+
+// permittedBatches asks once for all messages of a batch.
+type permittedBatches struct {
+	permitted
+	batches batchPublisher
+}
+
+func (p permittedBatches) publishAll(ctx context.Context, jobs []job) []receipt {
+	if err := p.permit(ctx); err != nil {
+		return slices.Repeat([]receipt{{err: fmt.Errorf("%w: %w", ErrUnavailable, err)}}, len(jobs))
+	}
+	return p.batches.publishAll(ctx, jobs)
 }

@@ -112,12 +112,16 @@ func marker(subject string, ttl time.Duration) *nats.Msg {
 	}}
 }
 
-func (p *jetStream) send(ctx context.Context, msg *nats.Msg, after uint64) (uint64, error) {
-	ctx, done := p.stream.conn.request(ctx, msg.Subject)
-	defer done()
+func (p *jetStream) setCommonHeaders(msg *nats.Msg) {
 	msg.Header.Set(headerRollup, rollupSubject)
 	msg.Header.Set(headerStream, p.stream.opts.Name)
 	msg.Header.Set(headerOrigin, p.origin)
+}
+
+func (p *jetStream) send(ctx context.Context, msg *nats.Msg, after uint64) (uint64, error) {
+	ctx, done := p.stream.conn.request(ctx, msg.Subject)
+	defer done()
+	p.setCommonHeaders(msg)
 	msg.Header.Set(headerAfter, strconv.FormatUint(after, 10))
 	// No retries here: the caller retries with the entry that is desired then.
 	ack, err := p.stream.conn.JetStream().PublishMsg(ctx, msg, jetstream.WithRetryAttempts(0))
@@ -141,7 +145,7 @@ func (p *jetStream) Last(ctx context.Context, subject string) (*Message, error) 
 	if err != nil {
 		return nil, classify(because(ctx, err))
 	}
-	m := read(raw.Subject, raw.Header, raw.Data)
+	m := read(raw.Subject, raw.Header, raw.Data, nil)
 	m.Sequence, m.At = raw.Sequence, raw.Time
 	return &m, nil
 }

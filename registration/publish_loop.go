@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"log/slog"
 	"math/rand/v2"
 	"reflect"
@@ -73,6 +74,7 @@ type Keeper struct {
 	opts KeeperOptions
 	log  *slog.Logger
 	wake chan struct{}
+	seed maphash.Seed
 
 	mu      sync.Mutex
 	slots   map[string]*slot
@@ -85,7 +87,10 @@ type Keeper struct {
 	counts  KeeperCounts
 	refused int           // number of slots with an err
 	since   time.Time     // since when there are refused entries
-	changed chan struct{} // closed at the next change of a slot
+	changed chan struct{} // closed at the next change of a slot; nil: nobody waits
+
+	readingUntil time.Time                 // no job starts before; see awaitReading
+	earlier      map[string]earlierMessage // by subject, until its first job
 }
 
 // NewKeeper returns a Keeper. Run does its work.
@@ -99,7 +104,7 @@ func NewKeeper(pub Publisher, opts KeeperOptions) *Keeper {
 	}
 	return &Keeper{
 		pub: pub, opts: opts, log: opts.Logger, wake: make(chan struct{}, 1),
-		slots: map[string]*slot{}, state: State{Up: true, Since: time.Now()}, changed: make(chan struct{}),
+		slots: map[string]*slot{}, state: State{Up: true, Since: time.Now()}, seed: maphash.MakeSeed(),
 	}
 }
 
@@ -162,6 +167,7 @@ func (k *Keeper) setLocked(subject string, want *model.Registration) {
 		return
 	}
 	s.want, s.there, s.fails = want, false, 0
+	s.digest = 0
 	k.markLocked(s, nil)
 	s.version++
 	k.scheduleLocked(s, time.Now())
@@ -202,6 +208,9 @@ func (k *Keeper) Counts() KeeperCounts {
 func (k *Keeper) Wait(ctx context.Context, subjects ...string) error {
 	for {
 		k.mu.Lock()
+		if k.changed == nil {
+			k.changed = make(chan struct{})
+		}
 		pending, changed := k.pendingLocked(subjects), k.changed
 		k.mu.Unlock()
 		if pending == 0 {
@@ -254,38 +263,6 @@ func (k *Keeper) Run(ctx context.Context) error {
 	}
 }
 
-// launchLocked starts all due jobs and returns the time until the next one. While the feed is down, it sends only one
-// message at a time to probe it.
-func (k *Keeper) launchLocked(ctx context.Context, workers *sync.WaitGroup) time.Duration {
-	now := time.Now()
-	for {
-		s := k.due.first()
-		switch {
-		case s == nil:
-			return time.Hour
-		case s.due.After(now):
-			return s.due.Sub(now)
-		case k.running >= k.opts.Parallel || !k.state.Up && k.running > 0:
-			return time.Hour // the end of a job wakes Run
-		case !k.state.Up && k.retry.After(now):
-			return k.retry.Sub(now)
-		}
-		k.due.remove(s)
-		s.busy = true
-		k.running++
-		j := s.job()
-		j.probe = !k.state.Up
-		j.urgent = j.probe && now.Sub(k.state.Since) < urgentFor
-		workers.Go(func() {
-			o := k.perform(ctx, j)
-			if ctx.Err() != nil {
-				o.err = errStopped
-			}
-			k.finish(s, j, o)
-		})
-	}
-}
-
 func (k *Keeper) scheduleLocked(s *slot, at time.Time) {
 	if s.busy {
 		return // its worker schedules it again
@@ -301,10 +278,20 @@ func (k *Keeper) poke() {
 	}
 }
 
-// finish applies the outcome of a job and schedules the next one for the slot.
-func (k *Keeper) finish(s *slot, j job, o outcome) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
+// announceLocked wakes the callers of Wait.
+func (k *Keeper) announceLocked() {
+	if k.changed != nil {
+		close(k.changed)
+		k.changed = nil
+	}
+}
+
+// finishLocked applies the outcome of a job and schedules the next one for the slot.
+func (k *Keeper) finishLocked(ctx context.Context, j job, o outcome) {
+	if ctx.Err() != nil {
+		o.err = errStopped
+	}
+	s := k.slots[j.subject]
 	k.running--
 	s.busy = false
 	k.countLocked(o)
@@ -336,9 +323,7 @@ func (k *Keeper) finish(s *slot, j job, o outcome) {
 	} else if !next.IsZero() {
 		k.scheduleLocked(s, next)
 	}
-	close(k.changed)
-	k.changed = make(chan struct{})
-	k.poke()
+	k.announceLocked()
 }
 
 // nextLocked returns when to refresh an entry that the feed has, or zero for never. wrote is zero for an entry that was

@@ -105,16 +105,12 @@ func (k *Keeper) damage(want *model.Registration, m *Message) Damage {
 		return Missing
 	}
 	data, err := Encode(want)
-	ttl := ""
-	if want.TTL != nil {
-		ttl = model.FormatRegistrationTTL(*want.TTL)
-	}
 	switch {
 	case m.Origin != k.opts.Origin:
 		return Foreign
 	case err != nil || !bytes.Equal(data, m.Data):
 		return Different
-	case ttl != m.TTL:
+	case ttlHeader(want) != m.TTL:
 		return WrongTTL
 	}
 	return ""
@@ -128,6 +124,7 @@ func (k *Keeper) repairLocked(findings []Finding, there map[string]*Message) {
 			k.slots[f.Subject] = s
 		}
 		s.there = false
+		delete(k.earlier, f.Subject)
 		if m := there[f.Subject]; m != nil {
 			s.observe(m.Sequence, m.Origin == k.opts.Origin)
 		} else {

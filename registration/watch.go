@@ -68,6 +68,7 @@ type Mirror struct {
 	log    *slog.Logger
 	name   string
 	keeper *Keeper // the Keeper of the same feed, or nil
+	ahead  int     // messages of one fetch; 0: readAhead
 
 	// The following fields are used only by Run.
 	known   map[string]sight
@@ -144,6 +145,8 @@ func (m *Mirror) session(ctx context.Context) (synced bool, err error) {
 		return false, err
 	}
 	defer r.close()
+	r.author = m.keeper
+	r.ahead = max(r.ahead, m.ahead)
 	m.begin(r)
 	checked := time.Now()
 	for {

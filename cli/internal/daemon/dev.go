@@ -171,7 +171,7 @@ func (t *quickstart) run(ctx context.Context, s *server.Server, log *slog.Logger
 	defer stopAgent()
 	agentDone := make(chan struct{})
 	end := "it failed"
-	group.Go(func() error { return s.Run(serving) })
+	group.Go(func() error { return serveWithSmallHeap(serving, s) })
 	if err := t.openClient(failed, s); err != nil {
 		stopServer()
 		return cmp.Or(group.Wait(), err)

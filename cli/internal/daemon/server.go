@@ -15,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
 	"github.com/muster-cloud/muster/cli/internal/image"
 	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/internal/heaptrim"
 	"github.com/muster-cloud/muster/internal/units"
 	"github.com/muster-cloud/muster/server"
 )
@@ -232,11 +233,21 @@ func runServer(ctx context.Context, cli *kit.CLI, o server.Options) (err error) 
 			case <-ctx.Done():
 			}
 		})
-		err := s.Run(ctx)
+		err := serveWithSmallHeap(ctx, s)
 		stop()
 		telling.Wait()
 		return err
 	})
+}
+
+// serveWithSmallHeap runs the server, and meanwhile returns unused memory to the system.
+func serveWithSmallHeap(ctx context.Context, s *server.Server) error {
+	var trimming sync.WaitGroup
+	defer trimming.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	trimming.Go(func() { heaptrim.Run(ctx) })
+	return s.Run(ctx)
 }
 
 // backupFlags declares the settings of scheduled backups.

@@ -1,0 +1,70 @@
+package heaptrim
+
+import (
+	"context"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"time"
+)
+
+const (
+	interval = time.Second
+	// busyBytes is what a busy process allocates in one interval, at least.
+	busyBytes = 1 << 20
+	// The room for garbage, as in GOGC.
+	busyPercent, quietPercent = 100, 25
+)
+
+// Run adapts the garbage collector to the load until ctx ends. It returns at once if GOGC or GOMEMLIMIT is set.
+func Run(ctx context.Context) {
+	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
+		return
+	}
+	defer debug.SetGCPercent(busyPercent)
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	t := trimmer{percent: busyPercent}
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			t.adapt()
+		}
+	}
+}
+
+type trimmer struct {
+	percent   int
+	allocated uint64 // bytes since the start of the process
+	burst     uint64 // bytes allocated in busy intervals since memory was last released
+}
+
+// adapt runs after each interval. It releases memory only after bursts that have allocated more than the heap holds,
+// so its cost stays in proportion to the work.
+func (t *trimmer) adapt() {
+	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
+	metrics.Read(samples)
+	recent := samples[0].Value.Uint64() - t.allocated
+	t.allocated += recent
+	if recent >= busyBytes {
+		t.burst += recent
+		t.setPercent(busyPercent)
+		return
+	}
+	t.setPercent(quietPercent)
+	if t.burst > samples[1].Value.Uint64() {
+		t.burst = 0
+		runtime.GC() // a sync.Pool keeps its content for one collection
+		debug.FreeOSMemory()
+	}
+}
+
+func (t *trimmer) setPercent(percent int) {
+	if t.percent != percent { // the call stops all goroutines
+		t.percent = percent
+		debug.SetGCPercent(percent)
+	}
+}

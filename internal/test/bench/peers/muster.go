@@ -47,6 +47,7 @@ func (m *muster) name() string {
 func (m *muster) command(bin, dir string, ports [2]int, silence time.Duration) *exec.Cmd {
 	m.address, m.dir = loopback(ports[0]), filepath.Join(dir, "data")
 	cmd := exec.Command(filepath.Join(bin, "muster"), "server", "--data-dir", m.dir, "--listen", m.address,
+		"--default-registry", "none", "--acme-directory", "none",
 		"--heartbeat-interval", (silence / 3).String(), "--unhealthy-after", silence.String(), "--prune-after", "2h")
 	cmd.Env = append(os.Environ(), "MUSTER_RUN_DIR="+filepath.Join(dir, "run"))
 	return cmd

@@ -12,6 +12,7 @@ import (
 
 	"gorm.io/driver/sqlite"
 	"gorm.io/gorm"
+	"gorm.io/gorm/callbacks"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -201,6 +202,11 @@ func (s *Store) gorm(db *sql.DB) (*gorm.DB, error) {
 		Logger:                 &s.traced,
 	})
 	if err != nil {
+		return nil, fmt.Errorf("open %s: %w", s.path(), err)
+	}
+	// Without RETURNING, for which SQLite builds a temporary table in each statement.
+	create := callbacks.Create(&callbacks.Config{LastInsertIDReversed: true})
+	if err := g.Callback().Create().Replace("gorm:create", create); err != nil {
 		return nil, fmt.Errorf("open %s: %w", s.path(), err)
 	}
 	return g.Session(&gorm.Session{SkipHooks: true}), nil

@@ -11,8 +11,10 @@ import (
 // copies returns copies of the rows, each changed by edit. The rows themselves are shared and must not change.
 func copies[T any](rows []*T, edit func(*T)) []*T {
 	out := make([]*T, len(rows))
+	values := make([]T, len(rows)) // single copies would leave holes between the rows in the heap
 	for i, row := range rows {
-		out[i] = new(*row)
+		values[i] = *row
+		out[i] = &values[i]
 		edit(out[i])
 	}
 	return out

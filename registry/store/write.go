@@ -11,8 +11,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// maxRows limits the rows of one INSERT: 128 instances have 3,840 variables, and SQLite permits 32,766.
-const maxRows = 128
+// maxRows limits the rows of one INSERT. Each length is a prepared statement, which SQLite keeps in memory.
+const maxRows = 32
 
 type sequence struct {
 	Name  string `gorm:"column:name;primaryKey"`
@@ -23,22 +23,19 @@ func (sequence) TableName() string { return "sequences" }
 
 // encode returns copies of the batch's changes in the form that is stored.
 func encode(b *model.Batch) ([]*model.Change, error) {
-	changes := make([]*model.Change, len(b.Changes))
-	for i, c := range b.Changes {
-		row := *c
-		row.At = row.At.UTC()
+	changes := copies(b.Changes, func(c *model.Change) { utc(&c.At) })
+	for _, row := range changes {
 		if row.Batch == "" {
 			row.Batch = b.Tag
 		}
 		if row.Object == "" {
-			for _, t := range tables(&model.State{}, b, &row) {
+			for _, t := range tables(&model.State{}, b, row) {
 				t.logInUTC()
 			}
 			if err := row.Encode(); err != nil {
 				return nil, err
 			}
 		}
-		changes[i] = &row
 	}
 	return changes, nil
 }
@@ -84,10 +81,11 @@ func upsert[T schema.Tabler](tx *gorm.DB, rows []*T) error {
 	})
 }
 
-// insert writes new rows.
+// insert writes new rows. After an error the caller must roll back: with OR FAIL, SQLite keeps no journal to undo the
+// statement alone.
 func insert[T schema.Tabler](tx *gorm.DB, rows []*T) error {
 	return inChunks(rows, func(chunk []*T) error {
-		if err := tx.Create(&chunk).Error; err != nil {
+		if err := tx.Clauses(clause.Insert{Modifier: "OR FAIL"}).Create(&chunk).Error; err != nil {
 			return fmt.Errorf("write %s: %w", tableName[T](), err)
 		}
 		return nil

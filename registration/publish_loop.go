@@ -173,6 +173,14 @@ func (k *Keeper) setLocked(subject string, want *model.Registration) {
 	k.scheduleLocked(s, time.Now())
 }
 
+// Desires reports whether a subject has a desired entry.
+func (k *Keeper) Desires(subject string) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	s := k.slots[subject]
+	return s != nil && s.want != nil
+}
+
 // Wake retries failed work at once, because the feed can be reached again.
 func (k *Keeper) Wake() {
 	k.mu.Lock()

@@ -72,7 +72,7 @@ type Mirror struct {
 
 	// The following fields are used only by Run.
 	known   map[string]sight
-	round   int       // incremented each time the stream is read from its beginning
+	round   int32     // incremented each time the stream is read from its beginning
 	created time.Time // creation time of the stream that known refers to
 
 	mu     sync.Mutex
@@ -82,11 +82,11 @@ type Mirror struct {
 // sight describes the last message that was read on a subject.
 type sight struct {
 	seq     uint64
-	round   int
-	entry   bool      // reported by Put
-	bad     bool      // invalid
-	ours    bool      // an entry with the keeper's origin
-	expires time.Time // when the server deletes it; zero: never
+	round   int32
+	entry   bool  // reported by Put
+	bad     bool  // invalid
+	ours    bool  // an entry with the keeper's origin
+	expires int64 // when the server deletes it, in microseconds since 1970; 0: never
 }
 
 // NewMirror returns a Mirror. Run does its work.
@@ -214,7 +214,7 @@ func (m *Mirror) compare() {
 func (m *Mirror) vanish(subject string, s sight) {
 	delete(m.known, subject)
 	reason := Purged
-	if !s.expires.IsZero() && !time.Now().Before(s.expires) {
+	if s.expires != 0 && time.Now().UnixMicro() >= s.expires {
 		reason = Expired
 	}
 	m.gone(s, Departure{Subject: subject, Reason: reason, At: time.Now()})
@@ -265,16 +265,16 @@ func (m *Mirror) take(msg Message) {
 }
 
 // expiry returns when the server deletes a message if it is not replaced, or zero for never.
-func (m *Mirror) expiry(msg Message) time.Time {
+func (m *Mirror) expiry(msg Message) int64 {
 	age := m.stream.MaxAge()
 	var ttl wireTTL
 	if msg.TTL != "" && ttl.parse(msg.TTL) == nil && ttl.Duration != nil {
 		age = *ttl.Duration
 	}
 	if age < 0 {
-		return time.Time{}
+		return 0
 	}
-	return msg.At.Add(age)
+	return msg.At.Add(age).UnixMicro()
 }
 
 func (m *Mirror) beyond(msg Message) {
@@ -297,6 +297,8 @@ func (m *Mirror) check(ctx context.Context, r *reader) error {
 		return errAnother
 	case info.State.Msgs == uint64(len(m.known)) || len(m.known) >= m.opts.MaxEntries:
 		return nil
+	case info.State.Msgs > uint64(len(m.known)) && info.State.LastSeq > r.seq:
+		return nil // new entries are on their way; a later check compares
 	}
 	return m.missing(ctx)
 }

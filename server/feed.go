@@ -76,7 +76,7 @@ type discovery struct {
 	foreign  *foreign
 
 	mu   sync.Mutex
-	kept map[string]bool // subjects of the published entries
+	kept bool // Keep has set the entries
 
 	reachability feedReachability
 }
@@ -112,10 +112,7 @@ func (d *discovery) Keep(entries []registry.FeedEntry) {
 		return // not open: the registry does not run yet
 	}
 	wanted, spared := d.sort(entries)
-	d.kept = make(map[string]bool, len(wanted))
-	for subject := range wanted {
-		d.kept[subject] = true
-	}
+	d.kept = true
 	d.feed.Replace(wanted, spared...)
 }
 
@@ -123,17 +120,12 @@ func (d *discovery) Keep(entries []registry.FeedEntry) {
 func (d *discovery) Update(changed []registry.FeedEntry, removed []*model.Registration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.kept == nil {
+	if !d.kept {
 		return // Keep has set nothing that could change
 	}
 	changes, spared := d.sort(changed)
-	for subject := range changes {
-		d.kept[subject] = true
-	}
 	for _, e := range removed {
-		subject := registration.Subject(e)
-		changes[subject] = nil
-		delete(d.kept, subject)
+		changes[registration.Subject(e)] = nil
 	}
 	d.feed.Update(changes, spared...)
 }
@@ -143,7 +135,7 @@ func (d *discovery) Update(changed []registry.FeedEntry, removed []*model.Regist
 func (d *discovery) sort(entries []registry.FeedEntry) (wanted map[string]*model.Registration, spared []string) {
 	wanted = make(map[string]*model.Registration, len(entries))
 	for _, e := range entries {
-		if subject := registration.Subject(e.Registration); e.Refresh || d.kept[subject] {
+		if subject := registration.Subject(e.Registration); e.Refresh || d.feed.Desires(subject) {
 			wanted[subject] = e.Registration
 		} else {
 			spared = append(spared, subject)

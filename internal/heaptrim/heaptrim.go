@@ -13,6 +13,8 @@ const (
 	interval = time.Second
 	// busyBytes is what a busy process allocates in one interval, at least.
 	busyBytes = 1 << 20
+	// settleIntervals is the time from a release to its repetition. JetStream drops its buffers after 10 s.
+	settleIntervals = 15
 	// The room for garbage, as in GOGC.
 	busyPercent, quietPercent = 100, 25
 )
@@ -40,6 +42,7 @@ type trimmer struct {
 	percent   int
 	allocated uint64 // bytes since the start of the process
 	burst     uint64 // bytes allocated in busy intervals since memory was last released
+	repeatIn  int    // quiet intervals until the release is repeated; below 0: it was
 }
 
 // adapt runs after each interval. It releases memory only after bursts that have allocated more than the heap holds,
@@ -55,11 +58,20 @@ func (t *trimmer) adapt() {
 		return
 	}
 	t.setPercent(quietPercent)
-	if t.burst > samples[1].Value.Uint64() {
+	t.repeatIn--
+	switch {
+	case t.burst > samples[1].Value.Uint64():
 		t.burst = 0
-		runtime.GC() // a sync.Pool keeps its content for one collection
-		debug.FreeOSMemory()
+		t.repeatIn = settleIntervals
+		releaseMemory()
+	case t.repeatIn == 0:
+		releaseMemory()
 	}
+}
+
+func releaseMemory() {
+	runtime.GC() // a sync.Pool keeps its content for one collection
+	debug.FreeOSMemory()
 }
 
 func (t *trimmer) setPercent(percent int) {

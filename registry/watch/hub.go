@@ -21,7 +21,7 @@ type Log interface {
 
 // Options contains the settings of a Hub. The zero value works.
 type Options struct {
-	RingSize int           // changes in memory; 0: 4096
+	RingSize int           // changes in memory; 0: 2048
 	Blocks   int           // cached blocks of 256 changes from the log; 0: 32
 	CatchUps int           // concurrent reads of the log; 0: 8
 	Progress time.Duration // time without events after which PROGRESS is sent; 0: 60 s
@@ -29,7 +29,7 @@ type Options struct {
 
 func (o Options) withDefaults() Options {
 	if o.RingSize <= 0 {
-		o.RingSize = 4096
+		o.RingSize = 2048
 	}
 	if o.Blocks <= 0 {
 		o.Blocks = 32

@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
@@ -19,6 +20,8 @@ type Area struct {
 	heartbeats *heartbeats.Area
 	fleet      *fleet.Area
 
+	noAnnotations model.Map // shared by entries, and never changed
+
 	FeedState feedState
 	policy    *publishPolicy   // used only by Run
 	published publishedEntries // used only by Run
@@ -26,7 +29,7 @@ type Area struct {
 
 // New returns the area. It starts nothing.
 func New(c *core.Core, h *heartbeats.Area, f *fleet.Area) *Area {
-	r := &Area{Core: c, heartbeats: h, fleet: f}
+	r := &Area{Core: c, heartbeats: h, fleet: f, noAnnotations: model.Map{}}
 	r.FeedState.asOf = c.Opts.Now()
 	r.policy = newPublishPolicy()
 	return r

@@ -76,7 +76,9 @@ func (r *Area) Register(ctx context.Context, in model.RegisterInput) (*model.Ent
 			return nil, 0, err
 		}
 	}
-	entry.Annotations = core.OrEmpty(entry.Annotations)
+	if len(entry.Annotations) == 0 {
+		entry.Annotations = r.noAnnotations
+	}
 	var out *model.Entry
 	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
 		key := model.OwnEntryKey(&entry)

@@ -38,7 +38,6 @@ func releases() kind[string, model.Release] {
 	return kind[string, model.Release]{
 		table: tableRelease, log: model.KindRelease,
 		key:      func(r *model.Release) string { return r.ID },
-		encode:   text[string],
 		revision: func(r *model.Release) *int64 { return &r.Revision },
 
 		loaded: func(s *model.State) []*model.Release { return s.Releases },

@@ -12,7 +12,6 @@ func conditions() kind[model.ConditionName, model.Condition] {
 	return kind[model.ConditionName, model.Condition]{
 		table: tableCondition, log: model.KindCluster,
 		key:      func(c *model.Condition) model.ConditionName { return c.Name },
-		encode:   text[model.ConditionName],
 		revision: func(c *model.Condition) *int64 { return &c.Revision },
 
 		loaded: func(s *model.State) []*model.Condition { return s.Conditions },

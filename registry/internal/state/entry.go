@@ -17,7 +17,6 @@ func entries() kind[string, model.Entry] {
 	return kind[string, model.Entry]{
 		table: tableEntry, log: model.KindRegistration,
 		key:      func(e *model.Entry) string { return e.Key },
-		encode:   text[string],
 		revision: func(e *model.Entry) *int64 { return &e.Revision },
 
 		loaded: func(s *model.State) []*model.Entry { return s.Entries },

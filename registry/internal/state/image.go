@@ -12,7 +12,6 @@ func images() kind[string, model.Image] {
 	return kind[string, model.Image]{
 		table: tableImage, log: model.KindImage,
 		key:      func(i *model.Image) string { return i.Name },
-		encode:   text[string],
 		revision: func(i *model.Image) *int64 { return &i.Revision },
 
 		loaded: func(s *model.State) []*model.Image { return s.Images },

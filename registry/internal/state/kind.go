@@ -13,7 +13,7 @@ type kind[K ~string, T any] struct {
 	table    table[T]
 	log      model.ChangeKind // its name in the change log
 	key      func(*T) K
-	encode   func(K) []byte // encodes keys so that they sort in the order of the table
+	encode   func(K) []byte // encodes keys so that they sort in the order of the table; nil: they do as they are
 	revision func(*T) *int64
 
 	loaded func(*model.State) []*T
@@ -168,7 +168,10 @@ func mayBecome[S interface {
 
 // schema returns the definition of the table.
 func (k kind[K, T]) schema() *tableSchema {
-	indexes := []*tableIndex{primary(k.key, k.encode)}
+	indexes := []*tableIndex{primaryText(k.key)}
+	if k.encode != nil {
+		indexes[0] = primary(k.key, k.encode)
+	}
 	if k.indexes != nil {
 		indexes = append(indexes, k.indexes()...)
 	}

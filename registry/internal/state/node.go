@@ -17,7 +17,6 @@ func nodes() kind[model.NodeUID, model.Node] {
 	return kind[model.NodeUID, model.Node]{
 		table: tableNode, log: model.KindNode,
 		key:      func(n *model.Node) model.NodeUID { return n.UID },
-		encode:   text[model.NodeUID],
 		revision: func(n *model.Node) *int64 { return &n.Revision },
 
 		loaded: func(s *model.State) []*model.Node { return s.Nodes },

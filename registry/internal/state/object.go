@@ -26,7 +26,6 @@ func objects(name model.ChangeKind) kind[string, model.Object] {
 		table:    tableObject,
 		log:      name,
 		key:      func(o *model.Object) string { return o.ID },
-		encode:   text[string],
 		revision: func(o *model.Object) *int64 { return &o.Revision },
 
 		loaded: loadedObjects,

@@ -28,7 +28,7 @@ func (t table[T]) index(v View, name string) *tableIndex {
 func (t table[T]) get(v View, index string, key any) (found *T) {
 	v.count()
 	i := t.index(v, index)
-	rows, encoded := v.tables.trees[i.tree], string(i.encode(key))
+	rows, encoded := v.tables.trees[i.tree], i.encode(key)
 	if index == byID {
 		row, _ := rows.Get(encoded)
 		found, _ = row.(*T)
@@ -47,18 +47,18 @@ func (t table[T]) get(v View, index string, key any) (found *T) {
 func (t table[T]) floor(v View, key any) (found *T) {
 	v.count()
 	i := t.index(v, byID)
-	v.tables.trees[i.tree].Descend(string(i.encode(key)), func(_ string, row any) bool {
+	v.tables.trees[i.tree].Descend(i.encode(key), func(_ string, row any) bool {
 		found = row.(*T)
 		return false
 	})
 	return found
 }
 
-// all walks the rows with the key in the index, or without a key all rows, in the order of the index.
+// all walks the rows with the key in an index other than byID, or without a key all rows, in the order of the index.
 func (t table[T]) all(v View, index string, key ...any) iter.Seq[*T] {
 	i, prefix := t.index(v, index), ""
 	if len(key) > 0 {
-		prefix = string(i.encode(key[0]))
+		prefix = i.encode(key[0])
 	}
 	return t.ascend(v, i, prefix, prefix)
 }
@@ -66,7 +66,7 @@ func (t table[T]) all(v View, index string, key ...any) iter.Seq[*T] {
 // from walks the rows from the key on, in the order of the index.
 func (t table[T]) from(v View, index string, key any) iter.Seq[*T] {
 	i := t.index(v, index)
-	return t.ascend(v, i, string(i.encode(key)), "")
+	return t.ascend(v, i, i.encode(key), "")
 }
 
 // ascend walks the rows from an encoded key on, as long as their keys have the prefix.

@@ -27,7 +27,7 @@ func schemas() []*tableSchema {
 	all := []*tableSchema{
 		tableRequest.schema(primary(idOfRequest, requestID.encode)),
 		tableUse.schema(
-			primary(func(u *Allocation) model.NodeUID { return u.uid }, text),
+			primaryText(func(u *Allocation) model.NodeUID { return u.uid }),
 			index(byFree, func(u *Allocation) []byte { return u.rank }, func(rank []byte) []byte { return rank }),
 		),
 		tableGap.schema(primary(func(g *gap) uint32 { return g.from }, gapKey)),

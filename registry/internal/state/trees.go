@@ -72,7 +72,7 @@ func (t *tables) stable(i *tableIndex) *tree {
 // put inserts a row, or replaces the one with the same id.
 func (t *tables) put(table string, row any) {
 	indexes := t.schemas[table].indexes
-	id := string(indexes[0].keysOf(row)[0])
+	id := indexes[0].idOf(row)
 	before, _ := t.writable(indexes[0]).Set(id, row)
 	for _, i := range indexes[1:] {
 		keys := i.keysOf(row)
@@ -90,7 +90,7 @@ func (t *tables) put(table string, row any) {
 // delete deletes the row with the id of row, and reports whether there was one.
 func (t *tables) delete(table string, row any) bool {
 	indexes := t.schemas[table].indexes
-	id := string(indexes[0].keysOf(row)[0])
+	id := indexes[0].idOf(row)
 	before, found := t.writable(indexes[0]).Delete(id)
 	if found {
 		for _, i := range indexes[1:] {

@@ -17,7 +17,6 @@ func volumeRecords() kind[string, model.VolumeRecord] {
 	return kind[string, model.VolumeRecord]{
 		table: tableVolumeRecord, log: model.KindVolume,
 		key:      func(r *model.VolumeRecord) string { return r.Name },
-		encode:   text[string],
 		revision: func(r *model.VolumeRecord) *int64 { return &r.Revision },
 
 		loaded: func(s *model.State) []*model.VolumeRecord { return s.VolumeRecords },

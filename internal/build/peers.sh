@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds etcd and nats-server into bin, and measures bin/muster beside them. Arguments are flags of
+# Builds etcd and nats-server into bin, and measures bin/muster beside them and podman. Arguments are flags of
 # internal/test/bench/peers, such as -jobs=heartbeat -connections=64.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -52,6 +53,11 @@ func check(err error) {
 
 func main() {
 	s := parseFlags()
+	check(errors.Join(os.Unsetenv("GOGC"), os.Unsetenv("GOMEMLIMIT"))) // the servers have their defaults
+	if dir := os.Getenv(containersEnv); dir != "" {
+		measureContainers(s, dir)
+		return
+	}
 	results := &table{}
 	for round := range s.rounds {
 		for _, sys := range []system{&muster{}, &muster{overHTTP: true}, &etcd{}, &nats{}} {
@@ -63,4 +69,7 @@ func main() {
 		}
 	}
 	results.print(os.Stdout)
+	if s.jobs.MatchString("launch") {
+		runContainersIsolated()
+	}
 }

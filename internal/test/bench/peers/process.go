@@ -50,12 +50,29 @@ func (p process) quiet() time.Duration {
 	}
 }
 
-var resident = regexp.MustCompile(`VmRSS:\s*(\d+) kB`)
+// mebibytes returns a field of a file in /proc/PID, or 0 if the process has ended.
+func mebibytes(file, field string) float64 {
+	text, _ := os.ReadFile(file)
+	found := regexp.MustCompile(field + `:\s*(\d+) kB`).FindSubmatch(text)
+	if found == nil {
+		return 0
+	}
+	return must(strconv.ParseFloat(string(found[1]), 64)) / 1024
+}
 
-// memory returns the resident memory in MiB.
-func (p process) memory() float64 {
-	status := must(os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Process.Pid)))
-	return must(strconv.ParseFloat(string(resident.FindSubmatch(status)[1]), 64)) / 1024
+// memory returns the resident memory in MiB, and the part of it that no file backs.
+func (p process) memory() (resident, private float64) {
+	status := fmt.Sprintf("/proc/%d/status", p.Process.Pid)
+	return mebibytes(status, "VmRSS"), mebibytes(status, "RssAnon")
+}
+
+// evict drops a program from the page cache, as after a boot. The kernel may keep a file that was just written in huge
+// pages, and then counts all of it as resident, whatever the process uses.
+func evict(program string) {
+	f := must(os.Open(program))
+	defer f.Close()
+	check(f.Sync())
+	check(unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
 }
 
 func freePorts() (ports [2]int) {

@@ -41,7 +41,10 @@ func median(values []float64) float64 { return slices.Sorted(slices.Values(value
 
 // print writes the medians as Markdown.
 func (t *table) print(w io.Writer) {
-	fmt.Fprintf(w, "| job, connections | %s |\n|---|%s\n",
+	if len(t.jobs) == 0 {
+		return
+	}
+	fmt.Fprintf(w, "\n| job | %s |\n|---|%s\n",
 		strings.Join(t.systems, " | "), strings.Repeat("--:|", len(t.systems)))
 	for _, job := range t.jobs {
 		fmt.Fprint(w, "| ", job)

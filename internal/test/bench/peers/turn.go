@@ -31,6 +31,7 @@ type turn struct {
 func (t *turn) run() {
 	t.dir = must(os.MkdirTemp("", "peers-"))
 	defer os.RemoveAll(t.dir)
+	evict(t.command(t.bin, t.dir, freePorts(), time.Hour).Path)
 	t.start(time.Hour, 0)
 	t.measure("heartbeat", func(c connection) func() { return c.join(int(t.numbers.Add(1))) })
 	if t.jobs.MatchString("look-up") || t.jobs.MatchString("start") {
@@ -163,11 +164,18 @@ func (t *turn) profileOf(name string) {
 }
 
 func (t *turn) restart() {
-	t.server.quiet()
+	t.measureMemory("memory, 20 s after the load", 20*time.Second)
 	t.server.stop()
 	took := t.start(time.Hour, entriesEach)
-	time.Sleep(3 * time.Second)
-	t.results.add("start", t.name(), "%.2f s, %.0f MiB", took.Seconds(), t.server.memory())
+	t.results.add("start", t.name(), "%.2f s, %.2f s of CPU", took.Seconds(), t.server.quiet().Seconds())
+	t.measureMemory("memory, 5 s after the start", 5*time.Second)
+}
+
+func (t *turn) measureMemory(job string, after time.Duration) {
+	t.server.quiet()
+	time.Sleep(after)
+	resident, private := t.server.memory()
+	t.results.add(job, t.name(), "%.0f MiB, %.0f private", resident, private)
 }
 
 // fanOut changes one entry after another, and waits for each until all sockets have it.

@@ -8,6 +8,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/muster-cloud/muster/graph/internal/plainjson"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -32,29 +33,52 @@ func Outcome(ctx context.Context) error {
 // maxShortcuts is the number of documents whose shortcuts are cached.
 const maxShortcuts = 256
 
-// plainRequest is a request that has no member but these, and each at most once. Its values are not decoded.
-type plainRequest struct {
-	Query         jsontext.Value `json:"query"`
-	OperationName jsontext.Value `json:"operationName"`
-	Variables     jsontext.Value `json:"variables"`
-}
+// plainRequest is a request that has no member but these, and each at most once. Its values are parts of the text.
+type plainRequest struct{ query, operationName, variables []byte }
 
-// plainMessage is a message of a socket with such a request.
-type plainMessage struct {
-	ID      string       `json:"id"`
-	Type    string       `json:"type"`
-	Payload plainRequest `json:"payload"`
+func (p *plainRequest) read(r *plainjson.Reader) {
+	r.Object(func(name []byte) {
+		switch string(name) {
+		case "query":
+			p.query = r.Raw()
+		case "operationName":
+			p.operationName = r.Raw()
+		case "variables":
+			p.variables = r.Raw()
+		default:
+			r.Fail()
+		}
+	})
+	if len(p.query) > maxCachedText {
+		r.Fail()
+	}
 }
 
 // key identifies the operation of a request, by the bytes that the client sent.
-func (p *plainRequest) key() string { return string(p.Query) + string(p.OperationName) }
+func (p *plainRequest) key() string { return string(p.query) + string(p.operationName) }
 
-// readPlain reads a request or a message into v, which it reuses. It returns false for anything unusual, which is left
-// to the general decoder.
-func (h *Handler) readPlain(b []byte, v any, p *plainRequest) bool {
-	p.Query, p.OperationName, p.Variables = p.Query[:0], p.OperationName[:0], p.Variables[:0]
-	return h.options.Shortcuts != nil && int64(len(b)) <= h.options.Limits.Body &&
-		json.Unmarshal(b, v, json.RejectUnknownMembers(true)) == nil && len(p.Query) <= maxCachedText
+// readSubscribe reads a message of the type subscribe. It returns false for anything unusual, which is left to the
+// general decoder.
+func readSubscribe(message []byte) (id string, request plainRequest, ok bool) {
+	r := plainjson.NewReader(message)
+	r.Object(func(name []byte) {
+		switch string(name) {
+		case "id":
+			id = r.Text()
+		case "type":
+			ok = r.Text() == "subscribe"
+		case "payload":
+			request.read(r)
+		default:
+			r.Fail()
+		}
+	})
+	return id, request, ok && r.Done()
+}
+
+// mayShortcut reports whether a shortcut may answer a request or message of this size.
+func (h *Handler) mayShortcut(text []byte) bool {
+	return h.options.Shortcuts != nil && int64(len(text)) <= h.options.Limits.Body
 }
 
 // learn finds the shortcut of an operation that has passed validation and the limits, for the next request with the
@@ -104,11 +128,8 @@ func (h *Handler) take(ctx context.Context, s *Shortcut, variables, b []byte) (r
 	return append(b, '}'), nil
 }
 
-// scratch has the buffers for one request.
-type scratch struct {
-	message  plainMessage
-	response []byte
-}
+// scratch has the buffer for one response.
+type scratch struct{ response []byte }
 
 // keep reuses the buffer of a response, unless it is large.
 func (s *scratch) keep(response []byte) {
@@ -121,8 +142,13 @@ func (s *scratch) keep(response []byte) {
 func (x *exchange) shortcut(p model.Principal, body []byte) (a attempt, answered bool) {
 	s := x.h.scratches.Get().(*scratch)
 	defer x.h.scratches.Put(s)
-	request := &s.message.Payload
-	if !x.h.readPlain(body, request, request) {
+	if !x.h.mayShortcut(body) {
+		return a, false
+	}
+	var request plainRequest
+	r := plainjson.NewReader(body)
+	request.read(r)
+	if !r.Done() {
 		return a, false
 	}
 	a.key = request.key()
@@ -131,7 +157,7 @@ func (x *exchange) shortcut(p model.Principal, body []byte) (a attempt, answered
 		return a, false
 	}
 	var response []byte
-	response, a.err = x.h.take(model.WithPrincipal(x.r.Context(), p), shortcut, request.Variables, s.response)
+	response, a.err = x.h.take(model.WithPrincipal(x.r.Context(), p), shortcut, request.variables, s.response)
 	if s.keep(response); response != nil {
 		x.write(http.StatusOK, response)
 	}
@@ -142,27 +168,29 @@ func (x *exchange) shortcut(p model.Principal, body []byte) (a attempt, answered
 func (c *conn) shortcut(ctx context.Context, message []byte) (a attempt, handled bool) {
 	s := c.h.scratches.Get().(*scratch)
 	defer c.h.scratches.Put(s)
-	m := &s.message
-	m.ID, m.Type = "", ""
-	if !c.acknowledged || !c.h.readPlain(message, m, &m.Payload) || m.Type != "subscribe" {
+	if !c.acknowledged || !c.h.mayShortcut(message) {
 		return a, false
 	}
-	a.key = m.Payload.key()
+	id, request, ok := readSubscribe(message)
+	if !ok {
+		return a, false
+	}
+	a.key = request.key()
 	shortcut, ok := c.h.shortcuts.get(a.key)
-	if !ok || !isPlainID(m.ID) || !c.hasRoomFor(m.ID) || c.h.ready() != nil {
+	if !ok || !isPlainID(id) || !c.hasRoomFor(id) || c.h.ready() != nil {
 		return a, false
 	}
 	if shortcut.Waits {
-		variables := append([]byte(nil), m.Payload.Variables...)
-		opCtx, op, _, _ := c.begin(ctx, m.ID) // only this goroutine begins operations
-		message = append([]byte(nil), message...)
-		c.tasks.Go(func() { c.await(opCtx, op, shortcut, variables, message) })
+		variables := append([]byte(nil), request.variables...)
+		opCtx, op, _, _ := c.begin(ctx, id) // only this goroutine begins operations
+		sent := append([]byte(nil), message...)
+		c.tasks.Go(func() { c.await(opCtx, op, shortcut, variables, sent) })
 		return a, true
 	}
-	quotedID := append(append([]byte{'"'}, m.ID...), '"')
+	quotedID := append(append([]byte{'"'}, id...), '"')
 	opening := appendMessage(s.response, quotedID, "next", []byte{})
 	var next []byte
-	if next, a.err = c.h.take(c.asCaller, shortcut, m.Payload.Variables, opening[:len(opening)-1]); next == nil {
+	if next, a.err = c.h.take(c.asCaller, shortcut, request.variables, opening[:len(opening)-1]); next == nil {
 		return a, false
 	}
 	next = append(next, '}')
@@ -192,7 +220,7 @@ func (c *conn) await(ctx context.Context, op *operation, s *Shortcut, variables,
 	var m struct {
 		Payload jsontext.Value `json:"payload"`
 	}
-	_ = json.Unmarshal(sent, &m) // readPlain has accepted it
+	_ = json.Unmarshal(sent, &m) // readSubscribe has accepted it
 	params, invalid := parseParams(m.Payload)
 	if invalid != nil {
 		c.close(closeBadRequest, invalidSubscribe)

@@ -48,12 +48,24 @@ func (b *beats) stamp(uid model.NodeUID, at time.Time) (first bool) {
 	return first
 }
 
-// stop records that the node's agent stops.
-func (b *beats) stop(uid model.NodeUID) {
+// recordContent stores what a heartbeat says, after stamp.
+func (b *beats) recordContent(uid model.NodeUID, in *model.HeartbeatInput, now time.Time) {
 	one := b.make(uid)
 	one.mu.Lock()
 	defer one.mu.Unlock()
-	one.stopped = true
+	if in.Stopping { // the heartbeat of a stopping agent has no conditions
+		one.stopped = true
+	} else {
+		one.conditions = reportedConditions(in.Conditions)
+	}
+	if in.SentAt != nil {
+		one.skew = new(in.SentAt.Sub(now))
+	}
+	if in.Usage != nil {
+		u := newUsage(in.Usage, in.SentAt, one.at)
+		u.holdPeaks(one.usage)
+		one.usage = u
+	}
 }
 
 // HasStopped reports whether the node's agent announced that it stops, and has sent nothing since.
@@ -145,13 +157,6 @@ func (b *beats) OwesReport(uid model.NodeUID) bool {
 	return one.owes
 }
 
-func (b *beats) setSkew(uid model.NodeUID, skew time.Duration) {
-	one := b.make(uid)
-	one.mu.Lock()
-	defer one.mu.Unlock()
-	one.skew = &skew
-}
-
 // Forget deletes the record of a node.
 func (b *beats) Forget(uid model.NodeUID) {
 	b.mu.Lock()
@@ -185,14 +190,6 @@ func (b *beats) flushed(uid model.NodeUID, at time.Time) {
 	}
 }
 
-// setConditions stores the conditions of a node's newest heartbeat for the sweeper.
-func (b *beats) setConditions(uid model.NodeUID, reported []model.NodeCondition) {
-	one := b.make(uid)
-	one.mu.Lock()
-	defer one.mu.Unlock()
-	one.conditions = reported
-}
-
 // conditions returns the conditions of a node's newest heartbeat. ok is false when there was none since the server
 // started.
 func (b *beats) conditions(uid model.NodeUID) (reported []model.NodeCondition, ok bool) {
@@ -214,12 +211,4 @@ func (b *beats) forgetEarlier() {
 		one.earlier = 0
 		one.mu.Unlock()
 	}
-}
-
-func (b *beats) setUsage(uid model.NodeUID, u *usage) {
-	one := b.make(uid)
-	one.mu.Lock()
-	defer one.mu.Unlock()
-	u.holdPeaks(one.usage)
-	one.usage = u
 }

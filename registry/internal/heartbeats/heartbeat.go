@@ -31,21 +31,11 @@ func (r *Area) Heartbeat(ctx context.Context, in model.HeartbeatInput) (*model.B
 		return nil, err
 	}
 	r.MarkAlive(n.UID)
+	now := r.Opts.Now()
 	if key := model.PrincipalOf(ctx).Key; key != "" { // on a socket, it was authenticated only once
-		r.KeyUses.Record(key, r.Opts.Now())
+		r.KeyUses.Record(key, now)
 	}
-	if in.Stopping {
-		r.Beats.stop(n.UID)
-	}
-	if in.SentAt != nil {
-		r.Beats.setSkew(n.UID, in.SentAt.Sub(r.Opts.Now()))
-	}
-	if in.Usage != nil {
-		r.Beats.setUsage(n.UID, newUsage(in.Usage, in.SentAt, time.Now()))
-	}
-	if !in.Stopping { // the heartbeat of a stopping agent has no conditions
-		r.Beats.setConditions(n.UID, reportedConditions(in.Conditions))
-	}
+	r.Beats.recordContent(n.UID, &in, now)
 	changed := r.reportsOther(n)
 	if changed {
 		r.conditionChecks.Add(n.UID)

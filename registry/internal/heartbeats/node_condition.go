@@ -50,6 +50,9 @@ func (r *Area) withReported(n *model.Node, observed []model.NodeCondition) []mod
 	}
 	all := slices.DeleteFunc(slices.Clone(reported), isObserved)
 	all = append(all, observed...)
+	if len(all) == 0 {
+		return all
+	}
 	now := state.Stamp(r.Opts.Now())
 	for k := range all {
 		c := &all[k]

@@ -51,7 +51,7 @@ func newUsage(in *model.UsageInput, sent *time.Time, at time.Time) *usage {
 	if h := in.Hardware; h != nil && min(h.CPUCount, h.MemoryMB, h.DiskMB, h.DiskUsedMB) >= 0 {
 		u.Node.Hardware = h
 	}
-	u.Memory = map[string]memoryUse{}
+	u.Memory = make(map[string]memoryUse, min(len(in.Machines), model.MaxMachineUsages))
 	for _, m := range in.Machines[:min(len(in.Machines), model.MaxMachineUsages)] {
 		if model.CheckText("machine", m.Machine, model.MaxNameBytes) == nil {
 			used := model.Usage{

@@ -16,7 +16,9 @@ const (
 	// settleIntervals is the time from a release to its repetition. JetStream drops its buffers after 10 s.
 	settleIntervals = 15
 	// The room for garbage, as in GOGC.
-	busyPercent, quietPercent = 100, 25
+	busyPercent, leastPercent = 100, 25
+	// forcedIntervals is the time after which Go collects garbage in any case.
+	forcedIntervals = 120
 )
 
 // Run adapts the garbage collector to the load until ctx ends. It returns at once if GOGC or GOMEMLIMIT is set.
@@ -41,7 +43,8 @@ func Run(ctx context.Context) {
 type trimmer struct {
 	percent   int
 	allocated uint64 // bytes since the start of the process
-	burst     uint64 // bytes allocated in busy intervals since memory was last released
+	burst     uint64 // bytes allocated in recent busy intervals
+	rate      uint64 // moving average of the bytes allocated in a quiet interval
 	repeatIn  int    // quiet intervals until the release is repeated; below 0: it was
 }
 
@@ -57,16 +60,26 @@ func (t *trimmer) adapt() {
 		t.setPercent(busyPercent)
 		return
 	}
-	t.setPercent(quietPercent)
+	live := samples[1].Value.Uint64()
+	t.rate = (29*t.rate + recent) / 30
+	t.setPercent(quietPercent(t.rate, live))
+	t.burst -= t.burst / 8 // periodic work does not add up to a burst
 	t.repeatIn--
 	switch {
-	case t.burst > samples[1].Value.Uint64():
+	case t.burst > live:
 		t.burst = 0
 		t.repeatIn = settleIntervals
 		releaseMemory()
 	case t.repeatIn == 0:
 		releaseMemory()
 	}
+}
+
+// quietPercent returns the room for the garbage between two forced collections, in steps of leastPercent. With less,
+// an idle process would collect more often than by default.
+func quietPercent(rate, live uint64) int {
+	needed := int(100 * rate * forcedIntervals / max(live, 1))
+	return min(needed-needed%leastPercent+leastPercent, busyPercent)
 }
 
 func releaseMemory() {

@@ -1,6 +1,7 @@
 package heaptrim_test
 
 import (
+	"runtime"
 	"runtime/metrics"
 	"testing"
 	"testing/synctest"
@@ -18,9 +19,11 @@ func read(name string) uint64 {
 func TestRun_ReleasesABurstAndThenRests(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
+	defer runtime.KeepAlive(make([]byte, 8<<20))
+	runtime.GC()
 	synctest.Test(t, func(t *testing.T) {
 		go heaptrim.Run(t.Context())
-		time.Sleep(time.Minute + time.Second/2)
+		time.Sleep(time.Hour + time.Second/2)
 		last := make(chan []byte, 1)
 		for range 4 {
 			last <- make([]byte, 16<<20)
@@ -32,7 +35,7 @@ func TestRun_ReleasesABurstAndThenRests(t *testing.T) {
 				t.Errorf("GOGC is %d, want %d", got, want)
 			}
 		}
-		if kept := read("/memory/classes/heap/objects:bytes") + read("/memory/classes/heap/free:bytes"); kept > 12<<20 {
+		if kept := read("/memory/classes/heap/objects:bytes") + read("/memory/classes/heap/free:bytes"); kept > 20<<20 {
 			t.Errorf("the heap keeps %d bytes", kept)
 		}
 		time.Sleep(time.Minute)
@@ -40,6 +43,14 @@ func TestRun_ReleasesABurstAndThenRests(t *testing.T) {
 		time.Sleep(time.Hour)
 		if n := read("/gc/cycles/forced:gc-cycles") - before; n != 0 {
 			t.Errorf("%d forced collections in an idle hour", n)
+		}
+		for range 60 {
+			last <- make([]byte, 256<<10)
+			<-last
+			time.Sleep(time.Second)
+		}
+		if got := read("/gc/gogc:percent"); got != 100 {
+			t.Errorf("with steady garbage, GOGC is %d", got)
 		}
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// readingPatience is how long a Keeper that starts waits for its Mirror to find the next message of our origin.
+// readingPatience limits the time that a starting Keeper waits for its Mirror to find the next message of our origin.
 const readingPatience = 500 * time.Millisecond
 
 // earlierMessage is an entry of our origin that the stream had when the Keeper started.

@@ -87,7 +87,7 @@ type Keeper struct {
 	counts  KeeperCounts
 	refused int           // number of slots with an err
 	since   time.Time     // since when there are refused entries
-	changed chan struct{} // closed at the next change of a slot; nil: nobody waits
+	changed chan struct{} // closed at the next change of a slot; nil: no caller waits
 
 	readingUntil time.Time                 // no job starts before; see awaitReading
 	earlier      map[string]earlierMessage // by subject, until its first job

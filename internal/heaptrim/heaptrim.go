@@ -11,7 +11,7 @@ import (
 
 const (
 	interval = time.Second
-	// busyBytes is what a busy process allocates in one interval, at least.
+	// busyBytes is the smallest allocation of a busy process in one interval.
 	busyBytes = 1 << 20
 	// settleIntervals is the time from a release to its repetition. JetStream drops its buffers after 10 s.
 	settleIntervals = 15

@@ -109,7 +109,7 @@ bench: ## print a table of the benchmarks' figures
 	@internal/build/setup.sh run
 	@internal/build/bench.sh
 
-bench-peers: ## measure the server beside etcd and nats-server: 8 minutes
+bench-peers: ## measure muster beside etcd, nats-server and podman: 12 minutes
 	@$(MAKE) --no-print-directory build
 	@internal/build/peers.sh
 

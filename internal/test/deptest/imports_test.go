@@ -37,10 +37,12 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"registration/natstest", []string{"model"}, "it tests registration from outside"},
 	{"graph/scalar", []string{"model", "internal/units"}, "how the vocabulary is written in GraphQL"},
 	{"graph/generated", []string{"model", "graph/scalar"}, "bound to the vocabulary, nothing between"},
-	{"graph/transport", []string{"model", "registry", "registry/watch"}, "carries operations and streams, and does not know which there are"},
+	{"graph/internal/plainjson", nil, "it reads JSON, and knows no request"},
+	{"internal/heaptrim", nil, "it knows only the Go runtime"},
+	{"graph/transport", []string{"model", "graph/internal/plainjson", "registry", "registry/watch"}, "carries operations and streams, and does not know which there are"},
 	{"graph/transport/audit", nil, "only a test"},
 	{"graph/internal/pasted", []string{"model", "registry", "internal/compose", "internal/compose/composefile", "internal/volumefill"}, "it does the work of muster up with the registry, which knows no file format"},
-	{"graph", []string{"model", "internal/envfile", "graph/internal/pasted", "registry", "registry/watch", "graph/scalar", "graph/generated", "graph/transport"}, "resolvers parse, call once, and return"},
+	{"graph", []string{"model", "graph/internal/plainjson", "internal/envfile", "graph/internal/pasted", "registry", "registry/watch", "graph/scalar", "graph/generated", "graph/transport"}, "resolvers parse, call once, and return"},
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
 	{"server/internal/zone", []string{"model", "internal/directory", "internal/nameserver"}, "it answers from what it is given"},
@@ -154,7 +156,7 @@ func commandLayers() (rows []layer) {
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help projectdir spec access image discovery volume host inspect
 		session instance service app job project secret stack alert node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
-			below = append(below, "server", "agent")
+			below = append(below, "server", "agent", "internal/heaptrim")
 		}
 		rows = append(rows, layer{"cli/internal/" + name, slices.Clone(below), "commands use only the packages before them"})
 		below = append(below, "cli/internal/"+name)

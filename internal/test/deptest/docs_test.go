@@ -296,7 +296,7 @@ func TestDocs_AppFileHasEverySetting(t *testing.T) {
 		}
 		text += strings.ReplaceAll(string(data), "`runtime.", "`")
 	}
-	ofRequest := []string{"removeEnv", "removeHosts", "reset", "replace", "requestId", "acknowledge"}
+	ofRequest := []string{"removeEnv", "removeHosts", "reset", "replace", "requestId", "acknowledge", "ifVersion"}
 	types := loadSchema(t).Types
 	for _, field := range slices.Concat(types["DeployAppInput"].Fields, types["RuntimeInput"].Fields) {
 		if !slices.Contains(ofRequest, field.Name) && !strings.Contains(text, "`"+field.Name+"`") {

@@ -116,7 +116,7 @@ func TestConsole_TenProblems(t *testing.T) {
 	began := time.Now()
 	b.do(chromedp.Navigate(link))
 	for id, texts := range map[string][]string{
-		"light4":           {"no heartbeat for", "still run: far", "systemctl status muster-agent", "Remove light4"},
+		"light4":           {"last heartbeat was", "still run: far", "systemctl status muster-agent", "Remove light4"},
 		"light2":           {"is full", "du -xhd3", "Drain light2"},
 		ids["cache"]:       {"is critical", "/tmp/wedged", "Restart cache"},
 		ids["mailer"]:      {"has restarted it", "Read the output", "Stop mailer"},
@@ -124,7 +124,7 @@ func TestConsole_TenProblems(t *testing.T) {
 		"BRAKE":            {"light3, light4, light5", "Release the brake"},
 		"FEED_UNREACHABLE": {"discovery feed is unreachable", "Start NATS on 127.0.0.1"},
 		ids["huge"]:        {"2000 are needed", "Terminate huge"},
-		ids["batch"]:       {"is stuck", "its node has to stop it first", "systemctl restart muster-agent"},
+		ids["batch"]:       {"is stuck", "node has to stop it first", "systemctl restart muster-agent"},
 		ids["web"]:         {"is paused", "Resume the rollout", "Roll back to release 1"},
 	} {
 		b.shows(card(id), texts...)
@@ -136,6 +136,7 @@ func TestConsole_TenProblems(t *testing.T) {
 	if order := evaluate[string](b, `[...document.querySelectorAll(".problem")].map(e => e.classList[2][0]).join("")`); strings.Contains(order, "wc") {
 		t.Errorf("a warning comes before a critical problem: %s", order)
 	}
+	b.await(`![...document.querySelectorAll(".problem h3")].some(e => /[A-Z]{4}|\b(app|svc|i)-\d/.test(e.innerText))`)
 	b.inspect("now-troubled")
 	c.step("nothing unhealthy is green", b, func(*testing.T) { c.countGreen(b) })
 	c.step("the command says the same", b, func(t *testing.T) {

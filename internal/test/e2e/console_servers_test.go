@@ -52,7 +52,7 @@ func TestConsole_Servers(t *testing.T) {
 	b.shows("tr", "s1 Unreachable Follower")
 	b.inspect("servers")
 	b.visit("")
-	b.shows(".problem", "the server s1 does not answer")
+	b.shows(".problem", "The server s1 does not answer")
 	b.visit("machines?tab=servers")
 	b.confirm("Remove server s1", "empty data directory", "Remove")
 	b.await(`document.querySelectorAll("tbody tr").length === 2`)

@@ -19,14 +19,17 @@ export const prose = (text: string): string =>
 // headline splits a summary into what has happened and a detail, and leaves out the ids.
 export function headline(summary: string): [title: string, detail?: string] {
   const [title = '', detail] = prose(summary)
-    .replace(/ is [A-Z_]{4,}\b/, (words) => words.toLowerCase().replaceAll('_', ' '))
-    .replace(/ \((?:app|svc|i)-\d+\)| in i-\d+$/g, '')
-    .replace(/^instance i-\d+ \((.+?)\)/, 'instance $1')
+    .replace(/ (?:is|and) [A-Z_]{4,}\b/g, (words) => words.toLowerCase().replaceAll('_', ' '))
+    .replace(/ \((?:app|svc|i)-\d+\)| in i-\d+\b/g, '')
+    .replace(/^(instance|service) (?:i|svc)-\d+ \((.+?)\)/, '$1 $2')
     .replace(/^node /, 'machine ')
     .split(/ with (?=\d+ of \d+ replicas)| (?=for \d\w*$)/);
   return [title, detail];
 }
 
-// distinct leaves out the reasons that another one contains.
+const repeats = (reason: string, other: string): boolean =>
+  other.includes(reason) || (/^no heartbeat for \w+$/.test(reason) && other.startsWith('its last heartbeat was'));
+
+// distinct leaves out the reasons that another one says too.
 export const distinct = (reasons: string[]): string[] =>
-  [...new Set(reasons)].filter((reason) => !reasons.some((other) => other !== reason && other.includes(reason)));
+  [...new Set(reasons)].filter((reason) => !reasons.some((other) => other !== reason && repeats(reason, other)));

@@ -8,7 +8,7 @@ import { Machines } from '../overview/machines';
 import { Projects } from '../overview/projects';
 import { DeployLinks, FirstSteps } from '../overview/start';
 import { type Period, periods, useTraffic } from '../overview/traffic';
-import { ClusterProblems } from '../operations';
+import { ClusterProblems, type ExplanationFragment } from '../operations';
 import { Page, Trouble } from '../parts/page';
 import { Problem } from '../parts/why';
 import { href, setParam, useRoute } from '../route';
@@ -101,6 +101,12 @@ function Running({ period }: { period: Period }): ReactNode {
 function Problems(): ReactNode {
   const why = useCluster().why!;
   const more = why.problemCount - why.problems.length;
+  // The condition of a machine is told in the machine's entry only.
+  const told = why.problems.flatMap((p) =>
+    p.kind === 'NODE' ? p.because.filter((r) => r.startsWith(`node ${p.id}: `)) : [],
+  );
+  const withoutRepeats = (p: ExplanationFragment): ExplanationFragment =>
+    p.kind === 'NODE' ? p : { ...p, because: p.because.filter((reason) => !told.includes(reason)) };
   return (
     <>
       <p className="unseen" role="status">
@@ -114,7 +120,7 @@ function Problems(): ReactNode {
       {why.problems.length > 0 && <h2 className="unseen">Problems, worst first</h2>}
       {why.problems.map((problem, position) => (
         <Settled key={problem.kind + problem.id} position={position}>
-          <Problem of={problem} />
+          <Problem of={withoutRepeats(problem)} />
         </Settled>
       ))}
       {more > 0 && (

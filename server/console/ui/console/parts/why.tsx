@@ -14,7 +14,7 @@ type Remedy = ExplanationFragment['remedies'][number];
 function Reason({ text }: { text: string }): ReactNode {
   const [first, ...output] = prose(text).split('\n');
   return (
-    <li className={/^(the|its?|an?|all|no|release|run|these) /.test(text) ? 'sentence' : undefined}>
+    <li className={/^(the|its?|an?|all|no|node|exited|release|run|these) /.test(text) ? 'sentence' : undefined}>
       <bdi>{first}</bdi>
       {output.length > 0 && <pre>{output.join('\n')}</pre>}
     </li>

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"os"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -36,7 +39,9 @@ func OS() Std {
 func Main(ctx context.Context, args []string, std Std) int {
 	cli := kit.New(kit.Std(std))
 	root := newRootCommand(cli)
-	root.SetArgs(access.RewriteServerFlag(session.SeparateCommand(root, hideSecretArguments(args))))
+	args = access.RewriteServerFlag(session.SeparateCommand(root, hideSecretArguments(args)))
+	prepareCommands(cli, root, args)
+	root.SetArgs(args)
 	command, err := root.ExecuteContextC(ctx)
 	err = cli.ExplainError(err)
 	if status, ok := errors.AsType[exit.Status](err); ok {
@@ -81,7 +86,7 @@ To begin, start a cluster on this machine as root, and deploy an app in a second
 For an existing cluster, begin with muster login URL. Every setting is both a flag and an
 environment variable; the flag takes precedence.`
 
-// newRootCommand returns the root command.
+// newRootCommand returns the root command. Call prepareCommands or prepareAll before using it.
 func newRootCommand(cli *kit.CLI) *cobra.Command {
 	root := kit.NewGroup("muster", "Manage a small cloud of systemd-nspawn containers")
 	addCommands(cli, root)
@@ -97,16 +102,36 @@ func newRootCommand(cli *kit.CLI) *cobra.Command {
 	kit.DeclareSettings(root.PersistentFlags(), cli.DeclareSharedFlags)
 	root.SetFlagErrorFunc(kit.ExplainFlagError)
 	root.SetUsageFunc(func(c *cobra.Command) error { return help.PrintUsage(cli, c) })
-	prepareFlags(cli, root)
-	cli.RegisterCompletions(root)
 	kit.AddSuggestions(root)
 	return root
 }
 
+// prepareCommands prepares only the commands that a command line can reach, which saves a tenth of each start.
+func prepareCommands(cli *kit.CLI, root *cobra.Command, args []string) {
+	describesOthers := func(word string) bool {
+		return word == "help" || word == "man" || strings.HasPrefix(word, cobra.ShellCompRequestCmd)
+	}
+	c, _, err := root.Find(args)
+	if err != nil || slices.ContainsFunc(args, describesOthers) {
+		prepareAll(cli, root)
+		return
+	}
+	var path []*cobra.Command
+	for ; c != nil; c = c.Parent() {
+		path = slices.Insert(path, 0, c)
+	}
+	prepareFlags(cli, root, slices.Values(path))
+}
+
+func prepareAll(cli *kit.CLI, root *cobra.Command) {
+	prepareFlags(cli, root, kit.WalkCommands(root))
+	cli.RegisterCompletions(root)
+}
+
 // prepareFlags adds what the flags of all commands have in common.
-func prepareFlags(cli *kit.CLI, root *cobra.Command) {
-	repeats := flagvalue.WatchRepeats(kit.WalkCommands(root))
-	flagvalue.AcceptSpellings(kit.WalkCommands(root))
+func prepareFlags(cli *kit.CLI, root *cobra.Command, commands iter.Seq[*cobra.Command]) {
+	repeats := flagvalue.WatchRepeats(commands)
+	flagvalue.AcceptSpellings(commands)
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
 		for _, warning := range repeats() {
 			cli.Notify("warning: %s", warning)

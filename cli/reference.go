@@ -71,7 +71,10 @@ func SettingReference() string {
 
 // referenceRoot returns the commands in the order of their names, without the surroundings of a process.
 func referenceRoot() *cobra.Command {
-	return newRootCommand(kit.New(kit.Std{LookupEnv: func(string) (string, bool) { return "", false }}))
+	cli := kit.New(kit.Std{LookupEnv: func(string) (string, bool) { return "", false }})
+	root := newRootCommand(cli)
+	prepareAll(cli, root)
+	return root
 }
 
 // flagNames lists the flags that a command does not share with the others. Settings of the server and the agent are

@@ -9,7 +9,13 @@ BIN := bin/muster
 # The set of tests: quick, ci or all. See internal/test/runner/rules.go.
 TIER := quick
 # Without paths in the build, all clones and copies of the tree share one build cache.
-export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -trimpath
+BUILD_FLAGS := -trimpath
+# Debug information costs build time, and only a debugger needs it: stack traces and profiles work without.
+ifndef DWARF
+BUILD_FLAGS += -gcflags=all=-dwarf=false -ldflags=-w
+export CGO_CFLAGS ?= -O2
+endif
+export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS 2>/dev/null)) $(BUILD_FLAGS)
 # Tests and checks are limited by processor time, so they trade memory for fewer garbage collections.
 test check: export GOGC ?= 400
 # The commit is in the binary wherever git can tell it.
@@ -33,7 +39,7 @@ run: ## build, start a one-machine cluster with examples; stays until Ctrl-C
 	@$(MAKE) --no-print-directory $(BIN)
 	@exec $(BIN) dev --launch --deploy --up examples/counter/compose.yaml --publish-address 127.0.0.1
 
-build: ## build bin/muster
+build: ## build bin/muster; with DWARF=1 for a debugger
 	@internal/build/setup.sh run
 	@$(MAKE) --no-print-directory $(BIN)
 

@@ -10,6 +10,11 @@ log=bin/build.log
 mkdir -p bin
 began=$SECONDS
 
+# With memory to spare, the compiler collects garbage less often.
+if awk '/^MemAvailable:/ { plenty = $2 > 8 * 2^20 } END { exit !plenty }' /proc/meminfo 2>/dev/null; then
+	export GOGC=${GOGC:-400}
+fi
+
 # progress shows on one line of a terminal how far the build is, until it is ended.
 progress() {
 	local compiled downloaded total=$log.total

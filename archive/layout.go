@@ -2,11 +2,12 @@ package archive
 
 import (
 	"archive/tar"
-	"regexp"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 // savedFile matches the paths that docker save and its relatives write beside manifest.json.
-var savedFile = regexp.MustCompile(
+var savedFile = lazy.Regexp(
 	`^(manifest\.json|repositories|blobs(/sha256(/[0-9a-f]{64})?)?|` +
 		`(sha256:)?[0-9a-f]{64}(\.json|\.tar|\.tar\.gz|/layer\.tar|/json|/VERSION)?)$`)
 
@@ -20,7 +21,7 @@ func (t tree) isLayout() bool {
 		return false
 	}
 	for name := range t {
-		if !savedFile.MatchString(name) {
+		if !savedFile().MatchString(name) {
 			return false
 		}
 	}

@@ -58,6 +58,7 @@ func TestCanonicalInput_Defaults(t *testing.T) {
 		"deployApp":       reflect.TypeFor[model.DeployAppInput](),
 		"rollbackApp":     reflect.TypeFor[model.RollbackAppInput](),
 		"restartApp":      reflect.TypeFor[model.RestartAppInput](),
+		"applyCompose":    reflect.TypeFor[model.ComposeInput](),
 		"applyProject":    reflect.TypeFor[model.ApplyProjectInput](),
 		"rollbackProject": reflect.TypeFor[model.RollbackProjectInput](),
 		"runJob": reflect.TypeFor[struct {

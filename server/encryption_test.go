@@ -87,7 +87,7 @@ func TestEncryption_OnSeveralServers(t *testing.T) {
 
 func TestEncryption_OfScheduledBackups(t *testing.T) {
 	t.Parallel()
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateHybridIdentity()
 	check(t, err)
 	c, target := newSeveral(t, nil), t.TempDir()
 	c.setsSecret("planted", true)
@@ -112,7 +112,7 @@ func TestEncryption_OfScheduledBackups(t *testing.T) {
 		}
 		return err
 	}
-	other, _ := age.GenerateX25519Identity()
+	other, _ := age.GenerateHybridIdentity()
 	says(t, restore(stored, ""), "is encrypted: give --identity")
 	says(t, restore(stored, other.String()), "another key")
 	says(t, restore(stored[:len(stored)-1], identity.String()), "cannot be decrypted")
@@ -123,7 +123,7 @@ func TestEncryption_OfScheduledBackups(t *testing.T) {
 
 func TestEncryption_ListsOnlyPlainBackups(t *testing.T) {
 	t.Parallel()
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateHybridIdentity()
 	check(t, err)
 	for recipient, want := range map[string]int{"": 1, identity.Recipient().String(): 0} {
 		options := server.BackupOptions{To: t.TempDir(), EncryptTo: recipient}

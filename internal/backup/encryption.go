@@ -25,6 +25,7 @@ func ParseRecipients(list string) (Recipients, error) {
 		return nil, nil
 	}
 	keys := strings.Fields(strings.ReplaceAll(list, ",", " "))
+	//lint:ignore SA1019 Debian's age-keygen makes only X25519 keys. Post-quantum keys work too.
 	all, err := age.ParseRecipients(strings.NewReader(strings.Join(keys, "\n")))
 	if err != nil {
 		return nil, errors.New("it is not a public key of age; give what age-keygen prints, which begins with age1")

@@ -7,20 +7,20 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/internal/compose/composefile"
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/model"
 )
 
 // fileName matches the names that are unlikely to mean a directory, unlike conf.d, .cache and example.com.
-var fileName = regexp.MustCompile(`(?i)(\.(conf|cnf|cfg|ini|json5?|ya?ml|toml|xml|env|properties|hcl|te?mpl(ate)?|` +
+var fileName = lazy.Regexp(`(?i)(\.(conf|cnf|cfg|ini|json5?|ya?ml|toml|xml|env|properties|hcl|te?mpl(ate)?|` +
 	`txt|csv|md|log|sql|gz|db|sqlite3?|pem|crt|cer|key|pub|p12|pfx|jks|sock|sh|py|rb|php|lua|js|ts|jar|html|css|` +
 	`png|jpg|svg|ico|vcl|acl|htaccess)|[^/]\.config|/(caddy|docker|core|make|proc|gem)file|htpasswd|authorized_keys)$`)
 
-func isNamedLikeFile(p string) bool { return fileName.MatchString(p) }
+func isNamedLikeFile(p string) bool { return fileName().MatchString(p) }
 
 // Bind is a local path that services mount.
 type Bind struct {

@@ -59,7 +59,7 @@ func (s *Service) requirePositive(at keyPath, d *time.Duration) time.Duration {
 // jobKey returns the key for a field of JobInput, or that of the whole job.
 func (s *Service) jobKey(job, field string) keyPath {
 	at := s.key("x-muster", "jobs", job)
-	if key := at.To(strings.ToLower(capital.ReplaceAllString(field, "_$0"))); s.project.Files.Has(key) {
+	if key := at.To(strings.ToLower(capital().ReplaceAllString(field, "_$0"))); s.project.Files.Has(key) {
 		return key
 	}
 	return at
@@ -71,7 +71,7 @@ func (p *Project) explainJobError(err error) error {
 	if !ok {
 		return err
 	}
-	parts := settingField.FindStringSubmatch(strings.TrimPrefix(known.Field, "input."))
+	parts := settingField().FindStringSubmatch(strings.TrimPrefix(known.Field, "input."))
 	i, noIndex := strconv.Atoi(parts[2])
 	if parts[1] != "jobs" || noIndex != nil || i >= len(p.jobs) {
 		return err

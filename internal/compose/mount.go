@@ -6,18 +6,18 @@ import (
 	"maps"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/paths"
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/model"
 )
 
 // dockerPath matches the sockets and the state of container engines.
-var dockerPath = regexp.MustCompile(`/(docker|podman|containerd)\.sock$|^(/var)?/(lib|run)/(docker|containerd)(/|$)`)
+var dockerPath = lazy.Regexp(`/(docker|podman|containerd)\.sock$|^(/var)?/(lib|run)/(docker|containerd)(/|$)`)
 
 // mount is an element of volumes, with the service that has written it.
 type mount struct {
@@ -165,7 +165,7 @@ func (s *Service) addBind(m mount) {
 	switch {
 	case m.Source == "" || paths.IsWindowsAbs(m.Source):
 		s.refuse(m.at, "its source is no path of Linux; use one such as ./data")
-	case dockerPath.MatchString(source), strings.HasSuffix(m.Target, "/docker.sock"):
+	case dockerPath().MatchString(source), strings.HasSuffix(m.Target, "/docker.sock"):
 		s.refuse(m.at, "it needs Docker's socket or state, and nodes run no Docker; remove the mount or the service. "+
 			"muster routes host names itself")
 	case !path.IsAbs(source):

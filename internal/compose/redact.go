@@ -3,19 +3,19 @@ package compose
 import (
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/muster-cloud/muster/internal/compose/composefile"
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/model"
 )
 
 var (
-	appField = regexp.MustCompile(`^(?:input\.)?apps\[(\d+)\]\.?(?:app\.)?(.*)`)
+	appField = lazy.Regexp(`^(?:input\.)?apps\[(\d+)\]\.?(?:app\.)?(.*)`)
 	// confidentialName matches the variables whose values are hidden in the output of programs.
-	confidentialName = regexp.MustCompile(`(?i)pass|.pwd|secret|token|key|salt|credential|dsn|_ur[il]`)
+	confidentialName = lazy.Regexp(`(?i)pass|.pwd|secret|token|key|salt|credential|dsn|_ur[il]`)
 )
 
 // Refusal is a finding as an error. The results of ExplainError wrap one if they name a line.
@@ -28,7 +28,7 @@ func (r Refusal) Error() string {
 // ServiceOf returns the service to which an error of planProject or applyProject refers, or nil.
 func (p *Project) ServiceOf(err error) *Service {
 	if known, ok := errors.AsType[*model.Error](err); ok {
-		if parts := appField.FindStringSubmatch(known.Field); parts != nil {
+		if parts := appField().FindStringSubmatch(known.Field); parts != nil {
 			if i, _ := strconv.Atoi(parts[1]); i < len(p.Services) {
 				return p.Services[i]
 			}
@@ -40,7 +40,7 @@ func (p *Project) ServiceOf(err error) *Service {
 // ExplainError gives an error of planProject or applyProject the file and the line of its cause.
 func (p *Project) ExplainError(err error) error {
 	if known, ok := errors.AsType[*model.Error](err); ok && p.ServiceOf(err) != nil {
-		return p.ServiceOf(err).ExplainError(appField.FindStringSubmatch(known.Field)[2], err)
+		return p.ServiceOf(err).ExplainError(appField().FindStringSubmatch(known.Field)[2], err)
 	}
 	return p.explainJobError(err)
 }
@@ -78,7 +78,7 @@ func (p *Project) HideChanges(plan *model.ProjectPlan) {
 	for _, app := range plan.Apps {
 		s := p.Service(app.Name)
 		for i, c := range orZero(app.Plan).Changes {
-			setting := settingField.FindStringSubmatch(c.Field)[1]
+			setting := settingField().FindStringSubmatch(c.Field)[1]
 			if s != nil && !slices.Contains(freeText, setting) && len(s.variablesOf(setting)) == 0 {
 				continue
 			}
@@ -101,7 +101,7 @@ func (p *Project) HideSecrets(text string) string {
 	values := map[string]bool{}
 	addConfidential := func(variables map[string]string) {
 		for name, value := range variables {
-			values[value] = values[value] || confidentialName.MatchString(name)
+			values[value] = values[value] || confidentialName().MatchString(name)
 		}
 	}
 	addConfidential(p.spec.Environment)

@@ -3,23 +3,23 @@ package compose
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 )
 
 var (
-	routerRule = regexp.MustCompile(`^(traefik\.http\.routers\.[^.]+\.)rule$`)
+	routerRule = lazy.Regexp(`^(traefik\.http\.routers\.[^.]+\.)rule$`)
 	// knownLabel matches the labels that are translated, or whose purpose the ingress serves by itself.
-	knownLabel = regexp.MustCompile(`^traefik\.(enable|(docker|swarm)\.network|http\.(middlewares\..*|` +
+	knownLabel = lazy.Regexp(`^traefik\.(enable|(docker|swarm)\.network|http\.(middlewares\..*|` +
 		`routers\.[^.]+\.(rule|entrypoints|middlewares|service|tls.*)|` +
 		`services\.[^.]+\.loadbalancer\.server\.(port|scheme)))$`)
 	// publicEntrypoint matches the usual names of the ports 80 and 443. Another one may be private.
-	publicEntrypoint = regexp.MustCompile(`(?i)^(https?|web([-_]?secured?)?)$`)
+	publicEntrypoint = lazy.Regexp(`(?i)^(https?|web([-_]?secured?)?)$`)
 )
 
 // traefikLabels are labels with names in lower case.
@@ -102,10 +102,10 @@ func (s *Service) readRoutes(middlewares traefikLabels) (routes []route) {
 	hasRule := false
 	for _, written := range sortedKeys(s.labels()) {
 		name, at := strings.ToLower(written), s.labelKey(written)
-		if found := routerRule.FindStringSubmatch(name); found != nil {
+		if found := routerRule().FindStringSubmatch(name); found != nil {
 			hasRule = true
 			routes = append(routes, s.readRouter(at, labels.below(found[1]), middlewares)...)
-		} else if strings.HasPrefix(name, "traefik.") && !knownLabel.MatchString(name) {
+		} else if strings.HasPrefix(name, "traefik.") && !knownLabel().MatchString(name) {
 			s.note(at, "this label of Traefik has no effect; use x-muster.hosts for HTTP, and ports for TCP and UDP")
 		}
 	}
@@ -138,7 +138,7 @@ func (s *Service) readRouter(at keyPath, router, middlewares traefikLabels) (rou
 		return []route{{doubt: doubt}} // for every name
 	}
 	routes = nil
-	for _, argument := range ruleArgument.FindAllStringSubmatch(rule, -1) {
+	for _, argument := range ruleArgument().FindAllStringSubmatch(rule, -1) {
 		routes = append(routes, route{match: match{name: argument[1]}, doubt: doubt})
 	}
 	return routes
@@ -170,7 +170,7 @@ func withoutProvider(name string) string {
 }
 
 func (r *route) applyProtections(router, middlewares traefikLabels) {
-	if len(slices.DeleteFunc(router.list("entrypoints"), publicEntrypoint.MatchString)) > 0 {
+	if len(slices.DeleteFunc(router.list("entrypoints"), publicEntrypoint().MatchString)) > 0 {
 		r.doubt = "an unusual entry point"
 	}
 	if router["tls.options"] != "" {

@@ -5,16 +5,17 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 // maxMatches limits the combinations of names and paths in one rule.
 const maxMatches = 256
 
 // ruleArgument matches the arguments in any rule, supported or not.
-var ruleArgument = regexp.MustCompile("[`\"]([^`\"]+)[`\"]")
+var ruleArgument = lazy.Regexp("[`\"]([^`\"]+)[`\"]")
 
 // match is a name with a prefix of paths. Either may be empty.
 type match struct{ name, path string }

@@ -3,17 +3,17 @@ package compose
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/model"
 )
 
 var (
-	settingField = regexp.MustCompile(`^(?:runtime\.)?(\w*)(?:\[(\d+)\])?\.?(.*)`)
-	capital      = regexp.MustCompile(`[A-Z]`)
+	settingField = lazy.Regexp(`^(?:runtime\.)?(\w*)(?:\[(\d+)\])?\.?(.*)`)
+	capital      = lazy.Regexp(`[A-Z]`)
 )
 
 // validate refuses the settings that a server would refuse with any image.
@@ -49,7 +49,7 @@ func (s *Service) validate() {
 		if !ok {
 			return
 		}
-		setting := settingField.FindStringSubmatch(invalid.Field)[1]
+		setting := settingField().FindStringSubmatch(invalid.Field)[1]
 		if slices.Contains(reset.Reset, setting) {
 			return
 		}
@@ -69,7 +69,7 @@ func messageOf(err error) string {
 
 // keysOf returns the written keys from which a field of DeployAppInput can come.
 func (s *Service) keysOf(setting string) (keys []keyPath) {
-	snake := capital.ReplaceAllStringFunc(setting, func(letter string) string { return "_" + strings.ToLower(letter) })
+	snake := capital().ReplaceAllStringFunc(setting, func(letter string) string { return "_" + strings.ToLower(letter) })
 	others := map[string]string{
 		"aliases":          "container_name hostname networks",
 		"capabilities":     "cap_add",
@@ -115,7 +115,7 @@ func (s *Service) keysOf(setting string) (keys []keyPath) {
 
 // keyOf returns the key for the field of an error, such as volumes[1].path.
 func (s *Service) keyOf(field string) keyPath {
-	parts := settingField.FindStringSubmatch(field)
+	parts := settingField().FindStringSubmatch(field)
 	word := parts[3]
 	switch i, err := strconv.Atoi(parts[2]); {
 	case err != nil:

@@ -3,7 +3,6 @@ package envfile
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/muster-cloud/muster/internal/lazy"
@@ -14,12 +13,12 @@ import (
 const maxNotes = 10
 
 var (
-	dottedName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z0-9_-]+)+$`) // such as discovery.type
-	validName  = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
-	exported   = regexp.MustCompile(`^export[ \t]+`)
+	dottedName = lazy.Regexp(`^[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z0-9_-]+)+$`) // such as discovery.type
+	validName  = lazy.Regexp(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	exported   = lazy.Regexp(`^export[ \t]+`)
 	// fullBase64 and lastBase64 match the lines of a wrapped value. openssl wraps at 64 characters, base64 at 76.
 	fullBase64 = lazy.Regexp(`^["']?([A-Za-z0-9+/]{64}|[A-Za-z0-9+/]{76})$`)
-	lastBase64 = regexp.MustCompile(`^([A-Za-z0-9]{4})*([A-Za-z0-9]{2}==|[A-Za-z0-9]{3}=)$`)
+	lastBase64 = lazy.Regexp(`^([A-Za-z0-9]{4})*([A-Za-z0-9]{2}==|[A-Za-z0-9]{3}=)$`)
 )
 
 // These parts of messages apply only to the command line.
@@ -41,7 +40,7 @@ func Parse(text []byte, lookup func(string) (string, bool)) (env map[string]stri
 			above = ""
 			continue
 		}
-		line = exported.ReplaceAllString(strings.TrimLeft(line, " \t"), "")
+		line = exported().ReplaceAllString(strings.TrimLeft(line, " \t"), "")
 		name, value, err := variable(line, lookup)
 		if err == nil && continues(above, line) {
 			err = errContinued
@@ -66,7 +65,7 @@ func variable(line string, lookup func(string) (string, bool)) (name, value stri
 	if !found {
 		name = strings.TrimSpace(name)
 	}
-	if !validName.MatchString(name) && (!found || !dottedName.MatchString(name)) {
+	if !validName().MatchString(name) && (!found || !dottedName().MatchString(name)) {
 		return "", "", errors.New("it is not KEY=VALUE; write for example MODE=test, with only letters, digits and _ " +
 			"before the =")
 	}
@@ -85,7 +84,7 @@ func continues(above, line string) bool {
 	if quoteIsOpen(above) && strings.HasSuffix(line, above[:1]) && strings.Count(line, above[:1]) == 1 {
 		return true
 	}
-	return fullBase64().MatchString(above) && lastBase64.MatchString(line) && line != strings.ToUpper(line)
+	return fullBase64().MatchString(above) && lastBase64().MatchString(line) && line != strings.ToUpper(line)
 }
 
 func isQuoted(value string) bool {

@@ -46,7 +46,7 @@ func parse(text string) (ref Ref, err error) {
 		ref.Registry, rest = strings.ToLower(first), below
 	}
 	parts := repository.FindStringSubmatch(rest)
-	if parts == nil || ref.Registry != "" && !registryHost.MatchString(ref.Registry) {
+	if parts == nil || ref.Registry != "" && !registryHost().MatchString(ref.Registry) {
 		return Ref{}, problem(text)
 	}
 	if ref.Repository, ref.Tag, ref.Digest = parts[1], parts[2], parts[3]; ref.Tag == "" && ref.Digest == "" {
@@ -73,7 +73,7 @@ const (
 )
 
 var (
-	registryHost = regexp.MustCompile(`^(?:` + label + `(?:\.` + label + `)*|\[[0-9a-f:]+\])(?::[0-9]+)?$`)
+	registryHost = lazy.Regexp(`^(?:` + label + `(?:\.` + label + `)*|\[[0-9a-f:]+\])(?::[0-9]+)?$`)
 	repository   = regexp.MustCompile(
 		`^(` + component + `(?:/` + component + `)*)(?::(\w[\w.-]{0,127}))?(?:@(sha256:[0-9a-f]{64}))?$`)
 
@@ -81,9 +81,9 @@ var (
 	errLong   = fmt.Errorf("it has more than %d bytes", MaxBytes)
 
 	scheme      = regexp.MustCompile(`^[a-z]+://`)
-	hubPage     = regexp.MustCompile(`^hub\.docker\.com/[_r]/`)
+	hubPage     = lazy.Regexp(`^hub\.docker\.com/[_r]/`)
 	bareDigest  = lazy.Regexp(`[:@](?:sha256[:@-])?([0-9a-f]{64})$`)
-	separators  = regexp.MustCompile(`\s*([:/@])[\s:/]*`)
+	separators  = lazy.Regexp(`\s*([:/@])[\s:/]*`)
 	digestAtEnd = lazy.Regexp(`@sha256:[0-9a-f]{64}$`)
 	bareID      = lazy.Regexp(`^[0-9a-f]{64}$`)
 )
@@ -117,8 +117,8 @@ func closest(text string) string {
 		return ""
 	}
 	text = strings.TrimPrefix(strings.Trim(text, " \t\r\n\ufeff\"'"), "docker pull ")
-	text = hubPage.ReplaceAllString(scheme.ReplaceAllString(text, ""), "")
-	text = strings.Trim(separators.ReplaceAllString(text, "$1"), ":/@")
+	text = hubPage().ReplaceAllString(scheme.ReplaceAllString(text, ""), "")
+	text = strings.Trim(separators().ReplaceAllString(text, "$1"), ":/@")
 	text = bareDigest().ReplaceAllString(strings.Join(strings.Fields(text), ":"), "@sha256:$1")
 	if name, tag, ok := strings.Cut(text, "@"); ok && !strings.HasPrefix(tag, "sha256") {
 		text = name + ":" + tag

@@ -125,7 +125,7 @@ func livenessFlags(f *pflag.FlagSet, o *server.Options) {
 	f.DurationVar(&o.UnhealthyAfter, "unhealthy-after", o.UnhealthyAfter,
 		"time without a heartbeat after which a node is UNHEALTHY")
 	f.StringVar(&o.VolumeBackupTo, "volume-backup-to", "",
-		"`PLACE` for the backups of volumes: a directory or s3://BUCKET/PREFIX; if unset, there are none")
+		"`PLACE` for the backups of volumes: a directory or s3://BUCKET/PREFIX; overrides muster volume target")
 	f.DurationVar(&o.ReplaceAfter, "replace-after", o.ReplaceAfter,
 		"time that a node is UNHEALTHY before its replicas are started on other nodes")
 	f.DurationVar(&o.PruneAfter, "prune-after", o.PruneAfter, "time without a heartbeat after which a node is pruned")

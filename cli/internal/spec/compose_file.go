@@ -1,14 +1,13 @@
 package spec
 
 import (
-	"regexp"
-
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 // composeKey matches the top-level keys that only a Compose file has.
-var composeKey = regexp.MustCompile(`(?m)^(\{\s*)?["']?(services|include)["']?\s*:`)
+var composeKey = lazy.Regexp(`(?m)^(\{\s*)?["']?(services|include)["']?\s*:`)
 
 // refuseComposeFile returns the error for a Compose file in the place of another input.
 func refuseComposeFile(name string) error {

@@ -104,7 +104,7 @@ func DecodeFile(
 	}
 	file, err = yamlfile.Decode("--file "+name, text, to, yamlfile.Options{Fields: rules})
 	switch {
-	case err != nil && composeKey.Match(text):
+	case err != nil && composeKey().Match(text):
 		return nil, refuseComposeFile(name)
 	case errors.Is(err, yamlfile.ErrEmpty):
 		return nil, exit.UsageError("%w; write for example name: web", err)

@@ -39,6 +39,7 @@ secrets:
 	c.muster(4, "secret remove shop/pw", "in use by shop/web")
 	c.muster(0, "secret remove pw")
 
+	//lint:ignore SA1019 Debian's age-keygen makes such keys.
 	identity, err := age.GenerateX25519Identity()
 	check(t, err)
 	c.write("identity", identity.String())

@@ -3,16 +3,17 @@ package yamlfile
 import (
 	"bytes"
 	"encoding/json"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 // maxInlineKey is the length up to which YAML allows a key without a question mark before it.
 const maxInlineKey = 1000
 
 // notText matches what a reader of YAML 1.1 or 1.2 may take for another type.
-var notText = regexp.MustCompile(`(?i)^(?:` +
+var notText = lazy.Regexp(`(?i)^(?:` +
 	`y|n|yes|no|on|off|true|false|null|~|=|.*<<|[-+]?\.(?:inf|nan)|` +
 	`[-+]?[0-9_,:]*\.?[0-9_]*(?:e[-+0-9_]+)?|[-+]?_*0_*[box][-+0-9a-f_]*|` +
 	`\d{4}-\d\d?-\d\d?(?:[t ].*)?` +
@@ -115,7 +116,7 @@ func isVisible(text string) bool {
 
 // inline returns a string for one line. Go's escapes are a subset of YAML's.
 func inline(text string) string {
-	if !isVisible(text) || notText.MatchString(text) || strings.ContainsAny(text[:1], "-?:,[]{}&*!|>'\"%@`") ||
+	if !isVisible(text) || notText().MatchString(text) || strings.ContainsAny(text[:1], "-?:,[]{}&*!|>'\"%@`") ||
 		strings.Contains(text+" ", ": ") || strings.ContainsAny(text, `#\`) || strings.HasPrefix(text, "...") {
 		return strconv.Quote(text)
 	}

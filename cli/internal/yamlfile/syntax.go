@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -13,6 +12,8 @@ import (
 	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 // The parser's time grows with the square of both numbers.
@@ -21,7 +22,7 @@ const (
 	maxTokens = 20_000
 )
 
-var innerTab = regexp.MustCompile(`\S *\t[ \t]*\S`)
+var innerTab = lazy.Regexp(`\S *\t[ \t]*\S`)
 
 // parse returns the only document of the text.
 func (d *decoder) parse(text string) (body ast.Node, err error) {
@@ -87,7 +88,7 @@ func (d *decoder) checkTokens(tokens token.Tokens) error {
 				return d.errorAt(t.Position.Line, "", errors.New(`write a tab within "…" as \t`))
 			}
 		case token.StringType:
-			if !strings.Contains(t.Value, "\t") && innerTab.MatchString(t.Origin) { // in text of several lines
+			if !strings.Contains(t.Value, "\t") && innerTab().MatchString(t.Origin) { // in text of several lines
 				return d.errorAt(t.Position.Line, "", errors.New("quote text that contains a tab with '…'"))
 			}
 		case token.AnchorType, token.AliasType:

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"sort"
 	"strconv"
@@ -15,6 +14,8 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 // The limits of the files of a project. Nodes and bytes are counted with aliases expanded.
@@ -44,8 +45,8 @@ type document struct {
 }
 
 var (
-	syntaxLine = regexp.MustCompile(`(?s)^yaml: (?:line (\d+): )?(.*)`)
-	anchorName = regexp.MustCompile(`anchor '(.*)'`)
+	syntaxLine = lazy.Regexp(`(?s)^yaml: (?:line (\d+): )?(.*)`)
+	anchorName = lazy.Regexp(`anchor '(.*)'`)
 )
 
 // parse returns the documents of a file, or refuses it.
@@ -84,7 +85,7 @@ func (f *Files) parse(path string, text []byte, s scope) (documents []*document)
 
 // explainSyntax returns the line and the text of a syntax error, which quotes nothing of the file.
 func explainSyntax(text []byte, err error) (line int, message string) {
-	if match := syntaxLine.FindStringSubmatch(err.Error()); match != nil {
+	if match := syntaxLine().FindStringSubmatch(err.Error()); match != nil {
 		line, _ = strconv.Atoi(match[1])
 		message = match[2]
 	}
@@ -96,7 +97,7 @@ func explainSyntax(text []byte, err error) (line int, message string) {
 		return strings.HasPrefix(strings.TrimLeft(s, " "), "\u00a0") ||
 			strings.Contains(s, ":\u00a0")
 	})
-	switch anchor := anchorName.FindStringSubmatch(message); {
+	switch anchor := anchorName().FindStringSubmatch(message); {
 	case !utf8.Valid(text):
 		return find(func(s string) bool { return !utf8.ValidString(s) }), "this is not UTF-8; save the file as UTF-8"
 	case anchor != nil:

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,9 +13,11 @@ import (
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/template"
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
-var envErrorLine = regexp.MustCompile(`^failed to read : line (\d+): (unterminated quoted value )?(.*)`)
+var envErrorLine = lazy.Regexp(`^failed to read : line (\d+): (unterminated quoted value )?(.*)`)
 
 // readEnvFiles returns the variables of files, of which later ones win.
 func (f *Files) readEnvFiles(files []File, lookup func(string) (string, bool)) types.Mapping {
@@ -64,7 +65,7 @@ func (f *Files) parseEnv(file File, into types.Mapping, lookup func(string) (str
 	isMissing := func(match []string) bool { return missing[match[1]+match[2]] }
 	for i, line := range lines {
 		if !strings.HasPrefix(line, "#") &&
-			slices.ContainsFunc(plainReference.FindAllStringSubmatch(line, -1), isMissing) {
+			slices.ContainsFunc(plainReference().FindAllStringSubmatch(line, -1), isMissing) {
 			f.findings = append(f.findings, Finding{
 				File:    f.shorten(file.Name),
 				Line:    i + 1,
@@ -80,7 +81,7 @@ func explainEnvError(lines []string, err error) (line int, message string) {
 	find := func(part string) int {
 		return slices.IndexFunc(lines, func(s string) bool { return strings.Contains(s, part) }) + 1
 	}
-	if match := envErrorLine.FindStringSubmatch(err.Error()); match != nil && match[2] != "" {
+	if match := envErrorLine().FindStringSubmatch(err.Error()); match != nil && match[2] != "" {
 		return find(match[3]), "the quote of this value is not closed"
 	} else if match != nil {
 		line, _ = strconv.Atoi(match[1])

@@ -3,26 +3,27 @@ package composefile
 import (
 	"context"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 // maxProbeFindings ends the search for invalid keys.
 const maxProbeFindings = 20
 
 var (
-	dependencyCycle = regexp.MustCompile(`^dependency cycle detected: ((\S+) -> (\S+).*)`)
-	undefinedName   = regexp.MustCompile(`^service "(.+?)" (?:refers to|depends on) undefined (\w+) "?([^"]+)"?$`)
-	namedService    = regexp.MustCompile(`(?:service "?|services[.\[]|reference: )([\w-]+)(?:\]?\.(\w+))?`)
+	dependencyCycle = lazy.Regexp(`^dependency cycle detected: ((\S+) -> (\S+).*)`)
+	undefinedName   = lazy.Regexp(`^service "(.+?)" (?:refers to|depends on) undefined (\w+) "?([^"]+)"?$`)
+	namedService    = lazy.Regexp(`(?:service "?|services[.\[]|reference: )([\w-]+)(?:\]?\.(\w+))?`)
 	// errorNoise matches the parts of compose-go's errors that a finding says in its own way.
-	errorNoise = regexp.MustCompile(`^validating .*?: |: invalid compose project$|^error while interpolating |` +
+	errorNoise = lazy.Regexp(`^validating .*?: |: invalid compose project$|^error while interpolating |` +
 		`decoding failed due to the following error\(s\): |failed to cast to expected type: |strconv\.\w+: `)
-	leadingPath = regexp.MustCompile(`^'?(services|networks|volumes|secrets|configs)[.\[]\S+ `)
+	leadingPath = lazy.Regexp(`^'?(services|networks|volumes|secrets|configs)[.\[]\S+ `)
 )
 
 // explainFailure turns an error of compose-go into findings. That error has no line, is only the first, and may quote
@@ -33,12 +34,12 @@ func (f *Files) explainFailure(ctx context.Context, err error) {
 		return
 	}
 	text := f.cleanError(err)
-	if match := dependencyCycle.FindStringSubmatch(text); match != nil {
+	if match := dependencyCycle().FindStringSubmatch(text); match != nil {
 		f.Refuse(Path{"services", match[2], "depends_on", match[3]},
 			"the services depend on each other in a cycle, %s; remove one of these dependencies", match[1])
 		return
 	}
-	if match := undefinedName.FindStringSubmatch(text); match != nil && match[2] == "service" {
+	if match := undefinedName().FindStringSubmatch(text); match != nil && match[2] == "service" {
 		f.Refuse(f.dependencyKey(match[1], match[3]),
 			"there is no service %q; correct the name, or activate its profile with --profile", match[3])
 		return
@@ -51,7 +52,7 @@ func (f *Files) explainFailure(ctx context.Context, err error) {
 		return
 	}
 	var at Path
-	if match := namedService.FindStringSubmatch(text); match != nil {
+	if match := namedService().FindStringSubmatch(text); match != nil {
 		at = Path{"services", match[1], match[2]}
 	}
 	f.refuseAt(f.locate(at), "%s", f.hideParts(text))
@@ -82,7 +83,7 @@ func (f *Files) hideParts(text string) string {
 }
 
 func (f *Files) cleanError(err error) string {
-	text := errorNoise.ReplaceAllString(strings.Join(strings.Fields(err.Error()), " "), "")
+	text := errorNoise().ReplaceAllString(strings.Join(strings.Fields(err.Error()), " "), "")
 	if len(f.source.Dir) > 1 {
 		text = strings.ReplaceAll(text, f.source.Dir+"/", "")
 	}
@@ -114,10 +115,10 @@ func (f *Files) probe(ctx context.Context, p place) (invalid bool) {
 	}
 	text := f.cleanError(err)
 	inner := p
-	if path := strings.Split(strings.Trim(leadingPath.FindString(text), "': "), "."); len(path) > len(p.keys) {
+	if path := strings.Split(strings.Trim(leadingPath().FindString(text), "': "), "."); len(path) > len(p.keys) {
 		inner = p.descend(path[len(p.keys):])
 	}
-	text = leadingPath.ReplaceAllString(text, "")
+	text = leadingPath().ReplaceAllString(text, "")
 	if strings.HasPrefix(text, "must be ") {
 		text = "it " + text
 	} else if variables := sortedKeys(inner.variables()); len(variables) > 0 {

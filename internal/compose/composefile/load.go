@@ -7,17 +7,18 @@ import (
 	"io"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/sirupsen/logrus"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 // emptyDocuments matches YAML documents without content, which compose-go refuses, and what follows them.
-var emptyDocuments = regexp.MustCompile(`(?m)(?:^---(?:\s|#.*$)*)+(^---|\z)`)
+var emptyDocuments = lazy.Regexp(`(?m)(?:^---(?:\s|#.*$)*)+(^---|\z)`)
 
 // File is a Compose file or an env file.
 type File struct {
@@ -129,7 +130,7 @@ func (f *Files) readSource() types.ConfigDetails {
 			f.refuseFile(file.Name, 0, err.Error())
 			continue
 		}
-		content := append([]byte{}, emptyDocuments.ReplaceAll(text, []byte("$1"))...) // nil would be read from disk
+		content := append([]byte{}, emptyDocuments().ReplaceAll(text, []byte("$1"))...) // nil would be read from disk
 		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: file.Name, Content: content})
 		given = append(given, f.parse(file.Name, text, scope{dir: f.source.Dir, lookup: f.env.Resolve})...)
 	}

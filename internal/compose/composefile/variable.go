@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/template"
+
+	"github.com/muster-cloud/muster/internal/lazy"
 )
 
 // maxReferences limits the variables in one value. The time of compose-go grows with its square.
@@ -18,17 +19,17 @@ const maxReferences = 500
 const maxScannedBytes = 8 << 20
 
 var (
-	variableName = regexp.MustCompile(`[A-Za-z_][A-Za-z0-9_]*(?:[.-][A-Za-z0-9_]+)*`)
+	variableName = lazy.Regexp(`[A-Za-z_][A-Za-z0-9_]*(?:[.-][A-Za-z0-9_]+)*`)
 	// plainReference matches $$, and variables without a default.
-	plainReference = regexp.MustCompile(`\$(?:\$|([A-Za-z_]\w*)|\{([A-Za-z_]\w*)\})`)
-	quotedText     = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+	plainReference = lazy.Regexp(`\$(?:\$|([A-Za-z_]\w*)|\{([A-Za-z_]\w*)\})`)
+	quotedText     = lazy.Regexp(`"(?:[^"\\]|\\.)*"`)
 
 	errExpansion = errors.New("it has too many variables, or their values are too large")
 )
 
 // importVariables copies the variables of the caller whose names occur in a text.
 func (f *Files) importVariables(text []byte) {
-	for _, word := range variableName.FindAllString(string(text), -1) {
+	for _, word := range variableName().FindAllString(string(text), -1) {
 		for _, name := range append(strings.FieldsFunc(word, func(r rune) bool { return r == '.' || r == '-' }), word) {
 			if value, ok := f.source.LookupEnv(name); ok && (name != "COMPOSE_PROJECT_NAME" || f.Name == "") {
 				f.env[name] = value
@@ -107,7 +108,7 @@ func (f *Files) checkText(p place) {
 		f.refuseAt(p, "%s", explainSubstitution(p.node.Value, err))
 		return
 	}
-	for _, match := range plainReference.FindAllStringSubmatch(p.node.Value, -1) {
+	for _, match := range plainReference().FindAllStringSubmatch(p.node.Value, -1) {
 		name := cmp.Or(match[1], match[2])
 		if _, set := p.in.lookup(name); set || name == "" || f.isExhausted() || !p.dependsOn(name, result) {
 			continue
@@ -181,7 +182,7 @@ func (f *Files) Hide(at Path, text string) string {
 	if len(variables) == 0 {
 		return text
 	}
-	return quotedText.ReplaceAllStringFunc(HideValues(text, variables), func(quoted string) string {
+	return quotedText().ReplaceAllStringFunc(HideValues(text, variables), func(quoted string) string {
 		if strings.Contains(quoted, "${") {
 			return quoted
 		}

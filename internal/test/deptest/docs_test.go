@@ -19,7 +19,7 @@ var (
 	heading = regexp.MustCompile(`(?m)^#{1,6} +(.+)$`)
 	fence   = regexp.MustCompile("(?ms)^```([a-z]*)\n(.*?)^```")
 	target  = regexp.MustCompile("`make ([a-z]+)`")
-	code    = regexp.MustCompile(`(?m)^\t\w+(?: ConditionName)? += "([A-Z_]+)"$`)
+	code    = regexp.MustCompile(`(?m)^(?:\t|const )\w+(?: ConditionName)? += "([A-Z_]+)"$`)
 	row     = regexp.MustCompile("(?m)^\\| `([A-Z_]+)` \\|")
 	source  = regexp.MustCompile("`((?:[a-z_]+/)*[a-z_]+\\.(?:go|graphqls?|sh|txt))`")
 )

@@ -49,7 +49,7 @@ func longTests() []string {
 	return []string{
 		"TestKill_AtEachStep", "TestJourney", "TestKill_AtEachStepOfUnits", "TestLoss_ReplicasMove", "TestWeather",
 		"TestServers_LoseTheLeader", "TestApps_BehindLoadBalancers", "TestOCI_PostgreSQLIsRecovered", "TestServices",
-		"TestStack_Prometheus", "TestOCI_Pull", "TestOCI_Built", "TestUpgrade", "TestScripts",
+		"TestStack_Prometheus", "TestOCI_Pull", "TestOCI_Built", "TestUpgrade", "TestScripts", "TestConsole_Project",
 		"TestConsole_Actions", "TestLoss_Drain", "TestLoss_Exclusive", "TestBackups_OfBusyVolumes", "TestBackups_OfAVolume",
 	}
 }

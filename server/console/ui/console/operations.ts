@@ -21,6 +21,7 @@ export type Scalars = {
   Map: { input: Record<string, string>; output: Record<string, string> };
   Int64: { input: number; output: number };
   Bytes: { input: string; output: string };
+  JSON: { input: Record<string, unknown>; output: Record<string, unknown> };
 };
 
 export type NodeRole = 'COMPUTE' | 'SERVICE' | 'STORAGE';
@@ -81,6 +82,7 @@ export type UsageInput = {
   cpuPercent: Scalars['Float']['input'];
   memoryMb: Scalars['Int']['input'];
   machines: Array<MachineUsageInput>;
+  hardware?: InputMaybe<HardwareInput>;
 };
 
 export type MachineUsageInput = {
@@ -265,6 +267,8 @@ export type RuntimeInput = {
   stopGrace?: InputMaybe<Scalars['Duration']['input']>;
   mountFiles?: InputMaybe<Array<FileMountInput>>;
   secrets?: InputMaybe<Array<SecretMountInput>>;
+  namedSecrets?: InputMaybe<Array<NamedSecretInput>>;
+  secretEnv?: InputMaybe<Array<SecretVariableInput>>;
   volumeFills?: InputMaybe<Array<VolumeFillInput>>;
   init?: InputMaybe<Scalars['Boolean']['input']>;
   readOnly?: InputMaybe<Scalars['Boolean']['input']>;
@@ -403,11 +407,18 @@ export type ChangeKind =
   | 'PROJECT_MOVE'
   | 'PROJECT'
   | 'PROJECT_VERSION'
+  | 'JOB'
+  | 'JOB_RUN'
   | 'SECRET_VALUE'
+  | 'SECRET'
   | 'ADDRESS'
   | 'HOST'
   | 'CERTIFICATE'
-  | 'ISSUER';
+  | 'ISSUER'
+  | 'ALERT'
+  | 'ALERT_TARGET'
+  | 'ALERT_MESSAGE'
+  | 'ALERT_SILENCE';
 
 export type EventType = 'PRESENT' | 'SYNCED' | 'CHANGE' | 'PROGRESS';
 
@@ -480,6 +491,8 @@ export type DeployAppInput = {
   surge?: InputMaybe<Scalars['Int']['input']>;
   unavailable?: InputMaybe<Scalars['Int']['input']>;
   deadline?: InputMaybe<Scalars['Duration']['input']>;
+  alerts?: InputMaybe<Scalars['Boolean']['input']>;
+  alertAfter?: InputMaybe<Scalars['Duration']['input']>;
   backupEvery?: InputMaybe<Scalars['Duration']['input']>;
   backupKeep?: InputMaybe<Scalars['Int']['input']>;
   backupKeepDays?: InputMaybe<Scalars['Int']['input']>;
@@ -497,6 +510,7 @@ export type DeployAppInput = {
   temporaryVolumes?: InputMaybe<Array<Scalars['String']['input']>>;
   acknowledge?: InputMaybe<Array<Scalars['String']['input']>>;
   runtime?: InputMaybe<RuntimeInput>;
+  ifVersion?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type PlacementAction = 'KEEP' | 'START' | 'REPLACE' | 'STOP_FIRST' | 'REMOVE' | 'WAIT';
@@ -570,6 +584,7 @@ export type ApplyProjectInput = {
   name: Scalars['String']['input'];
   source?: InputMaybe<Scalars['String']['input']>;
   apps: Array<ProjectAppInput>;
+  jobs?: InputMaybe<Array<JobInput>>;
   prune?: InputMaybe<Scalars['Boolean']['input']>;
   keep?: InputMaybe<Array<Scalars['String']['input']>>;
   externalVolumes?: InputMaybe<Array<Scalars['String']['input']>>;
@@ -598,6 +613,25 @@ export type RemoveProjectInput = {
   name: Scalars['String']['input'];
   volumes?: InputMaybe<Scalars['Boolean']['input']>;
   requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type ApplyComposeInput = {
+  name?: InputMaybe<Scalars['String']['input']>;
+  file: Scalars['String']['input'];
+  variables?: InputMaybe<Scalars['String']['input']>;
+  removeVariables?: InputMaybe<Array<Scalars['String']['input']>>;
+  hosts?: InputMaybe<Array<ComposeHostInput>>;
+  pull?: InputMaybe<Scalars['Boolean']['input']>;
+  prune?: InputMaybe<Scalars['Boolean']['input']>;
+  baseVersion?: InputMaybe<Scalars['Int']['input']>;
+  takeOver?: InputMaybe<Scalars['Boolean']['input']>;
+  close?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type ComposeHostInput = {
+  service: Scalars['String']['input'];
+  host: HostInput;
 };
 
 export type CloseProjectInput = {
@@ -739,6 +773,12 @@ export type RecoverAppInput = {
   empty?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
+export type SetVolumeBackupTargetInput = {
+  place: Scalars['String']['input'];
+  accessKeyId?: Scalars['String']['input'];
+  secretAccessKey?: Scalars['String']['input'];
+};
+
 export type SetVolumeBackupKeyInput = {
   key?: InputMaybe<Scalars['String']['input']>;
   replace?: InputMaybe<Scalars['Boolean']['input']>;
@@ -773,7 +813,8 @@ export type ConditionName =
   | 'FILES_DAMAGED'
   | 'CERTIFICATE_FAILING'
   | 'NO_INGRESS'
-  | 'AUTHORITY_EXPIRING';
+  | 'AUTHORITY_EXPIRING'
+  | 'ALERTS_UNDELIVERED';
 
 export type ConditionStatus = 'HOLDS' | 'CLEAR';
 
@@ -864,6 +905,7 @@ export type RenewCertificateInput = {
 };
 
 export type CreateSignInInput = {
+  stay?: InputMaybe<Scalars['Boolean']['input']>;
   ttl?: InputMaybe<Scalars['Duration']['input']>;
 };
 
@@ -1122,6 +1164,108 @@ export type ReportPathsInput = {
   uid: Scalars['ID']['input'];
   incarnation: Scalars['Int64']['input'];
   data: Scalars['Bytes']['input'];
+};
+
+export type SetSecretInput = {
+  name: Scalars['String']['input'];
+  value?: InputMaybe<Scalars['Bytes']['input']>;
+  generate?: InputMaybe<Scalars['Boolean']['input']>;
+  ifMissing?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type RemoveSecretInput = {
+  name: Scalars['String']['input'];
+};
+
+export type NamedSecretInput = {
+  name: Scalars['String']['input'];
+  path?: InputMaybe<Scalars['String']['input']>;
+  id?: InputMaybe<Scalars['String']['input']>;
+  uid?: InputMaybe<Scalars['Int']['input']>;
+  gid?: InputMaybe<Scalars['Int']['input']>;
+  mode?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type SecretVariableInput = {
+  variable: Scalars['String']['input'];
+  name: Scalars['String']['input'];
+  id?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type EncryptionStatus = 'SECRETS_ONLY' | 'INCOMPLETE' | 'ON';
+
+export type EnableEncryptionInput = {
+  plan?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type AddAlertTargetInput = {
+  name: Scalars['String']['input'];
+  url: Scalars['String']['input'];
+  after?: InputMaybe<Scalars['Duration']['input']>;
+  heartbeatEvery?: InputMaybe<Scalars['Duration']['input']>;
+  replace?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type RemoveAlertTargetInput = {
+  name: Scalars['String']['input'];
+};
+
+export type TestAlertTargetInput = {
+  name: Scalars['String']['input'];
+};
+
+export type SilenceAlertsInput = {
+  subject?: InputMaybe<Scalars['String']['input']>;
+  duration: Scalars['Duration']['input'];
+  reason?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type JobInput = {
+  name: Scalars['String']['input'];
+  project?: InputMaybe<Scalars['String']['input']>;
+  app?: InputMaybe<Scalars['String']['input']>;
+  image?: InputMaybe<Scalars['String']['input']>;
+  command?: InputMaybe<Array<Scalars['String']['input']>>;
+  user?: InputMaybe<Scalars['String']['input']>;
+  schedule?: InputMaybe<Scalars['String']['input']>;
+  timeZone?: InputMaybe<Scalars['String']['input']>;
+  timeLimit?: InputMaybe<Scalars['Duration']['input']>;
+  startWithin?: InputMaybe<Scalars['Duration']['input']>;
+  retries?: InputMaybe<Scalars['Int']['input']>;
+  overlap?: InputMaybe<Scalars['Boolean']['input']>;
+  cpuLimit?: InputMaybe<Scalars['Int']['input']>;
+  memLimitMb?: InputMaybe<Scalars['Int']['input']>;
+  volumes?: InputMaybe<Array<VolumeMountInput>>;
+  secrets?: InputMaybe<Array<Scalars['String']['input']>>;
+  secretEnv?: InputMaybe<Scalars['Map']['input']>;
+  env?: InputMaybe<Scalars['Map']['input']>;
+};
+
+export type JobRunStatus = 'WAITING' | 'RUNNING' | 'SUCCEEDED' | 'FAILED' | 'MISSED' | 'SKIPPED' | 'CANCELLED';
+
+export type CreateJobInput = {
+  job: JobInput;
+  replace?: Scalars['Boolean']['input'];
+};
+
+export type RunJobInput = {
+  name: Scalars['String']['input'];
+  requestId?: Scalars['String']['input'];
+};
+
+export type CancelJobInput = {
+  name: Scalars['String']['input'];
+};
+
+export type RemoveJobInput = {
+  name: Scalars['String']['input'];
+};
+
+export type HardwareInput = {
+  cpuCount: Scalars['Int']['input'];
+  memoryMb: Scalars['Int']['input'];
+  diskMb: Scalars['Int']['input'];
+  diskUsedMb: Scalars['Int']['input'];
 };
 
 export type EntryFragment = {
@@ -1409,79 +1553,6 @@ export type ServiceListQuery = {
       };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
-  } | null;
-};
-
-export type AppPageQueryVariables = Exact<{
-  id: Scalars['ID']['input'];
-}>;
-
-export type AppPageQuery = {
-  app?: {
-    id: string;
-    project: string;
-    name: string;
-    replicas: number;
-    readyReplicas: number;
-    updatedReplicas: number;
-    status: AppStatus;
-    desired: DesiredStatus;
-    paused: boolean;
-    targetRelease: number;
-    currentRelease: number;
-    createdAt: string;
-    why: {
-      kind: ChangeKind;
-      id: string;
-      name: string;
-      state: string;
-      severity: Severity;
-      stale: boolean;
-      summary: string;
-      because: Array<string>;
-      cause?: {
-        revision: number;
-        at: string;
-        kind: ChangeKind;
-        objectId: string;
-        objectName: string;
-        previousStatus: string;
-        status: string;
-        reason: string;
-        actor: string;
-        deleted: boolean;
-      } | null;
-      remedies: Array<{
-        title: string;
-        text: string;
-        command: string;
-        host: string;
-        mutation: string;
-        requires?: Role | null;
-        affects: string;
-        object: string;
-      }>;
-    };
-    releases: Array<{
-      id: string;
-      number: number;
-      restartOf: number;
-      status: ReleaseStatus;
-      statusReason: string;
-      output: string;
-      actor: string;
-      createdAt: string;
-      envNames: Array<string>;
-      reservation: { cpuPercent: number; memoryMb: number };
-      spec: {
-        image: string;
-        command: Array<string>;
-        port: number;
-        cpuLimit: number;
-        memLimitMb: number;
-        volumes: Array<{ name: string }>;
-      };
-    }>;
   } | null;
 };
 
@@ -1874,27 +1945,6 @@ export type PlanDrainQuery = {
   planDrain?: Array<{ instance: string; name: string; action: MoveAction; node: string; reason: string }> | null;
 };
 
-export type PlanAppQueryVariables = Exact<{
-  input: DeployAppInput;
-}>;
-
-export type PlanAppQuery = {
-  planApp?: {
-    creates: boolean;
-    release: number;
-    changes: Array<{ field: string; from: string; to: string }>;
-    volumes: Array<{ replica: string; path: string; volume: string; use: VolumeUse; sharedWith: Array<string> }>;
-    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
-    placements: Array<{ replica: string; action: PlacementAction; node: string; reason: string }>;
-  } | null;
-};
-
-export type DeployAppMutationVariables = Exact<{
-  input: DeployAppInput;
-}>;
-
-export type DeployAppMutation = { deployApp?: { app?: { id: string } | null } | null };
-
 export type ScaleAppMutationVariables = Exact<{
   id: Scalars['ID']['input'];
   replicas: Scalars['Int']['input'];
@@ -2096,6 +2146,1057 @@ export type RemoveServerMutationVariables = Exact<{
 
 export type RemoveServerMutation = { removeServer?: { revision: number } | null };
 
+export type HomeAppsQueryVariables = Exact<{
+  span: Scalars['Duration']['input'];
+  after?: InputMaybe<Scalars['String']['input']>;
+}>;
+
+export type HomeAppsQuery = {
+  apps?: {
+    edges: Array<{
+      node: {
+        id: string;
+        domainName: string;
+        hosts: Array<{ url: string; redirectTo: string }>;
+        requestHistory: { points: Array<{ at: string; count: number; serverErrors: number }> };
+      };
+    }>;
+    pageInfo: { hasNextPage: boolean; endCursor?: string | null };
+  } | null;
+};
+
+export type HomeMachineQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type HomeMachineQuery = {
+  node?: {
+    usage?: {
+      cpuPercent: number;
+      memoryMb: number;
+      hardware?: { cpuCount: number; memoryMb: number; diskMb: number; diskUsedMb: number } | null;
+    } | null;
+  } | null;
+};
+
+export type HomeDeploymentsQueryVariables = Exact<{
+  until?: InputMaybe<Scalars['Time']['input']>;
+}>;
+
+export type HomeDeploymentsQuery = {
+  timeline?: {
+    edges: Array<{
+      node: {
+        change?: {
+          revision: number;
+          at: string;
+          objectId: string;
+          previousStatus: string;
+          status: string;
+          deleted: boolean;
+          actor: string;
+          release?: { appId: string; number: number; restartOf: number; actor: string } | null;
+        } | null;
+      };
+    }>;
+  } | null;
+};
+
+export type AppPageQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type AppPageQuery = {
+  app?: {
+    id: string;
+    project: string;
+    name: string;
+    domainName: string;
+    replicas: number;
+    readyReplicas: number;
+    updatedReplicas: number;
+    status: AppStatus;
+    desired: DesiredStatus;
+    paused: boolean;
+    targetRelease: number;
+    currentRelease: number;
+    createdAt: string;
+    member?: { oneShot: boolean } | null;
+    why: {
+      kind: ChangeKind;
+      id: string;
+      name: string;
+      state: string;
+      severity: Severity;
+      stale: boolean;
+      summary: string;
+      because: Array<string>;
+      cause?: {
+        revision: number;
+        at: string;
+        kind: ChangeKind;
+        objectId: string;
+        objectName: string;
+        previousStatus: string;
+        status: string;
+        reason: string;
+        actor: string;
+        deleted: boolean;
+      } | null;
+      remedies: Array<{
+        title: string;
+        text: string;
+        command: string;
+        host: string;
+        mutation: string;
+        requires?: Role | null;
+        affects: string;
+        object: string;
+      }>;
+    };
+    services: Array<{
+      id: string;
+      name: string;
+      status: ServiceStatus;
+      health: ServiceHealth;
+      reportedHealth: ServiceHealth;
+      instanceId: string;
+      replica?: { number: number; release: number; serving: boolean } | null;
+    }>;
+    releases: Array<{
+      id: string;
+      number: number;
+      restartOf: number;
+      status: ReleaseStatus;
+      statusReason: string;
+      output: string;
+      actor: string;
+      createdAt: string;
+      envNames: Array<string>;
+      reservation: { cpuPercent: number; memoryMb: number };
+      spec: {
+        image: string;
+        command: Array<string>;
+        user: string;
+        port: number;
+        cpuLimit: number;
+        memLimitMb: number;
+        ports: Array<{ port: number; target: number; count: number; protocol: PortProtocol }>;
+        volumes: Array<{ name: string; hostPath: string; path: string }>;
+      };
+    }>;
+  } | null;
+};
+
+export type AppTrafficQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type AppTrafficQuery = {
+  app?: {
+    hosts: Array<{ name: string; path: string; url: string; status: HostStatus; statusReason: string }>;
+    requests: { count: number; serverErrors: number };
+  } | null;
+};
+
+export type AppSettingsQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type AppSettingsQuery = {
+  appSettings?: {
+    version: string;
+    given: Record<string, unknown>;
+    effective: Record<string, unknown>;
+    envNames: Array<string>;
+    hosts: Array<{
+      name: string;
+      path: string;
+      port: number;
+      protocol: HostProtocol;
+      stripPath: boolean;
+      redirectTo: string;
+      allowHttp: boolean;
+      users: Array<string>;
+      allowFrom: Array<string>;
+      pinned: boolean;
+    }>;
+  } | null;
+};
+
+export type ParseVariablesQueryVariables = Exact<{
+  text: Scalars['String']['input'];
+}>;
+
+export type ParseVariablesQuery = {
+  parseVariables?: { env?: Record<string, string> | null; notes: Array<string> } | null;
+};
+
+export type SettingChangeFragment = { field: string; from: string; to: string };
+
+export type AppReleaseChangesQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+  from: Scalars['Int']['input'];
+}>;
+
+export type AppReleaseChangesQuery = {
+  app?: {
+    releases: Array<{ number: number; changes?: Array<{ field: string; from: string; to: string }> | null }>;
+  } | null;
+};
+
+export type AppPlanPartsFragment = {
+  creates: boolean;
+  release: number;
+  changes: Array<{ field: string; from: string; to: string }>;
+  volumes: Array<{ replica: string; path: string; volume: string; use: VolumeUse; sharedWith: Array<string> }>;
+  warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+  placements: Array<{ replica: string; action: PlacementAction; node: string; reason: string }>;
+};
+
+export type PlanAppQueryVariables = Exact<{
+  input: DeployAppInput;
+  image?: PlanImage;
+}>;
+
+export type PlanAppQuery = {
+  planApp?: {
+    creates: boolean;
+    release: number;
+    changes: Array<{ field: string; from: string; to: string }>;
+    volumes: Array<{ replica: string; path: string; volume: string; use: VolumeUse; sharedWith: Array<string> }>;
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+    placements: Array<{ replica: string; action: PlacementAction; node: string; reason: string }>;
+  } | null;
+};
+
+export type PlanAppRollbackQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+  release: Scalars['Int']['input'];
+}>;
+
+export type PlanAppRollbackQuery = {
+  planRollback?: {
+    creates: boolean;
+    release: number;
+    changes: Array<{ field: string; from: string; to: string }>;
+    volumes: Array<{ replica: string; path: string; volume: string; use: VolumeUse; sharedWith: Array<string> }>;
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+    placements: Array<{ replica: string; action: PlacementAction; node: string; reason: string }>;
+  } | null;
+};
+
+export type DeployAppMutationVariables = Exact<{
+  input: DeployAppInput;
+}>;
+
+export type DeployAppMutation = {
+  deployApp?: {
+    app?: { id: string } | null;
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+  } | null;
+};
+
+export type AppImageQueryVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type AppImageQuery = { image?: { name: string; oci?: { reference: string } | null } | null };
+
+export type AppImagePullMutationVariables = Exact<{
+  input: PullImageInput;
+}>;
+
+export type AppImagePullMutation = {
+  pullImage?: { pull?: { id: string; bytes: number; problem: string; image?: { name: string } | null } | null } | null;
+};
+
+export type AppLogSubscriptionVariables = Exact<{
+  id: Scalars['ID']['input'];
+  filter?: InputMaybe<LogFilterInput>;
+  after?: InputMaybe<Scalars['String']['input']>;
+  tail?: InputMaybe<Scalars['Int']['input']>;
+}>;
+
+export type AppLogSubscription = {
+  piece?: {
+    place: string;
+    notes: Array<string>;
+    unrecorded: Array<string>;
+    lines: Array<{ time: string; replica: string; service: string; release: number; stream: LogStream; text: string }>;
+  } | null;
+};
+
+export type SearchNamesQueryVariables = Exact<{ [key: string]: never }>;
+
+export type SearchNamesQuery = {
+  hosts?: { edges: Array<{ node: { name: string } }> } | null;
+  volumes?: { edges: Array<{ node: { name: string } }> } | null;
+  images?: { edges: Array<{ node: { name: string } }> } | null;
+  jobs?: { edges: Array<{ node: { name: string } }> } | null;
+  secrets?: { edges: Array<{ node: { name: string } }> } | null;
+};
+
+export type ProjectSummaryFragment = {
+  name: string;
+  applied?: { status: ProjectStatus; version: number } | null;
+  versions: Array<{ createdAt: string }>;
+  apps: Array<{ id: string; name: string; state: string; severity: Severity; replicas: number; readyReplicas: number }>;
+};
+
+export type ProjectListQueryVariables = Exact<{
+  after?: InputMaybe<Scalars['String']['input']>;
+}>;
+
+export type ProjectListQuery = {
+  projects?: {
+    edges: Array<{
+      node: {
+        name: string;
+        applied?: { status: ProjectStatus; version: number } | null;
+        versions: Array<{ createdAt: string }>;
+        apps: Array<{
+          id: string;
+          name: string;
+          state: string;
+          severity: Severity;
+          replicas: number;
+          readyReplicas: number;
+        }>;
+      };
+    }>;
+    pageInfo: { hasNextPage: boolean; endCursor?: string | null };
+  } | null;
+};
+
+export type ProjectPageQueryVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type ProjectPageQuery = {
+  project?: {
+    closed: boolean;
+    allowed: Array<string>;
+    name: string;
+    applied?: {
+      source: string;
+      formerVersion: number;
+      volumes: Array<string>;
+      status: ProjectStatus;
+      version: number;
+      binds: Array<{ volume: string }>;
+    } | null;
+    versions: Array<{
+      number: number;
+      rollbackOf: number;
+      completed: boolean;
+      actor: string;
+      createdAt: string;
+      apps: Array<{ name: string; release: number; replicas: number }>;
+    }>;
+    apps: Array<{
+      desired: DesiredStatus;
+      statusReason: string;
+      targetRelease: number;
+      latestRelease: number;
+      id: string;
+      name: string;
+      state: string;
+      severity: Severity;
+      replicas: number;
+      readyReplicas: number;
+      member?: { dependsOn: Array<{ app: string }> } | null;
+      hosts: Array<{ url: string; status: HostStatus; statusReason: string; redirectTo: string }>;
+      releases: Array<{
+        number: number;
+        status: ReleaseStatus;
+        statusReason: string;
+        output: string;
+        spec: { image: string; volumes: Array<{ name: string; hostPath: string; path: string; readOnly: boolean }> };
+      }>;
+      services: Array<{
+        id: string;
+        ports: Array<{ port: number; target: number; count: number; protocol: PortProtocol }>;
+      }>;
+    }>;
+  } | null;
+};
+
+export type ProjectVolumesQueryVariables = Exact<{
+  after?: InputMaybe<Scalars['String']['input']>;
+}>;
+
+export type ProjectVolumesQuery = {
+  volumes?: {
+    edges: Array<{
+      node: {
+        name: string;
+        status: VolumeStatus;
+        apps: Array<string>;
+        size?: number | null;
+        node?: { id: string } | null;
+        lastBackup?: { at: string } | null;
+      };
+    }>;
+    pageInfo: { hasNextPage: boolean; endCursor?: string | null };
+  } | null;
+};
+
+export type ProjectEffectFragment = {
+  baseVersion: number;
+  version: number;
+  changed: boolean;
+  takesOver: string;
+  closes: string;
+  warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+  jobs: Array<{ name: string; action: AppAction; nextTimes: Array<string> }>;
+  volumes: Array<{ name: string; deleted: boolean; reason: string }>;
+  apps: Array<{
+    name: string;
+    action: AppAction;
+    reason: string;
+    plan?: {
+      changes: Array<{ field: string; from: string; to: string }>;
+      placements: Array<{ action: PlacementAction; node: string; reason: string }>;
+      volumes: Array<{ path: string; volume: string; use: VolumeUse }>;
+      warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+    } | null;
+  }>;
+};
+
+export type PlanComposeQueryVariables = Exact<{
+  input: ApplyComposeInput;
+}>;
+
+export type PlanComposeQuery = {
+  planCompose?: {
+    name: string;
+    risks: Array<string>;
+    missingImages: Array<string>;
+    staleImages: Array<string>;
+    findings: Array<{ file: string; line: number; key: string; refused: boolean; message: string }>;
+    services: Array<{
+      app: string;
+      image: string;
+      ports: Array<string>;
+      hosts: Array<string>;
+      dependsOn: Array<string>;
+    }>;
+    plan?: {
+      baseVersion: number;
+      version: number;
+      changed: boolean;
+      takesOver: string;
+      closes: string;
+      warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+      jobs: Array<{ name: string; action: AppAction; nextTimes: Array<string> }>;
+      volumes: Array<{ name: string; deleted: boolean; reason: string }>;
+      apps: Array<{
+        name: string;
+        action: AppAction;
+        reason: string;
+        plan?: {
+          changes: Array<{ field: string; from: string; to: string }>;
+          placements: Array<{ action: PlacementAction; node: string; reason: string }>;
+          volumes: Array<{ path: string; volume: string; use: VolumeUse }>;
+          warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+        } | null;
+      }>;
+    } | null;
+  } | null;
+};
+
+export type ComposeSourceQueryVariables = Exact<{
+  name: Scalars['String']['input'];
+  version: Scalars['Int']['input'];
+}>;
+
+export type ComposeSourceQuery = {
+  composeFile?: { text: string; variableNames: Array<string> } | null;
+  project?: { applied?: { version: number } | null } | null;
+};
+
+export type PlanProjectRollbackQueryVariables = Exact<{
+  input: RollbackProjectInput;
+}>;
+
+export type PlanProjectRollbackQuery = {
+  planProjectRollback?: {
+    baseVersion: number;
+    version: number;
+    changed: boolean;
+    takesOver: string;
+    closes: string;
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+    jobs: Array<{ name: string; action: AppAction; nextTimes: Array<string> }>;
+    volumes: Array<{ name: string; deleted: boolean; reason: string }>;
+    apps: Array<{
+      name: string;
+      action: AppAction;
+      reason: string;
+      plan?: {
+        changes: Array<{ field: string; from: string; to: string }>;
+        placements: Array<{ action: PlacementAction; node: string; reason: string }>;
+        volumes: Array<{ path: string; volume: string; use: VolumeUse }>;
+        warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+      } | null;
+    }>;
+  } | null;
+};
+
+export type PlanProjectRemovalQueryVariables = Exact<{
+  input: RemoveProjectInput;
+}>;
+
+export type PlanProjectRemovalQuery = {
+  planProjectRemoval?: {
+    baseVersion: number;
+    version: number;
+    changed: boolean;
+    takesOver: string;
+    closes: string;
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+    jobs: Array<{ name: string; action: AppAction; nextTimes: Array<string> }>;
+    volumes: Array<{ name: string; deleted: boolean; reason: string }>;
+    apps: Array<{
+      name: string;
+      action: AppAction;
+      reason: string;
+      plan?: {
+        changes: Array<{ field: string; from: string; to: string }>;
+        placements: Array<{ action: PlacementAction; node: string; reason: string }>;
+        volumes: Array<{ path: string; volume: string; use: VolumeUse }>;
+        warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+      } | null;
+    }>;
+  } | null;
+};
+
+export type PullComposeImageMutationVariables = Exact<{
+  reference: Scalars['String']['input'];
+  id?: InputMaybe<Scalars['String']['input']>;
+}>;
+
+export type PullComposeImageMutation = {
+  pullImage?: {
+    pull?: { id: string; bytes: number; total: number; problem: string; image?: { name: string } | null } | null;
+  } | null;
+};
+
+export type ApplyComposeMutationVariables = Exact<{
+  input: ApplyComposeInput;
+}>;
+
+export type ApplyComposeMutation = { applyCompose?: { plan?: { version: number; changed: boolean } | null } | null };
+
+export type RollbackProjectMutationVariables = Exact<{
+  input: RollbackProjectInput;
+}>;
+
+export type RollbackProjectMutation = { rollbackProject?: { revision: number } | null };
+
+export type RemoveProjectMutationVariables = Exact<{
+  input: RemoveProjectInput;
+}>;
+
+export type RemoveProjectMutation = { removeProject?: { revision: number } | null };
+
+export type BackUpProjectMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type BackUpProjectMutation = {
+  backUpProject?: { warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }> } | null;
+};
+
+export type RecoverProjectMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type RecoverProjectMutation = {
+  recoverProject?: { warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }> } | null;
+};
+
+export type ImageListQueryVariables = Exact<{
+  after?: InputMaybe<Scalars['String']['input']>;
+}>;
+
+export type ImageListQuery = {
+  images?: {
+    edges: Array<{
+      node: {
+        name: string;
+        digest: string;
+        size: number;
+        source: string;
+        importedAt: string;
+        oci?: { reference: string } | null;
+      };
+    }>;
+    pageInfo: { hasNextPage: boolean; endCursor?: string | null };
+  } | null;
+};
+
+export type ImageFactsQueryVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type ImageFactsQuery = {
+  image?: {
+    digest: string;
+    size: number;
+    sharedSize: number;
+    unpackedSize: number;
+    source: string;
+    oci?: {
+      reference: string;
+      architectures: Array<string>;
+      layers: Array<{ size: number }>;
+      config: {
+        entrypoint: Array<string>;
+        command: Array<string>;
+        envNames: Array<string>;
+        user: string;
+        dir: string;
+        volumes: Array<string>;
+        ports: Array<{ port: number; protocol: PortProtocol }>;
+      };
+    } | null;
+  } | null;
+};
+
+export type ImageTagNowQueryVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type ImageTagNowQuery = { imageTag?: { digest: string; problem: string } | null };
+
+export type ImagePullStepMutationVariables = Exact<{
+  input: PullImageInput;
+}>;
+
+export type ImagePullStepMutation = {
+  pullImage?: {
+    pull?: { id: string; bytes: number; total: number; problem: string; image?: { name: string } | null } | null;
+  } | null;
+};
+
+export type ImageRemoveMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type ImageRemoveMutation = { removeImage?: { revision: number } | null };
+
+export type ImagePruneMutationVariables = Exact<{
+  input: PruneImagesInput;
+}>;
+
+export type ImagePruneMutation = { pruneImages?: { images: Array<{ name: string; size: number }> } | null };
+
+export type RegistryListQueryVariables = Exact<{ [key: string]: never }>;
+
+export type RegistryListQuery = {
+  registryLogins?: Array<{ host: string; username: string; hasCa: boolean; plainHttp: boolean }> | null;
+};
+
+export type RegistryAddMutationVariables = Exact<{
+  input: LoginRegistryInput;
+}>;
+
+export type RegistryAddMutation = { loginRegistry?: { revision: number } | null };
+
+export type RegistryRemoveMutationVariables = Exact<{
+  host: Scalars['String']['input'];
+}>;
+
+export type RegistryRemoveMutation = { logoutRegistry?: { revision: number } | null };
+
+export type HostListQueryVariables = Exact<{
+  after?: InputMaybe<Scalars['String']['input']>;
+}>;
+
+export type HostListQuery = {
+  hosts?: {
+    edges: Array<{
+      node: {
+        name: string;
+        path: string;
+        appId: string;
+        appName: string;
+        port: number;
+        protocol: HostProtocol;
+        stripPath: boolean;
+        redirectTo: string;
+        allowHttp: boolean;
+        users: Array<string>;
+        allowFrom: Array<string>;
+        url: string;
+        status: HostStatus;
+        statusReason: string;
+        certificate?: { notAfter?: string | null } | null;
+      };
+    }>;
+    pageInfo: { hasNextPage: boolean; endCursor?: string | null };
+  } | null;
+};
+
+export type HostIngressQueryVariables = Exact<{ [key: string]: never }>;
+
+export type HostIngressQuery = {
+  ingress?: {
+    internalRoot: string;
+    acmeDirectory: string;
+    nodes: Array<{ node: string; addr: string; httpPort: number; httpsPort: number; serving: boolean; reason: string }>;
+  } | null;
+};
+
+export type HostSetConsoleMutationVariables = Exact<{
+  input: SetConsoleHostInput;
+}>;
+
+export type HostSetConsoleMutation = { setConsoleHost?: { revision: number } | null };
+
+export type SettingPlanQueryVariables = Exact<{
+  input: DeployAppInput;
+}>;
+
+export type SettingPlanQuery = {
+  planApp?: { creates: boolean; release: number; changes: Array<{ field: string; from: string; to: string }> } | null;
+};
+
+export type SettingApplyMutationVariables = Exact<{
+  input: DeployAppInput;
+}>;
+
+export type SettingApplyMutation = { deployApp?: { revision: number } | null };
+
+export type CertificateListQueryVariables = Exact<{
+  after?: InputMaybe<Scalars['String']['input']>;
+}>;
+
+export type CertificateListQuery = {
+  hostCertificates?: {
+    edges: Array<{
+      node: {
+        name: string;
+        names: Array<string>;
+        source: CertificateSource;
+        issuer: string;
+        serial: string;
+        notAfter?: string | null;
+        renewAt?: string | null;
+        problem: string;
+        retryAt?: string | null;
+      };
+    }>;
+    pageInfo: { hasNextPage: boolean; endCursor?: string | null };
+  } | null;
+};
+
+export type CertificateAddMutationVariables = Exact<{
+  input: AddHostCertificateInput;
+}>;
+
+export type CertificateAddMutation = { addHostCertificate?: { revision: number } | null };
+
+export type CertificateRenewMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type CertificateRenewMutation = { renewHostCertificate?: { revision: number } | null };
+
+export type CertificateRemoveMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type CertificateRemoveMutation = { removeHostCertificate?: { revision: number } | null };
+
+export type SecretListQueryVariables = Exact<{
+  after?: InputMaybe<Scalars['String']['input']>;
+}>;
+
+export type SecretListQuery = {
+  secrets?: {
+    edges: Array<{
+      node: {
+        project: string;
+        name: string;
+        version: number;
+        updatedAt: string;
+        updatedBy: string;
+        users: Array<string>;
+        outdated: Array<string>;
+      };
+    }>;
+    pageInfo: { hasNextPage: boolean; endCursor?: string | null };
+  } | null;
+};
+
+export type SecretSetMutationVariables = Exact<{
+  input: SetSecretInput;
+}>;
+
+export type SecretSetMutation = { setSecret?: { changed: boolean; apps: Array<string> } | null };
+
+export type SecretRemoveMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type SecretRemoveMutation = { removeSecret?: { revision: number } | null };
+
+export type RunFragment = {
+  number: number;
+  status: JobRunStatus;
+  statusReason: string;
+  actor: string;
+  dueAt: string;
+  attempts: number;
+  startedAt?: string | null;
+  endedAt?: string | null;
+  nodeId: string;
+};
+
+export type JobListQueryVariables = Exact<{
+  after?: InputMaybe<Scalars['String']['input']>;
+}>;
+
+export type JobListQuery = {
+  jobs?: {
+    edges: Array<{
+      node: {
+        name: string;
+        project: string;
+        app: string;
+        image: string;
+        command: Array<string>;
+        schedule: string;
+        timeZone: string;
+        nextAt?: string | null;
+        overlap: boolean;
+        lastRun?: {
+          number: number;
+          status: JobRunStatus;
+          statusReason: string;
+          actor: string;
+          dueAt: string;
+          attempts: number;
+          startedAt?: string | null;
+          endedAt?: string | null;
+          nodeId: string;
+        } | null;
+      };
+    }>;
+    pageInfo: { hasNextPage: boolean; endCursor?: string | null };
+  } | null;
+};
+
+export type JobFactsQueryVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type JobFactsQuery = {
+  job?: {
+    name: string;
+    project: string;
+    app: string;
+    image: string;
+    command: Array<string>;
+    user: string;
+    schedule: string;
+    timeZone: string;
+    timeLimit: string;
+    startWithin: string;
+    retries: number;
+    overlap: boolean;
+    cpuLimit: number;
+    memLimitMb: number;
+    secrets: Array<string>;
+    secretEnv?: Record<string, string> | null;
+    envNames: Array<string>;
+    applied: boolean;
+    nextTimes: Array<string>;
+    volumes: Array<{
+      name: string;
+      hostPath: string;
+      path: string;
+      readOnly: boolean;
+      subpath: string;
+      noCopy: boolean;
+      createHostPath: boolean;
+      tmpfs: string;
+    }>;
+    runs: Array<{
+      number: number;
+      status: JobRunStatus;
+      statusReason: string;
+      actor: string;
+      dueAt: string;
+      attempts: number;
+      startedAt?: string | null;
+      endedAt?: string | null;
+      nodeId: string;
+    }>;
+  } | null;
+};
+
+export type JobLogSubscriptionVariables = Exact<{
+  name: Scalars['String']['input'];
+  run: Scalars['Int']['input'];
+  after?: InputMaybe<Scalars['String']['input']>;
+  tail?: InputMaybe<Scalars['Int']['input']>;
+}>;
+
+export type JobLogSubscription = {
+  jobLogs?: {
+    place: string;
+    notes: Array<string>;
+    lines: Array<{ time: string; replica: string; release: number; stream: LogStream; text: string }>;
+  } | null;
+};
+
+export type JobSaveMutationVariables = Exact<{
+  input: CreateJobInput;
+}>;
+
+export type JobSaveMutation = { createJob?: { job?: { project: string; name: string } | null } | null };
+
+export type JobStartMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type JobStartMutation = { runJob?: { revision: number } | null };
+
+export type JobCancelMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type JobCancelMutation = { cancelJob?: { revision: number } | null };
+
+export type JobRemoveMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type JobRemoveMutation = { removeJob?: { revision: number } | null };
+
+export type AlertListQueryVariables = Exact<{ [key: string]: never }>;
+
+export type AlertListQuery = {
+  alerting?: {
+    alertCount: number;
+    alerts: Array<{
+      id: string;
+      subject: string;
+      severity: Severity;
+      summary: string;
+      since: string;
+      targets: Array<string>;
+      silenced: boolean;
+      over: boolean;
+    }>;
+    targets: Array<{
+      name: string;
+      service: string;
+      after: string;
+      heartbeatEvery: string;
+      waiting: number;
+      deliveredAt?: string | null;
+      problem: string;
+    }>;
+    silences: Array<{ subject: string; until: string; reason: string }>;
+  } | null;
+};
+
+export type AlertTargetSaveMutationVariables = Exact<{
+  input: AddAlertTargetInput;
+}>;
+
+export type AlertTargetSaveMutation = { addAlertTarget?: { signingKey: string } | null };
+
+export type AlertTargetTestMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type AlertTargetTestMutation = { testAlertTarget?: { problem: string } | null };
+
+export type AlertTargetRemoveMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type AlertTargetRemoveMutation = { removeAlertTarget?: { revision: number } | null };
+
+export type AlertSilenceSetMutationVariables = Exact<{
+  input: SilenceAlertsInput;
+}>;
+
+export type AlertSilenceSetMutation = { silenceAlerts?: { revision: number } | null };
+
+export type DataTargetQueryVariables = Exact<{ [key: string]: never }>;
+
+export type DataTargetQuery = {
+  volumeBackupTarget?: { place: string; byFlag: boolean; hasCredentials: boolean; hasKey: boolean } | null;
+};
+
+export type DataJobQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type DataJobQuery = { volumeJob?: { status: VolumeJobStatus; statusReason: string } | null };
+
+export type DataAppQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type DataAppQuery = { app?: { desired: DesiredStatus; status: AppStatus } | null };
+
+export type DataSetTargetMutationVariables = Exact<{
+  input: SetVolumeBackupTargetInput;
+}>;
+
+export type DataSetTargetMutation = { setVolumeBackupTarget?: { target?: { hasKey: boolean } | null } | null };
+
+export type DataSetKeyMutationVariables = Exact<{
+  key?: InputMaybe<Scalars['String']['input']>;
+}>;
+
+export type DataSetKeyMutation = { setVolumeBackupKey?: { key?: string | null } | null };
+
+export type DataRevealKeyMutationVariables = Exact<{ [key: string]: never }>;
+
+export type DataRevealKeyMutation = { revealVolumeBackupKey?: { key?: string | null } | null };
+
+export type DataRestoreMutationVariables = Exact<{
+  input: RestoreVolumeInput;
+}>;
+
+export type DataRestoreMutation = { restoreVolume?: { job?: { id: string } | null } | null };
+
+export type DataScanMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type DataScanMutation = { scanVolumeBackups?: { revision: number } | null };
+
+export type DataCreateMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type DataCreateMutation = { createVolume?: { revision: number } | null };
+
+export type DataScheduleMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+  every: Scalars['Duration']['input'];
+}>;
+
+export type DataScheduleMutation = { scheduleVolumeBackups?: { revision: number } | null };
+
+export type ChartReleasesQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type ChartReleasesQuery = {
+  app?: { releases: Array<{ number: number; status: ReleaseStatus; createdAt: string }> } | null;
+};
+
 export const Overview: Operation<OverviewSubscription, OverviewSubscriptionVariables> = {
   text: 'fragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Line on Summary {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  reason\n  nodeId\n  instanceId\n  appId\n  image\n  address\n  release\n  ready\n  count\n  cpuPercent\n  cpuCapacity\n  memoryMb\n  memoryCapacityMb\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  because\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nsubscription Overview($after: Cursor, $at: Time) {\n  overview(after: $after, at: $at) {\n    at\n    reset\n    cursor\n    gap\n    accessChanged\n    updated {\n      ...Line\n    }\n    removed {\n      kind\n      id\n    }\n    changes {\n      revision\n      kind\n      objectId\n      objectName\n    }\n    why {\n      ...Problems\n    }\n  }\n}',
   past: null,
@@ -2124,11 +3225,6 @@ export const InstanceList: Operation<InstanceListQuery, InstanceListQueryVariabl
 export const ServiceList: Operation<ServiceListQuery, ServiceListQueryVariables> = {
   text: 'query ServiceList {\n  services(first: 100) {\n    edges {\n      node {\n        id\n        name\n        instanceId\n        restarts\n        node {\n          id\n        }\n        why {\n          state\n          severity\n          summary\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
   past: 'query ServiceList($at: Time!) {\n  stateAt(time: $at) {\n    services(first: 100) {\n      edges {\n        node {\n          id\n          name\n          instanceId\n          restarts\n          node {\n            id\n          }\n          why {\n            state\n            severity\n            summary\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
-  role: 'VIEWER',
-};
-export const AppPage: Operation<AppPageQuery, AppPageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($id: ID!) {\n  app(id: $id) {\n    id\n    project\n    name\n    replicas\n    readyReplicas\n    updatedReplicas\n    status\n    desired\n    paused\n    targetRelease\n    currentRelease\n    createdAt\n    why {\n      ...Account\n    }\n    releases {\n      id\n      number\n      restartOf\n      status\n      statusReason\n      output\n      actor\n      createdAt\n      envNames\n      reservation {\n        cpuPercent\n        memoryMb\n      }\n      spec {\n        image\n        command\n        port\n        cpuLimit\n        memLimitMb\n        volumes {\n          name\n        }\n      }\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      id\n      project\n      name\n      replicas\n      readyReplicas\n      updatedReplicas\n      status\n      desired\n      paused\n      targetRelease\n      currentRelease\n      createdAt\n      why {\n        ...Account\n      }\n      releases {\n        id\n        number\n        restartOf\n        status\n        statusReason\n        output\n        actor\n        createdAt\n        envNames\n        reservation {\n          cpuPercent\n          memoryMb\n        }\n        spec {\n          image\n          command\n          port\n          cpuLimit\n          memLimitMb\n          volumes {\n            name\n          }\n        }\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const MachinePage: Operation<MachinePageQuery, MachinePageQueryVariables> = {
@@ -2208,16 +3304,6 @@ export const ServiceLogs: Operation<ServiceLogsSubscription, ServiceLogsSubscrip
 };
 export const PlanDrain: Operation<PlanDrainQuery, PlanDrainQueryVariables> = {
   text: 'query PlanDrain($id: ID!) {\n  planDrain(id: $id) {\n    instance\n    name\n    action\n    node\n    reason\n  }\n}',
-  past: null,
-  role: 'OPERATOR',
-};
-export const PlanApp: Operation<PlanAppQuery, PlanAppQueryVariables> = {
-  text: 'query PlanApp($input: DeployAppInput!) {\n  planApp(input: $input) {\n    creates\n    release\n    changes {\n      field\n      from\n      to\n    }\n    volumes {\n      replica\n      path\n      volume\n      use\n      sharedWith\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    placements {\n      replica\n      action\n      node\n      reason\n    }\n  }\n}',
-  past: null,
-  role: 'OPERATOR',
-};
-export const DeployApp: Operation<DeployAppMutation, DeployAppMutationVariables> = {
-  text: 'mutation DeployApp($input: DeployAppInput!) {\n  deployApp(input: $input) {\n    app {\n      id\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -2370,4 +3456,364 @@ export const RemoveServer: Operation<RemoveServerMutation, RemoveServerMutationV
   text: 'mutation RemoveServer($name: String!) {\n  removeServer(input: {name: $name}) {\n    revision\n  }\n}',
   past: null,
   role: 'ADMIN',
+};
+export const HomeApps: Operation<HomeAppsQuery, HomeAppsQueryVariables> = {
+  text: 'query HomeApps($span: Duration!, $after: String) {\n  apps(first: 50, after: $after) {\n    edges {\n      node {\n        id\n        domainName\n        hosts {\n          url\n          redirectTo\n        }\n        requestHistory(span: $span) {\n          points {\n            at\n            count\n            serverErrors\n          }\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query HomeApps($at: Time!, $span: Duration!, $after: String) {\n  stateAt(time: $at) {\n    apps(first: 50, after: $after) {\n      edges {\n        node {\n          id\n          domainName\n          hosts {\n            url\n            redirectTo\n          }\n          requestHistory(span: $span) {\n            points {\n              at\n              count\n              serverErrors\n            }\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  role: 'VIEWER',
+};
+export const HomeMachine: Operation<HomeMachineQuery, HomeMachineQueryVariables> = {
+  text: 'query HomeMachine($id: ID!) {\n  node(id: $id) {\n    usage {\n      cpuPercent\n      memoryMb\n      hardware {\n        cpuCount\n        memoryMb\n        diskMb\n        diskUsedMb\n      }\n    }\n  }\n}',
+  past: 'query HomeMachine($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    node(id: $id) {\n      usage {\n        cpuPercent\n        memoryMb\n        hardware {\n          cpuCount\n          memoryMb\n          diskMb\n          diskUsedMb\n        }\n      }\n    }\n  }\n}',
+  role: 'VIEWER',
+};
+export const HomeDeployments: Operation<HomeDeploymentsQuery, HomeDeploymentsQueryVariables> = {
+  text: 'query HomeDeployments($until: Time) {\n  timeline(filter: {kinds: [RELEASE], until: $until}, first: 60) {\n    edges {\n      node {\n        change {\n          revision\n          at\n          objectId\n          previousStatus\n          status\n          deleted\n          actor\n          release {\n            appId\n            number\n            restartOf\n            actor\n          }\n        }\n      }\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const AppPage: Operation<AppPageQuery, AppPageQueryVariables> = {
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($id: ID!) {\n  app(id: $id) {\n    id\n    project\n    name\n    domainName\n    replicas\n    readyReplicas\n    updatedReplicas\n    status\n    desired\n    paused\n    targetRelease\n    currentRelease\n    createdAt\n    member {\n      oneShot\n    }\n    why {\n      ...Account\n    }\n    services {\n      id\n      name\n      status\n      health\n      reportedHealth\n      instanceId\n      replica {\n        number\n        release\n        serving\n      }\n    }\n    releases {\n      id\n      number\n      restartOf\n      status\n      statusReason\n      output\n      actor\n      createdAt\n      envNames\n      reservation {\n        cpuPercent\n        memoryMb\n      }\n      spec {\n        image\n        command\n        user\n        port\n        cpuLimit\n        memLimitMb\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n        volumes {\n          name\n          hostPath\n          path\n        }\n      }\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      id\n      project\n      name\n      domainName\n      replicas\n      readyReplicas\n      updatedReplicas\n      status\n      desired\n      paused\n      targetRelease\n      currentRelease\n      createdAt\n      member {\n        oneShot\n      }\n      why {\n        ...Account\n      }\n      services {\n        id\n        name\n        status\n        health\n        reportedHealth\n        instanceId\n        replica {\n          number\n          release\n          serving\n        }\n      }\n      releases {\n        id\n        number\n        restartOf\n        status\n        statusReason\n        output\n        actor\n        createdAt\n        envNames\n        reservation {\n          cpuPercent\n          memoryMb\n        }\n        spec {\n          image\n          command\n          user\n          port\n          cpuLimit\n          memLimitMb\n          ports {\n            port\n            target\n            count\n            protocol\n          }\n          volumes {\n            name\n            hostPath\n            path\n          }\n        }\n      }\n    }\n  }\n}',
+  role: 'VIEWER',
+};
+export const AppTraffic: Operation<AppTrafficQuery, AppTrafficQueryVariables> = {
+  text: 'query AppTraffic($id: ID!) {\n  app(id: $id) {\n    hosts {\n      name\n      path\n      url\n      status\n      statusReason\n    }\n    requests {\n      count\n      serverErrors\n    }\n  }\n}',
+  past: 'query AppTraffic($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      hosts {\n        name\n        path\n        url\n        status\n        statusReason\n      }\n      requests {\n        count\n        serverErrors\n      }\n    }\n  }\n}',
+  role: 'VIEWER',
+};
+export const AppSettings: Operation<AppSettingsQuery, AppSettingsQueryVariables> = {
+  text: 'query AppSettings($id: ID!) {\n  appSettings(id: $id) {\n    version\n    given\n    effective\n    envNames\n    hosts {\n      name\n      path\n      port\n      protocol\n      stripPath\n      redirectTo\n      allowHttp\n      users\n      allowFrom\n      pinned\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const ParseVariables: Operation<ParseVariablesQuery, ParseVariablesQueryVariables> = {
+  text: 'query ParseVariables($text: String!) {\n  parseVariables(text: $text) {\n    env\n    notes\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const AppReleaseChanges: Operation<AppReleaseChangesQuery, AppReleaseChangesQueryVariables> = {
+  text: 'fragment SettingChange on FieldChange {\n  field\n  from\n  to\n}\n\nquery AppReleaseChanges($id: ID!, $from: Int!) {\n  app(id: $id) {\n    releases {\n      number\n      changes(from: $from) {\n        ...SettingChange\n      }\n    }\n  }\n}',
+  past: 'fragment SettingChange on FieldChange {\n  field\n  from\n  to\n}\n\nquery AppReleaseChanges($at: Time!, $id: ID!, $from: Int!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      releases {\n        number\n        changes(from: $from) {\n          ...SettingChange\n        }\n      }\n    }\n  }\n}',
+  role: 'VIEWER',
+};
+export const PlanApp: Operation<PlanAppQuery, PlanAppQueryVariables> = {
+  text: 'fragment SettingChange on FieldChange {\n  field\n  from\n  to\n}\n\nfragment AppPlanParts on AppPlan {\n  creates\n  release\n  changes {\n    ...SettingChange\n  }\n  volumes {\n    replica\n    path\n    volume\n    use\n    sharedWith\n  }\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  placements {\n    replica\n    action\n    node\n    reason\n  }\n}\n\nquery PlanApp($input: DeployAppInput!, $image: PlanImage! = PULL_MISSING) {\n  planApp(input: $input, image: $image) {\n    ...AppPlanParts\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const PlanAppRollback: Operation<PlanAppRollbackQuery, PlanAppRollbackQueryVariables> = {
+  text: 'fragment SettingChange on FieldChange {\n  field\n  from\n  to\n}\n\nfragment AppPlanParts on AppPlan {\n  creates\n  release\n  changes {\n    ...SettingChange\n  }\n  volumes {\n    replica\n    path\n    volume\n    use\n    sharedWith\n  }\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  placements {\n    replica\n    action\n    node\n    reason\n  }\n}\n\nquery PlanAppRollback($id: ID!, $release: Int!) {\n  planRollback(input: {id: $id, release: $release}) {\n    ...AppPlanParts\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const DeployApp: Operation<DeployAppMutation, DeployAppMutationVariables> = {
+  text: 'mutation DeployApp($input: DeployAppInput!) {\n  deployApp(input: $input) {\n    app {\n      id\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const AppImage: Operation<AppImageQuery, AppImageQueryVariables> = {
+  text: 'query AppImage($name: String!) {\n  image(name: $name) {\n    name\n    oci {\n      reference\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const AppImagePull: Operation<AppImagePullMutation, AppImagePullMutationVariables> = {
+  text: 'mutation AppImagePull($input: PullImageInput!) {\n  pullImage(input: $input) {\n    pull {\n      id\n      bytes\n      problem\n      image {\n        name\n      }\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const AppLog: Operation<AppLogSubscription, AppLogSubscriptionVariables> = {
+  text: 'subscription AppLog($id: ID!, $filter: LogFilterInput, $after: String, $tail: Int) {\n  piece: appLogs(\n    id: $id\n    filter: $filter\n    after: $after\n    tail: $tail\n    follow: true\n  ) {\n    place\n    notes\n    unrecorded\n    lines {\n      time\n      replica\n      service\n      release\n      stream\n      text\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const SearchNames: Operation<SearchNamesQuery, SearchNamesQueryVariables> = {
+  text: 'query SearchNames {\n  hosts(first: 100) {\n    edges {\n      node {\n        name\n      }\n    }\n  }\n  volumes(first: 100) {\n    edges {\n      node {\n        name\n      }\n    }\n  }\n  images(first: 100) {\n    edges {\n      node {\n        name\n      }\n    }\n  }\n  jobs(first: 100) {\n    edges {\n      node {\n        name\n      }\n    }\n  }\n  secrets(first: 100) {\n    edges {\n      node {\n        name\n      }\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const ProjectList: Operation<ProjectListQuery, ProjectListQueryVariables> = {
+  text: 'fragment ProjectSummary on Project {\n  name\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($after: String) {\n  projects(first: 20, after: $after) {\n    edges {\n      node {\n        ...ProjectSummary\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const ProjectPage: Operation<ProjectPageQuery, ProjectPageQueryVariables> = {
+  text: 'fragment ProjectSummary on Project {\n  name\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectPage($name: String!) {\n  project(name: $name) {\n    ...ProjectSummary\n    closed\n    allowed\n    applied {\n      source\n      formerVersion\n      volumes\n      binds {\n        volume\n      }\n    }\n    versions {\n      number\n      rollbackOf\n      completed\n      actor\n      apps {\n        name\n        release\n        replicas\n      }\n    }\n    apps {\n      desired\n      statusReason\n      targetRelease\n      latestRelease\n      member {\n        dependsOn {\n          app\n        }\n      }\n      hosts {\n        url\n        status\n        statusReason\n        redirectTo\n      }\n      releases {\n        number\n        status\n        statusReason\n        output\n        spec {\n          image\n          volumes {\n            name\n            hostPath\n            path\n            readOnly\n          }\n        }\n      }\n      services {\n        id\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n      }\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const ProjectVolumes: Operation<ProjectVolumesQuery, ProjectVolumesQueryVariables> = {
+  text: 'query ProjectVolumes($after: String) {\n  volumes(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        status\n        apps\n        size\n        node {\n          id\n        }\n        lastBackup {\n          at\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query ProjectVolumes($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumes(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          status\n          apps\n          size\n          node {\n            id\n          }\n          lastBackup {\n            at\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  role: 'VIEWER',
+};
+export const PlanCompose: Operation<PlanComposeQuery, PlanComposeQueryVariables> = {
+  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanCompose($input: ApplyComposeInput!) {\n  planCompose(input: $input) {\n    name\n    risks\n    missingImages\n    staleImages\n    findings {\n      file\n      line\n      key\n      refused\n      message\n    }\n    services {\n      app\n      image\n      ports\n      hosts\n      dependsOn\n    }\n    plan {\n      ...ProjectEffect\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const ComposeSource: Operation<ComposeSourceQuery, ComposeSourceQueryVariables> = {
+  text: 'query ComposeSource($name: String!, $version: Int!) {\n  composeFile(project: $name, version: $version) {\n    text\n    variableNames\n  }\n  project(name: $name) {\n    applied {\n      version\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const PlanProjectRollback: Operation<PlanProjectRollbackQuery, PlanProjectRollbackQueryVariables> = {
+  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanProjectRollback($input: RollbackProjectInput!) {\n  planProjectRollback(input: $input) {\n    ...ProjectEffect\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const PlanProjectRemoval: Operation<PlanProjectRemovalQuery, PlanProjectRemovalQueryVariables> = {
+  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanProjectRemoval($input: RemoveProjectInput!) {\n  planProjectRemoval(input: $input) {\n    ...ProjectEffect\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const PullComposeImage: Operation<PullComposeImageMutation, PullComposeImageMutationVariables> = {
+  text: 'mutation PullComposeImage($reference: String!, $id: String) {\n  pullImage(input: {reference: $reference, id: $id, wait: "500ms"}) {\n    pull {\n      id\n      bytes\n      total\n      problem\n      image {\n        name\n      }\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const ApplyCompose: Operation<ApplyComposeMutation, ApplyComposeMutationVariables> = {
+  text: 'mutation ApplyCompose($input: ApplyComposeInput!) {\n  applyCompose(input: $input) {\n    plan {\n      version\n      changed\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const RollbackProject: Operation<RollbackProjectMutation, RollbackProjectMutationVariables> = {
+  text: 'mutation RollbackProject($input: RollbackProjectInput!) {\n  rollbackProject(input: $input) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const RemoveProject: Operation<RemoveProjectMutation, RemoveProjectMutationVariables> = {
+  text: 'mutation RemoveProject($input: RemoveProjectInput!) {\n  removeProject(input: $input) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const BackUpProject: Operation<BackUpProjectMutation, BackUpProjectMutationVariables> = {
+  text: 'mutation BackUpProject($name: String!) {\n  backUpProject(input: {name: $name}) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const RecoverProject: Operation<RecoverProjectMutation, RecoverProjectMutationVariables> = {
+  text: 'mutation RecoverProject($name: String!) {\n  recoverProject(input: {name: $name}) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const ImageList: Operation<ImageListQuery, ImageListQueryVariables> = {
+  text: 'query ImageList($after: String) {\n  images(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        digest\n        size\n        source\n        importedAt\n        oci {\n          reference\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const ImageFacts: Operation<ImageFactsQuery, ImageFactsQueryVariables> = {
+  text: 'query ImageFacts($name: String!) {\n  image(name: $name) {\n    digest\n    size\n    sharedSize\n    unpackedSize\n    source\n    oci {\n      reference\n      architectures\n      layers {\n        size\n      }\n      config {\n        entrypoint\n        command\n        envNames\n        user\n        dir\n        volumes\n        ports {\n          port\n          protocol\n        }\n      }\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const ImageTagNow: Operation<ImageTagNowQuery, ImageTagNowQueryVariables> = {
+  text: 'query ImageTagNow($name: String!) {\n  imageTag(name: $name) {\n    digest\n    problem\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const ImagePullStep: Operation<ImagePullStepMutation, ImagePullStepMutationVariables> = {
+  text: 'mutation ImagePullStep($input: PullImageInput!) {\n  pullImage(input: $input) {\n    pull {\n      id\n      bytes\n      total\n      problem\n      image {\n        name\n      }\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const ImageRemove: Operation<ImageRemoveMutation, ImageRemoveMutationVariables> = {
+  text: 'mutation ImageRemove($name: String!) {\n  removeImage(input: {name: $name}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const ImagePrune: Operation<ImagePruneMutation, ImagePruneMutationVariables> = {
+  text: 'mutation ImagePrune($input: PruneImagesInput!) {\n  pruneImages(input: $input) {\n    images {\n      name\n      size\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const RegistryList: Operation<RegistryListQuery, RegistryListQueryVariables> = {
+  text: 'query RegistryList {\n  registryLogins {\n    host\n    username\n    hasCa\n    plainHttp\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const RegistryAdd: Operation<RegistryAddMutation, RegistryAddMutationVariables> = {
+  text: 'mutation RegistryAdd($input: LoginRegistryInput!) {\n  loginRegistry(input: $input) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const RegistryRemove: Operation<RegistryRemoveMutation, RegistryRemoveMutationVariables> = {
+  text: 'mutation RegistryRemove($host: String!) {\n  logoutRegistry(input: {host: $host}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const HostList: Operation<HostListQuery, HostListQueryVariables> = {
+  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        url\n        certificate {\n          notAfter\n        }\n        status\n        statusReason\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const HostIngress: Operation<HostIngressQuery, HostIngressQueryVariables> = {
+  text: 'query HostIngress {\n  ingress {\n    internalRoot\n    acmeDirectory\n    nodes {\n      node\n      addr\n      httpPort\n      httpsPort\n      serving\n      reason\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const HostSetConsole: Operation<HostSetConsoleMutation, HostSetConsoleMutationVariables> = {
+  text: 'mutation HostSetConsole($input: SetConsoleHostInput!) {\n  setConsoleHost(input: $input) {\n    revision\n  }\n}',
+  past: null,
+  role: 'ADMIN',
+};
+export const SettingPlan: Operation<SettingPlanQuery, SettingPlanQueryVariables> = {
+  text: 'query SettingPlan($input: DeployAppInput!) {\n  planApp(input: $input) {\n    creates\n    release\n    changes {\n      field\n      from\n      to\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const SettingApply: Operation<SettingApplyMutation, SettingApplyMutationVariables> = {
+  text: 'mutation SettingApply($input: DeployAppInput!) {\n  deployApp(input: $input) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const CertificateList: Operation<CertificateListQuery, CertificateListQueryVariables> = {
+  text: 'query CertificateList($after: String) {\n  hostCertificates(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        names\n        source\n        issuer\n        serial\n        notAfter\n        renewAt\n        problem\n        retryAt\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const CertificateAdd: Operation<CertificateAddMutation, CertificateAddMutationVariables> = {
+  text: 'mutation CertificateAdd($input: AddHostCertificateInput!) {\n  addHostCertificate(input: $input) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const CertificateRenew: Operation<CertificateRenewMutation, CertificateRenewMutationVariables> = {
+  text: 'mutation CertificateRenew($name: String!) {\n  renewHostCertificate(input: {name: $name}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const CertificateRemove: Operation<CertificateRemoveMutation, CertificateRemoveMutationVariables> = {
+  text: 'mutation CertificateRemove($name: String!) {\n  removeHostCertificate(input: {name: $name}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const SecretList: Operation<SecretListQuery, SecretListQueryVariables> = {
+  text: 'query SecretList($after: String) {\n  secrets(first: 100, after: $after) {\n    edges {\n      node {\n        project\n        name\n        version\n        updatedAt\n        updatedBy\n        users\n        outdated\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const SecretSet: Operation<SecretSetMutation, SecretSetMutationVariables> = {
+  text: 'mutation SecretSet($input: SetSecretInput!) {\n  setSecret(input: $input) {\n    changed\n    apps\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const SecretRemove: Operation<SecretRemoveMutation, SecretRemoveMutationVariables> = {
+  text: 'mutation SecretRemove($name: String!) {\n  removeSecret(input: {name: $name}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const JobList: Operation<JobListQuery, JobListQueryVariables> = {
+  text: 'fragment Run on JobRun {\n  number\n  status\n  statusReason\n  actor\n  dueAt\n  attempts\n  startedAt\n  endedAt\n  nodeId\n}\n\nquery JobList($after: String) {\n  jobs(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        project\n        app\n        image\n        command\n        schedule\n        timeZone\n        nextAt\n        overlap\n        lastRun {\n          ...Run\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const JobFacts: Operation<JobFactsQuery, JobFactsQueryVariables> = {
+  text: 'fragment Run on JobRun {\n  number\n  status\n  statusReason\n  actor\n  dueAt\n  attempts\n  startedAt\n  endedAt\n  nodeId\n}\n\nquery JobFacts($name: String!) {\n  job(name: $name) {\n    name\n    project\n    app\n    image\n    command\n    user\n    schedule\n    timeZone\n    timeLimit\n    startWithin\n    retries\n    overlap\n    cpuLimit\n    memLimitMb\n    secrets\n    secretEnv\n    envNames\n    applied\n    nextTimes\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n      subpath\n      noCopy\n      createHostPath\n      tmpfs\n    }\n    runs {\n      ...Run\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const JobLog: Operation<JobLogSubscription, JobLogSubscriptionVariables> = {
+  text: 'subscription JobLog($name: String!, $run: Int!, $after: String, $tail: Int) {\n  jobLogs(name: $name, run: $run, after: $after, tail: $tail, follow: true) {\n    place\n    notes\n    lines {\n      time\n      replica\n      release\n      stream\n      text\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const JobSave: Operation<JobSaveMutation, JobSaveMutationVariables> = {
+  text: 'mutation JobSave($input: CreateJobInput!) {\n  createJob(input: $input) {\n    job {\n      project\n      name\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const JobStart: Operation<JobStartMutation, JobStartMutationVariables> = {
+  text: 'mutation JobStart($name: String!) {\n  runJob(input: {name: $name}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const JobCancel: Operation<JobCancelMutation, JobCancelMutationVariables> = {
+  text: 'mutation JobCancel($name: String!) {\n  cancelJob(input: {name: $name}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const JobRemove: Operation<JobRemoveMutation, JobRemoveMutationVariables> = {
+  text: 'mutation JobRemove($name: String!) {\n  removeJob(input: {name: $name}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const AlertList: Operation<AlertListQuery, AlertListQueryVariables> = {
+  text: 'query AlertList {\n  alerting {\n    alertCount\n    alerts {\n      id\n      subject\n      severity\n      summary\n      since\n      targets\n      silenced\n      over\n    }\n    targets {\n      name\n      service\n      after\n      heartbeatEvery\n      waiting\n      deliveredAt\n      problem\n    }\n    silences {\n      subject\n      until\n      reason\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const AlertTargetSave: Operation<AlertTargetSaveMutation, AlertTargetSaveMutationVariables> = {
+  text: 'mutation AlertTargetSave($input: AddAlertTargetInput!) {\n  addAlertTarget(input: $input) {\n    signingKey\n  }\n}',
+  past: null,
+  role: 'ADMIN',
+};
+export const AlertTargetTest: Operation<AlertTargetTestMutation, AlertTargetTestMutationVariables> = {
+  text: 'mutation AlertTargetTest($name: String!) {\n  testAlertTarget(input: {name: $name}) {\n    problem\n  }\n}',
+  past: null,
+  role: 'ADMIN',
+};
+export const AlertTargetRemove: Operation<AlertTargetRemoveMutation, AlertTargetRemoveMutationVariables> = {
+  text: 'mutation AlertTargetRemove($name: String!) {\n  removeAlertTarget(input: {name: $name}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'ADMIN',
+};
+export const AlertSilenceSet: Operation<AlertSilenceSetMutation, AlertSilenceSetMutationVariables> = {
+  text: 'mutation AlertSilenceSet($input: SilenceAlertsInput!) {\n  silenceAlerts(input: $input) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const DataTarget: Operation<DataTargetQuery, DataTargetQueryVariables> = {
+  text: 'query DataTarget {\n  volumeBackupTarget {\n    place\n    byFlag\n    hasCredentials\n    hasKey\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const DataJob: Operation<DataJobQuery, DataJobQueryVariables> = {
+  text: 'query DataJob($id: ID!) {\n  volumeJob(id: $id) {\n    status\n    statusReason\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const DataApp: Operation<DataAppQuery, DataAppQueryVariables> = {
+  text: 'query DataApp($id: ID!) {\n  app(id: $id) {\n    desired\n    status\n  }\n}',
+  past: 'query DataApp($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      desired\n      status\n    }\n  }\n}',
+  role: 'VIEWER',
+};
+export const DataSetTarget: Operation<DataSetTargetMutation, DataSetTargetMutationVariables> = {
+  text: 'mutation DataSetTarget($input: SetVolumeBackupTargetInput!) {\n  setVolumeBackupTarget(input: $input) {\n    target {\n      hasKey\n    }\n  }\n}',
+  past: null,
+  role: 'ADMIN',
+};
+export const DataSetKey: Operation<DataSetKeyMutation, DataSetKeyMutationVariables> = {
+  text: 'mutation DataSetKey($key: String) {\n  setVolumeBackupKey(input: {key: $key}) {\n    key\n  }\n}',
+  past: null,
+  role: 'ADMIN',
+};
+export const DataRevealKey: Operation<DataRevealKeyMutation, DataRevealKeyMutationVariables> = {
+  text: 'mutation DataRevealKey {\n  revealVolumeBackupKey(input: {reason: "shown in the console"}) {\n    key\n  }\n}',
+  past: null,
+  role: 'ADMIN',
+};
+export const DataRestore: Operation<DataRestoreMutation, DataRestoreMutationVariables> = {
+  text: 'mutation DataRestore($input: RestoreVolumeInput!) {\n  restoreVolume(input: $input) {\n    job {\n      id\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const DataScan: Operation<DataScanMutation, DataScanMutationVariables> = {
+  text: 'mutation DataScan($name: String!) {\n  scanVolumeBackups(input: {name: $name}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const DataCreate: Operation<DataCreateMutation, DataCreateMutationVariables> = {
+  text: 'mutation DataCreate($name: String!) {\n  createVolume(input: {name: $name}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const DataSchedule: Operation<DataScheduleMutation, DataScheduleMutationVariables> = {
+  text: 'mutation DataSchedule($name: String!, $every: Duration!) {\n  scheduleVolumeBackups(input: {name: $name, every: $every}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const ChartReleases: Operation<ChartReleasesQuery, ChartReleasesQueryVariables> = {
+  text: 'query ChartReleases($id: ID!) {\n  app(id: $id) {\n    releases {\n      number\n      status\n      createdAt\n    }\n  }\n}',
+  past: 'query ChartReleases($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      releases {\n        number\n        status\n        createdAt\n      }\n    }\n  }\n}',
+  role: 'VIEWER',
 };

@@ -69,7 +69,7 @@ func messageOf(err error) string {
 
 // keysOf returns the written keys from which a field of DeployAppInput can come.
 func (s *Service) keysOf(setting string) (keys []keyPath) {
-	snake := capital().ReplaceAllStringFunc(setting, func(letter string) string { return "_" + strings.ToLower(letter) })
+	snake := capital().ReplaceAllStringFunc(setting, func(s string) string { return "_" + strings.ToLower(s) })
 	others := map[string]string{
 		"aliases":          "container_name hostname networks",
 		"capabilities":     "cap_add",

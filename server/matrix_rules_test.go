@@ -92,7 +92,7 @@ func queries() map[string]rule {
 		"apps":                reading(plain(`apps { totalCount }`), nil, ""),
 		"planProject":         only(admin+operator, plain(`planProject(input: {name: "whole", apps: {app: {name: "idle", replicas: 0, command: ["x"]}}}) { version }`)),
 		"planCompose":         only(admin+operator, plain(`planCompose(input: {name: "pasted", file: "services: {}"}) { name }`)),
-		"composeFile":         only(admin+operator, plain(`composeFile(project: "pasted") { text }`)),
+		"composeFile":         none(admin+operator, plain(`composeFile(project: "pasted") { text }`)),
 		"planProjectRollback": none(admin+operator, plain(`planProjectRollback(input: {name: "none"}) { version }`)),
 		"planProjectRemoval":  none(admin+operator, plain(`planProjectRemoval(input: {name: "none"}) { version }`)),
 		"appSettings":         none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`appSettings(id: "none") { version }`)),

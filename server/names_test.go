@@ -200,6 +200,8 @@ func TestCursors_EveryListRefusesThoseOfOthers(t *testing.T) {
 		t.Fatal(got.body)
 	}
 	w.must(admin, `mutation { deployApp(input: {name: "a1", replicas: 0, command: "x"}) { revision } }`)
+	w.must(admin, `mutation { createJob(input: {job: {name: "a1", app: "a1"}}) { revision } }`)
+	w.must(admin, `mutation { setSecret(input: {name: "a1", generate: true}) { revision } }`)
 	w.must(admin, `mutation { setConsoleHost(input: {name: "a1.internal"}) { revision } }`)
 	eventually(t, "the host has a certificate", func() bool {
 		return mentions(w.ask(admin, `{ hostCertificates { edges { node { name } } } }`).body, "a1")

@@ -15,6 +15,9 @@ export function EditorOptions(): null {
     for (const editor of [query, variables]) editor?.updateOptions({ folding: false });
   }, [query, variables, response]);
   useEffect(() => {
+    if (query) setTheme(theme); // Monaco misses a theme that was set while it was loading
+  }, [query, theme, setTheme]);
+  useEffect(() => {
     if (theme) return;
     const followSystem = (): void => setTheme(null); // the backgrounds follow by themselves, the text does not
     dark.addEventListener('change', followSystem);

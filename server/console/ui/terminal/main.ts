@@ -12,6 +12,7 @@ const window = 256 * 1024; // bytes of output that may be on their way
 const terminal = new Terminal({
   screenReaderMode: true,
   fontSize: 14,
+  lineHeight: 1.2, // a lower row cuts off the underscores of some fonts
   minimumContrastRatio: 4.5,
   theme: { background: '#12151a', foreground: '#e3e6ec' },
 });

@@ -1,6 +1,7 @@
 import { memo, type ReactNode, useMemo } from 'react';
 import { useConsole } from '../context';
 import { HomeApps, type HomeAppsQuery } from '../operations';
+import type { RecentRequests } from '../parts/failing';
 import { type Loaded, ofKinds, usePages } from '../query';
 
 // A period is drawn in steps, whose length in milliseconds is a multiple of the server's.
@@ -21,6 +22,7 @@ export interface Traffic {
 export interface Reach extends Traffic {
   urls: string[];
   domainName: string;
+  recent: RecentRequests;
 }
 
 type App = NonNullable<HomeAppsQuery['apps']>['edges'][number]['node'];
@@ -51,6 +53,7 @@ export function useTraffic(period: Period): Loaded<{ apps: Map<string, Reach>; t
       ...countRequests([app], period, present.now()),
       urls: app.hosts.filter((host) => !host.redirectTo).map((host) => host.url),
       domainName: app.domainName,
+      recent: app.requests,
     });
     const apps = new Map(all.map((app) => [app.id, reachOf(app)]));
     return { error, data: { apps, total: countRequests(all, period, present.now()) } };

@@ -5,6 +5,7 @@ import { cores, counted, mebibytes, sentence, shownCommand, some } from '../form
 import type { AppTrafficQuery } from '../operations';
 import { Card } from '../parts/card';
 import { Charts } from '../parts/charts';
+import { FailingRequests, mostlyFail } from '../parts/failing';
 import { Lines } from '../parts/lines';
 import { ExternalLink } from '../parts/link';
 import { Facts } from '../parts/page';
@@ -100,12 +101,15 @@ function Addresses({ app, release: { spec }, traffic }: Props): ReactNode {
 }
 
 export function Overview(props: Props): ReactNode {
-  const { app, release } = props;
+  const { app, release, traffic } = props;
   const { spec, reservation } = release;
   return (
     <>
+      {traffic && app.why.severity === 'OK' && mostlyFail(traffic.requests) && (
+        <FailingRequests id={app.id} requests={traffic.requests} />
+      )}
       <Figures {...props} />
-      <Charts id={app.id} />
+      <Charts id={app.id} noCPULimit={spec.cpuLimit < 0} />
       <div className="cards app-facts">
         <Addresses {...props} />
         <Card
@@ -122,7 +126,16 @@ export function Overview(props: Props): ReactNode {
               Image: spec.image,
               Command: spec.command.length > 0 && <code className="clamp">{shownCommand(spec.command)}</code>,
               Variables: some(release.envNames),
-              Volumes: some(spec.volumes.map((v) => `${v.name || v.hostPath} at ${v.path}`)),
+              Volumes:
+                spec.volumes.length > 0 &&
+                spec.volumes.map((v) => (
+                  <div key={v.path}>
+                    <bdi>{v.name || v.hostPath}</bdi>{' '}
+                    <span className="muted">
+                      at <bdi>{v.path}</bdi>
+                    </span>
+                  </div>
+                )),
               Reserves: `${cores(reservation.cpuPercent)}, ${mebibytes(reservation.memoryMb)}`,
             }}
           />

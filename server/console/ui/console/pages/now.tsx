@@ -1,5 +1,5 @@
 import { CircleCheck } from 'lucide-react';
-import { type MouseEvent, type ReactNode, useLayoutEffect, useRef } from 'react';
+import { type MouseEvent, type ReactNode, useLayoutEffect, useRef, useState } from 'react';
 import { useCluster, useConsole, useMay } from '../context';
 import { counted, sentence } from '../format';
 import { Deployments } from '../overview/deployments';
@@ -9,6 +9,7 @@ import { Projects } from '../overview/projects';
 import { DeployLinks, FirstSteps } from '../overview/start';
 import { type Period, periods, useTraffic } from '../overview/traffic';
 import { ClusterProblems, type ExplanationFragment } from '../operations';
+import { FailingRequests, mostlyFail } from '../parts/failing';
 import { Page, Trouble } from '../parts/page';
 import { Problem } from '../parts/why';
 import { href, setParam, useRoute } from '../route';
@@ -37,11 +38,13 @@ export function NowPage(): ReactNode {
   const period = periods.find((p) => p.span === asked) ?? periods[1];
   const seesApps = useMay('VIEWER', true);
   const hasApps = lines.APP.size > 0;
+  const [failing, setFailing] = useState(0);
   const well = why!.problemCount === 0;
+  const verdict = failing > 0 ? `Requests to ${counted(failing, 'app')} have failed` : 'Nothing is wrong';
   return (
     <Page
-      title={well ? 'Nothing is wrong' : sentence(why!.summary)}
-      beside={well && <CircleCheck className="all-well" />}
+      title={well ? verdict : sentence(why!.summary)}
+      beside={well && failing === 0 && <CircleCheck className="all-well" />}
       below={
         lines.NODE.size === 0
           ? 'No machine has joined yet.'
@@ -65,7 +68,7 @@ export function NowPage(): ReactNode {
       }
     >
       <Problems />
-      {hasApps && <Running period={period} />}
+      {hasApps && <Running period={period} onFailing={setFailing} />}
       {!hasApps && (
         <div className="home">
           {seesApps && <FirstSteps />}
@@ -78,12 +81,23 @@ export function NowPage(): ReactNode {
   );
 }
 
-function Running({ period }: { period: Period }): ReactNode {
-  const { at } = useConsole();
+// Running shows the apps with their traffic. It tells onFailing how many healthy apps answer mostly with errors.
+function Running({ period, onFailing }: { period: Period; onFailing: (apps: number) => void }): ReactNode {
+  const { at, lines } = useCluster();
   const traffic = useTraffic(period);
+  const failing = [...(traffic.data?.apps ?? [])].filter(
+    ([id, { recent }]) => !at && lines.APP.get(id)?.severity === 'OK' && mostlyFail(recent),
+  );
+  useLayoutEffect(() => {
+    onFailing(failing.length);
+    return () => onFailing(0);
+  }, [onFailing, failing.length]);
   return (
     <>
       {traffic.error && <Trouble of={traffic} />}
+      {failing.map(([id, { recent }]) => (
+        <FailingRequests key={id} id={id} requests={recent} />
+      ))}
       {!at && <Figures traffic={traffic.data?.total} period={period} />}
       <div className="home">
         <div>

@@ -184,16 +184,22 @@ function limitsOf({ lines }: Cluster, id: string): { name: string; cpu: number; 
   };
 }
 
+interface Subject {
+  id: string;
+  noCPULimit?: boolean; // on an overcommitted machine, the figures of the instances do not tell
+}
+
 // Charts shows what a node, an instance, a service or an app has used, with its limits and an app's deployments.
-export function Charts({ id }: { id: string }): ReactNode {
-  return useCluster().lines.APP.get(id) ? <AppCharts id={id} /> : <UsageCharts id={id} />;
+export function Charts(props: Subject): ReactNode {
+  return useCluster().lines.APP.get(props.id) ? <AppCharts {...props} /> : <UsageCharts {...props} />;
 }
 
-function AppCharts({ id }: { id: string }): ReactNode {
-  return <UsageCharts id={id} marks={useQuery(ChartReleases, { id }, ofKinds('RELEASE')).data?.app?.releases} />;
+function AppCharts(props: Subject): ReactNode {
+  const marks = useQuery(ChartReleases, { id: props.id }, ofKinds('RELEASE')).data?.app?.releases;
+  return <UsageCharts {...props} marks={marks} />;
 }
 
-function UsageCharts({ id, marks }: { id: string; marks?: Mark[] }): ReactNode {
+function UsageCharts({ id, noCPULimit, marks }: Subject & { marks?: Mark[] }): ReactNode {
   const { client, cluster, at } = useConsole();
   const [zoomed, setZoomed] = useState(false);
   const [span, setSpan] = useState<Span>('10m');
@@ -215,6 +221,7 @@ function UsageCharts({ id, marks }: { id: string; marks?: Mark[] }): ReactNode {
     return () => void (wanted = false);
   }, [client, cluster, at, id, span]);
   const limits = limitsOf(cluster, id);
+  if (noCPULimit) limits.cpu = 0;
   const shared = { seconds: spans[span], limitName: limits.name, zoomed, marks };
   const deployed = marks?.filter((m) => until && Date.parse(m.createdAt) > until - spans[span] * 1000).reverse() ?? [];
   return (

@@ -43,7 +43,9 @@ export const compact = (n: number, thing = ''): string => short.format(n) + (thi
 export const word = (constant: string): string =>
   constant.charAt(0) + constant.slice(1).toLowerCase().replaceAll('_', ' ');
 
-export const sentence = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+// sentence capitalises a text, unless it begins with the name of a replica.
+export const sentence = (text: string): string =>
+  /^[\w-]+-\d+ /.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
 
 // some lists a few names, and counts the others.
 export const some = (names: string[]): string =>

@@ -1,4 +1,4 @@
-import { type ReactNode, useEffect, useMemo, useRef, useState } from 'react';
+import { type ReactNode, useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import type { Entry } from '../gate';
 import { Client } from './client';
 import { Cluster } from './cluster';
@@ -38,6 +38,7 @@ export function Shell(entry: Entry): ReactNode {
 
   const [dialog, show] = useState<ReactNode>(null);
   const [message, setMessage] = useState<Message | null>(null);
+  const closeToast = useCallback(() => setMessage(null), []); // another function would restart its timer
   const value = useMemo<Console>(
     () => ({ client, cluster, present, at, show, say: (text, failed) => setMessage({ text, failed }) }),
     [client, cluster, present, at],
@@ -62,7 +63,7 @@ export function Shell(entry: Entry): ReactNode {
         <main ref={main} tabIndex={-1}>
           <Banners />
           <Ready key={at}>{section?.render(route) ?? <Page title="There is no such page" />}</Ready>
-          <Toast message={message} onClose={() => setMessage(null)} />
+          <Toast message={message} onClose={closeToast} />
         </main>
       </div>
       {dialog}

@@ -89,7 +89,7 @@ export function JobDialog({ job }: { job?: Job }): ReactNode {
           name="schedule"
           defaultValue={job?.schedule}
           placeholder="On request"
-          hint="30 2 * * *, @daily or @every 10m"
+          hint="30 2 * * * is every night at 2:30. Also @daily or @every 10m."
         />
         <Input
           label="Time zone"

@@ -41,7 +41,7 @@ function RollbackDialog({ app, release }: { app: App; release: number }): ReactN
         volumes stay as they are.
       </p>
       <Trouble of={loaded} />
-      {plan && <AppPlan plan={plan} />}
+      {plan && <AppPlan plan={plan} rollback />}
     </Ask>
   );
 }

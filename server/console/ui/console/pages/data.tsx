@@ -199,12 +199,11 @@ function Actions({ row, rows }: { row: VolumeRow; rows: VolumeRow[] }): ReactNod
           affects={`apps and backups use the directory on ${volume.node?.id} in place of the former data of ${name}. A copy that was made while an app ran lacks the later writes. If its disk is just not mounted, mount it instead`}
         />
       )}
-      {volume?.status === 'PRESENT' && volume.node && !volume.removing && (
-        <Action label="Back up" op={api.BackUpVolume} variables={{ name }} {...of} />
-      )}
-
       {record && saved > 0 && (
         <Opens label="Restore" {...of} dialog={() => <RestoreDialog record={record} rows={rows} />} />
+      )}
+      {volume?.status === 'PRESENT' && volume.node && !volume.removing && (
+        <Action label="Back up" op={api.BackUpVolume} variables={{ name }} {...of} />
       )}
       <More label={`More actions for ${name}`}>
         {saved > 0 && <Action label="Test" op={api.VerifyVolumeBackup} variables={{ name }} {...of} />}

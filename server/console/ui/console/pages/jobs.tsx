@@ -39,7 +39,7 @@ export function JobsPage(): ReactNode {
         <Totals
           of={[
             { label: 'Jobs', icon: CalendarClock, value: jobs.length },
-            { label: 'Active', icon: Play, value: jobs.filter(isBusy).length },
+            { label: 'In progress', icon: Play, value: jobs.filter(isBusy).length },
             { label: 'Failed or missed', icon: TriangleAlert, value: failed, severity: failed > 0 && 'CRITICAL' },
             { label: 'Next run', icon: Clock, value: next ? <Ago at={next} /> : 'None' },
           ]}

@@ -13,7 +13,12 @@ import { Servers } from '../parts/servers';
 export function MachinesPage(): ReactNode {
   const { at } = useConsole();
   return (
-    <Page title="Machines" source={{ op: MachineList, command: 'muster node list' }} actions={<AddMachine />}>
+    <Page
+      title="Machines"
+      below="The room that is reserved on each machine. An overcommitted machine offers more cores than it has."
+      source={{ op: MachineList, command: 'muster node list' }}
+      actions={<AddMachine />}
+    >
       <Sections
         label="Kind"
         parts={{

@@ -37,8 +37,14 @@ const steps: Record<PlacementAction, string> = {
 
 const listed = 20; // replicas
 
+interface Props {
+  plan: Plan;
+  given?: string[];
+  rollback?: boolean;
+}
+
 // AppPlan shows what a deployment or a rollback would do. Of a new app, it folds the settings that are not in `given`.
-export function AppPlan({ plan, given = [] }: { plan: Plan; given?: string[] }): ReactNode {
+export function AppPlan({ plan, given = [], rollback }: Props): ReactNode {
   const isGiven = (field: string): boolean =>
     given.includes(field) || /^(env\.|secret\.|(host|publish|port|image)$)/.test(field);
   const defaults = plan.changes.filter((c) => plan.creates && !isGiven(c.field));
@@ -47,7 +53,7 @@ export function AppPlan({ plan, given = [] }: { plan: Plan; given?: string[] }):
     <div className="app-plan">
       {plan.warnings.length > 0 && (
         <div className="app-warnings">
-          <Warnings warnings={plan.warnings} />
+          <Warnings warnings={plan.warnings} brief={rollback} />
         </div>
       )}
       <h3>{plan.creates ? 'The app is created' : plan.changes.length > 0 ? 'What changes' : unchanged}</h3>

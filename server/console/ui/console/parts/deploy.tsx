@@ -7,6 +7,7 @@ import { hrefOf } from '../route';
 import { whilePulling } from './action';
 import { AppPlan } from './app-plan';
 import { Ask, Field, textOf } from './dialog';
+import { pathOf } from './resource';
 import { warningsDialog } from './warnings';
 
 type Progress = (text: string) => void;
@@ -39,7 +40,7 @@ function PlanDialog({
 }: Deployment & { plan: api.AppPlanPartsFragment }): ReactNode {
   const { client, say } = useConsole();
   const [requestId] = useState(() => crypto.getRandomValues(new Uint32Array(4)).join('-'));
-  const title = `Deploy ${input.name}`;
+  const title = `Deploy ${pathOf({ project: input.project || 'main', name: input.name })}`;
   const deploy = async (_: FormData, progress: Progress): Promise<ReactNode> => {
     if (pull) await pullAgain(client, pull, progress);
     const send = (): Promise<api.DeployAppMutation> => client.run(api.DeployApp, { input: { ...input, requestId } });
@@ -95,7 +96,7 @@ export function DeployImageDialog({ app, image, note }: Props): ReactNode {
     return planDeployment(client, { input, note, pull }, progress);
   };
   return (
-    <Ask title={`Deploy a new release of ${app.name}`} submit="Show the plan" onSubmit={plan}>
+    <Ask title={`Deploy a new release of ${pathOf(app)}`} submit="Show the plan" onSubmit={plan}>
       <Field label="Image" hint="Keep the name to deploy an image that was built again. All other settings stay.">
         <input name="image" defaultValue={image} required autoFocus spellCheck={false} autoComplete="off" />
       </Field>

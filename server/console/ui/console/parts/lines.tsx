@@ -21,7 +21,7 @@ const reason: Column<Line> = {
 const machine: Column<Line> = { title: 'Machine', cell: (l) => l.nodeId && <Name kind="NODE" id={l.nodeId} /> };
 const image: Column<Line> = { title: 'Image', wide: true, cell: (l) => <bdi className="clamp">{l.image}</bdi> };
 const address: Column<Line> = { title: 'Address', wide: true, cell: (l) => l.address };
-const app: Column<Line> = { title: 'App', wide: true, cell: (l) => l.appId && <AppName id={l.appId} /> };
+const app: Column<Line> = { title: 'App', cell: (l) => l.appId && <AppName id={l.appId} /> };
 const restarts: Column<Line> = { title: 'Restarts', wide: true, cell: (l) => l.count };
 const release: Column<Line> = { title: 'Release', cell: (l) => l.release };
 

@@ -8,6 +8,7 @@ import { SearchNames, type SearchNamesQuery } from '../operations';
 import { useQuery } from '../query';
 import { href } from '../route';
 import { sections } from '../sections';
+import { pathOf } from './resource';
 import { State } from './state';
 
 interface Target {
@@ -52,8 +53,13 @@ export function SearchButton(): ReactNode {
 }
 
 function listTargets(cluster: Cluster, names?: SearchNamesQuery): Target[] {
+  // Replicas in different projects may have the same name.
+  const nameOf = (line: Line): string => {
+    const app = line.kind === 'INSTANCE' && cluster.lines.APP.get(line.appId);
+    return app ? pathOf({ project: projectOf(app), name: line.name }) : line.name;
+  };
   const ofLines = (kind: Kind, noun: string, page: string): Target[] =>
-    cluster.all(kind).map((line) => ({ noun, page, name: line.name, id: line.id, text: line.text, line }));
+    cluster.all(kind).map((line) => ({ noun, page, name: nameOf(line), id: line.id, text: line.text, line }));
   const ofList = (noun: string, page: string, list?: { edges: { node: { name: string } }[] } | null): Target[] =>
     list?.edges.map(({ node }) => ({ noun, page, name: node.name })) ?? [];
   const projects = [...new Set(cluster.all('APP').map(projectOf))];

@@ -17,6 +17,7 @@ const nouns: Record<string, string> = { NODE: 'machine', CLUSTER: 'condition', R
 export function Changed({ of }: { of: EntryFragment }): ReactNode {
   const { cluster } = useConsole();
   const name = of.objectName.replace(new RegExp(`^${of.kind.replaceAll('_', '.')}:`, 'i'), '');
+  if (of.kind === 'ALERT_MESSAGE') return <span className="muted">alert message</span>; // its id tells a reader nothing
   if (of.kind === 'RELEASE') {
     const [app = '', number] = of.objectId.split('/');
     return (

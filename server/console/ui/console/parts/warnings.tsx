@@ -6,11 +6,16 @@ import { State } from './state';
 
 export type Warning = NonNullable<PlanAppQuery['planApp']>['warnings'][number];
 
-export function Warnings({ warnings }: { warnings: Warning[] }): ReactNode {
+// Warnings lists warnings. With `brief`, it leaves out their advice, which is on the settings of a deployment.
+export function Warnings({ warnings, brief }: { warnings: Warning[]; brief?: boolean }): ReactNode {
   return warnings.map((w) => (
     <p key={w.message}>
-      <State of={{ state: w.code, severity: 'WARNING' }} /> <bdi>{w.message}</bdi>. To avoid that, <bdi>{w.avoid}</bdi>.
-      If it is intended, <bdi>{w.acknowledge}</bdi>.
+      <State of={{ state: w.code, severity: 'WARNING' }} /> <bdi>{w.message}</bdi>.{' '}
+      {!brief && (
+        <>
+          To avoid that, <bdi>{w.avoid}</bdi>. If it is intended, <bdi>{w.acknowledge}</bdi>.
+        </>
+      )}
     </p>
   ));
 }

@@ -27,14 +27,21 @@ function tabOf({ command }: Remedy): Record<string, string> {
   return command.startsWith('muster app history ') ? { tab: 'releases' } : {};
 }
 
+// pageOf returns the address of the page that a remedy refers to, if there is one.
+function pageOf(remedy: Remedy): string | undefined {
+  if (remedy.object) return hrefOf(kindOf(remedy.object), remedy.object, tabOf(remedy));
+  const project = /^muster project show (\S+)$/.exec(remedy.command)?.[1];
+  return project && href('projects', project);
+}
+
 // Remedies shows mutations as buttons, other objects as links, and the rest as text with its command.
 function Remedies({ of }: { of: ExplanationFragment }): ReactNode {
   const { at } = useConsole();
   const whole = of.kind === 'CLUSTER' || of.kind === 'IMAGE';
   const may = useMay('OPERATOR', whole);
-  const written = at ? [] : of.remedies.filter((r) => !r.mutation && !r.object);
+  const written = at ? [] : of.remedies.filter((r) => !r.mutation && !pageOf(r));
   const mutations = at ? [] : of.remedies.filter((r) => r.mutation);
-  const links = of.remedies.filter((r) => r.object);
+  const links = of.remedies.filter(pageOf);
   return (
     <>
       {written.length > 0 && (
@@ -62,7 +69,7 @@ function Remedies({ of }: { of: ExplanationFragment }): ReactNode {
             />
           ))}
           {links.map((r) => (
-            <a key={r.text} className="button" href={hrefOf(kindOf(r.object), r.object, tabOf(r))}>
+            <a key={r.text} className="button" href={pageOf(r)}>
               {r.title}
             </a>
           ))}

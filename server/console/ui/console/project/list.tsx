@@ -33,7 +33,7 @@ export function ProjectsPage(): ReactNode {
   );
   const reach = useTraffic(periods[0]).data?.apps;
   if (at) return <PastApps />;
-  const all = loaded.data?.map((edge) => edge.node) ?? [];
+  const all = loaded.data?.map((edge) => edge.node).filter((p) => p.name !== 'main' || p.apps.length > 0) ?? [];
   const shown = all.filter((p) =>
     [p, ...p.apps].some(({ name }) => name.toLowerCase().includes(filter.trim().toLowerCase())),
   );
@@ -52,7 +52,7 @@ export function ProjectsPage(): ReactNode {
       source={{ op: ProjectList, command: 'muster project list' }}
     >
       <Trouble of={loaded} />
-      {loaded.data?.length === 0 && (
+      {loaded.data && all.length === 0 && (
         <Empty icon={Layers} title="No projects yet" actions={create}>
           A project is a group of apps with their hosts and data. Paste a Compose file to create one.
         </Empty>

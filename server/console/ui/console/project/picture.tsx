@@ -90,7 +90,8 @@ export function Picture({ project, volumes }: { project: Project; volumes: Volum
   }));
   const usersOf = ({ name }: Mount): string[] =>
     rows.filter((row) => row.mounts.some((mount) => mount.name === name)).map((row) => row.app.name);
-  const isPrivate = rows.every((row) => row.app.hosts.length + row.ports.length === 0);
+  // The ports of an app are known once it has a replica.
+  const isPrivate = rows.every((row) => row.app.services.length > 0 && row.app.hosts.length + row.ports.length === 0);
   const isStateless = rows.every((row) => row.mounts.length === 0);
   return (
     <div

@@ -61,6 +61,7 @@ export function Review({ draft }: { draft: Draft }): ReactNode {
           </Empty>
         )}
         {result && <Findings findings={result.findings} />}
+        <Hosts draft={draft} />
         {result?.plan && <Effect plan={result.plan} services={result.services} asked={result.risks} />}
         <Options draft={draft} />
         {questions.length > 0 && (
@@ -88,6 +89,17 @@ export function Review({ draft }: { draft: Draft }): ReactNode {
   );
 }
 
+// adviceOf returns the message of a finding. For a local file, it names a way that needs no terminal.
+function adviceOf({ key, message }: Result['findings'][number]): string {
+  const section = /^(secrets|configs)\..+\.file$/.exec(key)?.[1];
+  if (!section) return message;
+  const instead =
+    section === 'secrets'
+      ? 'Write `environment: NAME` instead, and add `NAME=value` to the variables'
+      : 'Put its text under `content` instead';
+  return message.replace('; run muster up', `. ${instead}. Or run muster up`);
+}
+
 function Findings({ findings }: Pick<Result, 'findings'>): ReactNode {
   return [...findings]
     .sort((a, b) => Number(b.refused) - Number(a.refused))
@@ -102,7 +114,7 @@ function Findings({ findings }: Pick<Result, 'findings'>): ReactNode {
             </code>
           )}
           <bdi>
-            {sentence(f.message)
+            {sentence(adviceOf(f))
               .split('`')
               .map((part, n) => (n % 2 === 1 ? <code key={n}>{part}</code> : part))}
           </bdi>
@@ -114,6 +126,33 @@ function Findings({ findings }: Pick<Result, 'findings'>): ReactNode {
     ));
 }
 
+function Hosts({ draft }: { draft: Draft }): ReactNode {
+  const { input, result } = draft;
+  return (
+    <div className="row">
+      {input.hosts.map((given, k) => (
+        <button
+          key={k}
+          className="small"
+          aria-label={`Remove ${given.host.host}`}
+          onClick={() => draft.plan({ hosts: input.hosts.filter((other) => other !== given) })}
+        >
+          <bdi>{given.host.host}</bdi>
+          <X />
+        </button>
+      ))}
+      {result?.plan && (
+        <Opens
+          label="Add host"
+          icon={Globe}
+          look="small"
+          dialog={() => <HostDialog draft={draft} services={result.services} />}
+        />
+      )}
+    </div>
+  );
+}
+
 function Options({ draft }: { draft: Draft }): ReactNode {
   const { input, result } = draft;
   const plan = result?.plan;
@@ -123,27 +162,6 @@ function Options({ draft }: { draft: Draft }): ReactNode {
     : draft.version > 0 && Boolean(result?.services.length || draft.error);
   return (
     <>
-      <div className="row">
-        {input.hosts.map((given, k) => (
-          <button
-            key={k}
-            className="small"
-            aria-label={`Remove ${given.host.host}`}
-            onClick={() => draft.plan({ hosts: input.hosts.filter((other) => other !== given) })}
-          >
-            <bdi>{given.host.host}</bdi>
-            <X />
-          </button>
-        ))}
-        {plan && (
-          <Opens
-            label="Add host"
-            icon={Globe}
-            look="small"
-            dialog={() => <HostDialog draft={draft} services={result.services} />}
-          />
-        )}
-      </div>
       {(input.prune || mayHaveOrphans) && (
         <Choice checked={input.prune} onChange={(prune) => draft.plan({ prune })}>
           Remove the apps that are not in the file

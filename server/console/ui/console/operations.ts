@@ -2158,6 +2158,7 @@ export type HomeAppsQuery = {
         id: string;
         domainName: string;
         hosts: Array<{ url: string; redirectTo: string }>;
+        requests: { count: number; serverErrors: number };
         requestHistory: { points: Array<{ at: string; count: number; serverErrors: number }> };
       };
     }>;
@@ -3458,8 +3459,8 @@ export const RemoveServer: Operation<RemoveServerMutation, RemoveServerMutationV
   role: 'ADMIN',
 };
 export const HomeApps: Operation<HomeAppsQuery, HomeAppsQueryVariables> = {
-  text: 'query HomeApps($span: Duration!, $after: String) {\n  apps(first: 50, after: $after) {\n    edges {\n      node {\n        id\n        domainName\n        hosts {\n          url\n          redirectTo\n        }\n        requestHistory(span: $span) {\n          points {\n            at\n            count\n            serverErrors\n          }\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query HomeApps($at: Time!, $span: Duration!, $after: String) {\n  stateAt(time: $at) {\n    apps(first: 50, after: $after) {\n      edges {\n        node {\n          id\n          domainName\n          hosts {\n            url\n            redirectTo\n          }\n          requestHistory(span: $span) {\n            points {\n              at\n              count\n              serverErrors\n            }\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query HomeApps($span: Duration!, $after: String) {\n  apps(first: 50, after: $after) {\n    edges {\n      node {\n        id\n        domainName\n        hosts {\n          url\n          redirectTo\n        }\n        requests {\n          count\n          serverErrors\n        }\n        requestHistory(span: $span) {\n          points {\n            at\n            count\n            serverErrors\n          }\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query HomeApps($at: Time!, $span: Duration!, $after: String) {\n  stateAt(time: $at) {\n    apps(first: 50, after: $after) {\n      edges {\n        node {\n          id\n          domainName\n          hosts {\n            url\n            redirectTo\n          }\n          requests {\n            count\n            serverErrors\n          }\n          requestHistory(span: $span) {\n            points {\n              at\n              count\n              serverErrors\n            }\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const HomeMachine: Operation<HomeMachineQuery, HomeMachineQueryVariables> = {

@@ -106,3 +106,34 @@ func TestApplyProject_JudgesBackupsAndOwnsRestoredVolumes(t *testing.T) {
 		same(t, "the restored volume", model.LeftVolume{Name: "shop.rows", Deleted: true}, s.down(true, "").Volumes[1])
 	})
 }
+
+func TestApplyProject_AFailedReleaseKeepsItsCause(t *testing.T) {
+	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
+		s.up(shopFile("web"))
+		s.acts["web2"] = "crash"
+		s.apply(shopFile("web=web2"))
+		s.pass(10 * time.Second)
+		s.acts["web2"] = "restart"
+		s.pass(10 * time.Second)
+		failed := s.View().Release(s.Seen(ctx).App("shop/web").ID, 2)
+		same(t, "the reason", "web-1 on n1: it ended with status 1", failed.StatusReason)
+	})
+}
+
+func TestWhyApp_AdvisesNoRollbackToAnAbandonedRelease(t *testing.T) {
+	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
+		lastRemedy := func(sick string) string {
+			s.acts[sick] = "sick"
+			s.pass(5 * time.Second)
+			remedies := s.WhyApp(ctx, s.Seen(ctx).App("shop/web")).Remedies
+			return remedies[len(remedies)-1].Title
+		}
+		s.up(shopFile("web"))
+		s.up(shopFile("web=web2"))
+		same(t, "before the rollback", "Roll back to release 1", lastRemedy("web2"))
+		_, err := s.RollbackApp(ctx, model.RollbackAppInput{ID: "shop/web"})
+		wantCode(t, err, "")
+		s.pass(20 * time.Second)
+		same(t, "after it", "Restart shop/web", lastRemedy("web"))
+	})
+}

@@ -17,7 +17,7 @@ import (
 type shop struct {
 	*farm
 	t *testing.T
-	// acts has what a command does: "exit 0", "fail", "crash", "crash often" or "sick". Others are healthy.
+	// acts has what a command does: "exit 0", "fail", "crash", "crash often", "restart" or "sick". Others are healthy.
 	acts map[string]string
 	// starts has the commands of all services, in the order in which nodes got them.
 	starts []string
@@ -50,6 +50,8 @@ func act(r *model.ServiceReportInput, how string) {
 		r.Status, r.ExitCode = model.ServiceStopped, new(0)
 	case "fail":
 		r.Status, r.ExitCode, r.Reason = model.ServiceFailed, new(3), "it ended with status 3"
+	case "restart":
+		r.Status, r.Restarts = model.ServiceRestarting, 3
 	case "crash often":
 		act(r, "crash")
 		r.Restarts = 3

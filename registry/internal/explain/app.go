@@ -156,7 +156,7 @@ func (w answer) releases(a *model.App, sick bool) {
 	case sick && !a.RollsOut():
 		w.changeApp(a, "Restart "+w.Name, "restart", "replace its replicas: %s",
 			"the replicas of "+w.Name+" are replaced by equal ones, as in a rollout")
-		if a.PreviousRelease > 0 {
+		if a.PreviousRelease > 0 && a.PreviousRelease < a.CurrentRelease { // a later one was rolled back
 			back(a.PreviousRelease, "or return to the previous release: %s")
 		}
 	}

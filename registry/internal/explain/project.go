@@ -149,7 +149,7 @@ func (w answer) explainDependencies(a *model.App) {
 func (w answer) lookAtProject(a *model.App) {
 	w.advise(model.Remedy{
 		Title:   "Look at the project",
-		Text:    "correct the cause and run muster up again, or see %s",
+		Text:    "correct the cause and apply the Compose file again, or see %s",
 		Command: "muster project show " + strings.ToLower(a.Project),
 	})
 }

@@ -88,6 +88,9 @@ func (r *Area) observeService(w *Writes, i *model.Instance, s *model.Service, m 
 	next.Status = m.Status
 	reason := core.HideValues(m.Reason, i.Env, s.Env, secrets) // it quotes the log
 	next.StatusReason = model.Printable(withMemoryAdvice(r.View(), i, reason), model.MaxReasonBytes)
+	if reason == "" && m.Status == model.ServiceRestarting && s.Status == m.Status {
+		next.StatusReason = s.StatusReason // the agent no longer reports the crash while it starts the next process
+	}
 	if s.Desired == model.WantStopped && m.Status != model.ServiceStopped && m.Status != model.ServiceFailed {
 		next.Status = model.ServiceStopping
 	} else if s.Desired == model.WantStopped {

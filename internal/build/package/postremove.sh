@@ -25,10 +25,19 @@ remove_network() {
 	fi
 }
 
+# The process net ends by itself a few seconds after its last instance. Only that deletes the tables that it owns.
+await_net() {
+	for _ in $(seq 30); do
+		nft list tables 2>/dev/null | grep -q "muster-$bridge-anchor" || return 0
+		sleep 0.5
+	done
+}
+
 if [ "$1" = purge ]; then
 	if [ -d /run/systemd/system ]; then
 		end_instances
 		remove_network
+		await_net
 	fi
 	# Another file system that is mounted below is not ours to empty.
 	rm -rf --one-file-system "$state" /var/lib/muster-server /var/lib/private/muster-server || true

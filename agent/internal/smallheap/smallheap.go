@@ -13,8 +13,9 @@ const (
 	pause      = 100 * time.Millisecond // limits the CPU time of a busy program
 )
 
-// Environ returns the environment for such a program. Without it, Go takes memory for each core.
-func Environ() []string { return []string{"GOMAXPROCS=1"} }
+// Environ returns the environment for such a program. Without it, Go takes memory for each core, and a kernel
+// with transparent huge pages, such as Debian's, hands out the heap in steps of 2 MiB.
+func Environ() []string { return []string{"GOMAXPROCS=1", "GODEBUG=disablethp=1"} }
 
 // Trimmer collects garbage early. It is not safe for concurrent use.
 type Trimmer struct {

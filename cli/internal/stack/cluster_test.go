@@ -1,6 +1,7 @@
 package stack_test
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 
 	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/hollow"
 	"github.com/muster-cloud/muster/cli"
 	"github.com/muster-cloud/muster/client"
@@ -33,6 +35,12 @@ type cluster struct {
 type withHostPaths struct{ *hollow.Driver }
 
 func (withHostPaths) HostPaths() []string { return []string{"/"} }
+
+// Launch accepts every image. Otherwise a release would fail at some point of a test, and change its plans.
+func (d withHostPaths) Launch(ctx context.Context, spec driver.Spec) (driver.Status, error) {
+	spec.Image = "minimal"
+	return d.Driver.Launch(ctx, spec)
+}
 
 func check(t *testing.T, err error) {
 	t.Helper()

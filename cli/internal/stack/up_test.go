@@ -116,6 +116,7 @@ func TestUp_AsksBeforeARiskToData(t *testing.T) {
 func TestUp_RefusesBeforeAnyChange(t *testing.T) {
 	c := newCluster(t, 1)
 	c.muster(0, "deploy other -p 82:80 -- serve")
+	c.until(func() bool { return strings.Contains(c.muster(0, "service list"), "other-1") })
 	c.enter("shop", shop)
 	for override, code := range map[string]int{
 		"image: $PASSWORD":                 2,

@@ -1,4 +1,4 @@
-// Package shim is what a supervisor does while its instance or service runs: it records and limits the log, enforces
+// Package shim supervises a running instance or service: it records and limits the log, enforces
 // leases and pauses, and waits for the end. The program muster-shim in the folder supervisor does only that, in a
 // fraction of muster's memory. Its committed binaries are in program.
 //

@@ -90,7 +90,7 @@ func (p Plan) Descriptors() []FD {
 type Outcome struct {
 	Main        Process             `json:"main"`        // as in the Plan
 	Status      *syscall.WaitStatus `json:"status"`      // nil: unknown
-	OfNspawn    bool                `json:"ofNspawn"`    // Status is that of systemd-nspawn, not of the payload
+	OfNspawn    bool                `json:"ofNspawn"`    // Status comes from systemd-nspawn, not from the payload
 	Terminated  bool                `json:"terminated"`  // the supervisor of a machine got SIGTERM
 	Expired     bool                `json:"expired"`     // the lease of a machine has ended it
 	WithMachine bool                `json:"withMachine"` // a service is known to have ended with its machine

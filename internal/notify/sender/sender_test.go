@@ -149,6 +149,7 @@ func TestCheck_RefusesWithoutRepeatingTheURL(t *testing.T) {
 		"https://a.test/%zz" + token:    "no URL",
 		"https://a.test:99999/" + token: "port",
 		token + "://a.test":             "scheme is unknown",
+
 		"https://hooks.slack.com/services/" + token: "slack://",
 		"smtp://a:" + token + "@a.test":             "from and to",
 		"smtp://a.test?" + token:                    "unknown option",

@@ -99,7 +99,13 @@ func TestVolumes_MovedWhileInUse(t *testing.T) {
 	s.mustCLI("app", "stop", "notes", "--wait")
 	onNode(`rm -r "$0/notes"; mkdir "$0/notes"; mount -t tmpfs -o mode=700 none "$0/notes"; mkdir "$0/notes/lost+found"`)
 	s.awaitVolume(model.VolumeReplaced)
-	s.fails("the disk in its place is empty", "volume", "backup", "notes")
+	until(t, "the refusal names the disk", func() bool { // the agent may have looked between mkdir and mount
+		out, err := s.cli("volume", "backup", "notes")
+		if err == nil {
+			t.Fatalf("the blank disk was backed up: %s", out)
+		}
+		return strings.Contains(out, "the disk in its place is empty")
+	})
 	s.mustCLI("app", "start", "notes")
 	s.mustCLI("app", "recover", "notes")
 	if got := s.in("notes", "echo $(cat /data/rows; ls -A /data; stat -c %a /data)"); got != "late lost+found rows 755" {

@@ -6,7 +6,7 @@ mkdir -p $data
 mount --bind $data $data
 for dir in $data /run; do mount -o remount,bind,noexec $dir; done
 "$MUSTER" dev --data-dir $data/dev --default-registry none --acme-directory none >$data/log 2>&1 &
-trap 'kill -INT $!; wait; tail $data/log' EXIT
+trap 'kill -INT $!; wait; mount -o remount,bind,exec /run; tail $data/log' EXIT
 prints() { # pattern, arguments
 	for _ in $(seq 100); do
 		[[ $("$MUSTER" "${@:2}" 2>&1) =~ $1 ]] && return

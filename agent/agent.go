@@ -117,6 +117,7 @@ type state struct {
 	removing     bool                        // volumes are being removed
 	disks        map[string]diskFigure       // of running machines
 	accepted     *model.ReportInstancesInput // the last report that the registry accepted; nil: unknown
+	reportedAt   time.Time                   // when the last report was sent
 	sequence     int64
 	taken        int64             // sequence of accepted; 0: it came with a registration
 	usage        *model.UsageInput // the last measurement; nil: none yet

@@ -2,7 +2,7 @@ package agent
 
 import (
 	"context"
-	"reflect"
+	"time"
 )
 
 // report sends a report to the registry whenever the state of the node may have changed. A report that failed is not
@@ -22,12 +22,14 @@ func (a *Agent) reportOnce(ctx context.Context) error {
 	}
 	is, _ := a.identity()
 	report.UID, report.Incarnation = is.UID, is.Incarnation
+	refresh := refreshBeats * a.interval()
 	a.mu.Lock()
-	if a.state.accepted != nil && reflect.DeepEqual(a.state.accepted, report) {
+	if !isNews(a.state.accepted, report, time.Since(a.state.reportedAt) >= refresh) {
 		a.mu.Unlock()
 		return nil
 	}
 	a.state.sequence++
+	a.state.reportedAt = time.Now()
 	sent := *report
 	sent.Sequence = a.state.sequence
 	a.mu.Unlock()

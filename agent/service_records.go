@@ -99,11 +99,15 @@ func (a *Agent) withRecords(reports []model.InstanceReportInput) {
 	for k := range reports {
 		total += encoded(reports[k].Output)
 	}
+	byDisk := map[string][]model.ServiceID{}
+	for _, id := range slices.Sorted(maps.Keys(records)) {
+		byDisk[records[id].Disk] = append(byDisk[records[id].Disk], id)
+	}
 	for k := range reports {
 		m := &reports[k]
-		for _, id := range slices.Sorted(maps.Keys(records)) {
+		for _, id := range byDisk[diskOf(m.Machine)] {
 			r := records[id]
-			if r.Disk != diskOf(m.Machine) || total+encoded(r.Record) > maxRecords {
+			if total+encoded(r.Record) > maxRecords {
 				continue
 			}
 			at := slices.IndexFunc(m.Services, func(s model.ServiceReportInput) bool { return s.ID == id })

@@ -21,6 +21,8 @@ type Probe struct {
 	// Dial connects from the network of the instance. After driver.ErrNotFound or CONFLICT, the check is UNKNOWN,
 	// because the instance was not reached. Default: connect from this process.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// AcceptsAtOnce is tried before Dial by TCP checks, which pass if it returns true. Default: only Dial is used.
+	AcceptsAtOnce func(netip.AddrPort) bool
 	// Listeners returns where the instance listens, to explain a refused connection. Default: it is not explained.
 	Listeners func(ctx context.Context) ([]netip.AddrPort, error)
 	// Exec runs a command in the service's instance and returns after all of its processes have ended, also when ctx

@@ -147,6 +147,9 @@ func (u *unit) probe(w wanted) check.Probe {
 			return dialer.DialMachine(ctx, w.machine, network, address)
 		}
 	}
+	if dialer, ok := u.m.o.Driver.(driver.QuickDialer); ok {
+		p.AcceptsAtOnce = func(address netip.AddrPort) bool { return dialer.AcceptsAtOnce(w.machine, address) }
+	}
 	if host, ok := u.m.o.Driver.(driver.Listeners); ok {
 		p.Listeners = func(ctx context.Context) ([]netip.AddrPort, error) { return host.Listeners(ctx, w.machine) }
 	}

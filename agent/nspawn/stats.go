@@ -18,8 +18,8 @@ func (d *Driver) Stats(ctx context.Context) (map[string]driver.Usage, error) {
 			return nil, ctx.Err()
 		}
 		m := d.machine(name)
-		r, p, err := d.records(m)
-		if err != nil || !p.Running || m.has("exit.json") {
+		r, started := d.lastRecord(m)
+		if !started || m.has("exit.json") {
 			continue // it does not run yet, or no longer; List reports damage
 		}
 		u, err := r.Group.Usage()

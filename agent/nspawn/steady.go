@@ -91,13 +91,23 @@ func (d *Driver) records(m machine) (record, progress, error) {
 	return r, p, errors.Join(err, unknown)
 }
 
+// lastRecord returns the record of a machine, and whether it has started. It trusts the last List, which the agent
+// calls after each change and each heartbeat.
+func (d *Driver) lastRecord(m machine) (_ record, started bool) {
+	if s, known := d.steady.Load(m.name); known {
+		return s.(*steadyMachine).record, true
+	}
+	r, p, err := d.records(m)
+	return r, err == nil && p.Running
+}
+
 // runningRecords yields the machines that run, without those whose records are damaged, which List reports.
 func (d *Driver) runningRecords() iter.Seq2[machine, record] {
 	return func(yield func(machine, record) bool) {
 		names, _ := d.names() // List reports the error
 		for _, name := range names {
 			m := d.machine(name)
-			if r, p, err := d.records(m); err == nil && p.Running && !m.has("exit.json") && !yield(m, r) {
+			if r, runs := d.lastRecord(m); runs && !m.has("exit.json") && !yield(m, r) {
 				return
 			}
 		}

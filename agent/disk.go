@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -46,7 +47,7 @@ func (a *Agent) measureDisks(ctx context.Context) error {
 				a.setDisk(machine, func(f *diskFigure) { f.busy = false })
 			}
 		}
-		if !sleep(ctx, a.interval(), nil) {
+		if !delay.Sleep(ctx, delay.Aligned(a.interval())) {
 			return walks.Wait()
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -33,7 +34,7 @@ func (a *Agent) repeat(ctx context.Context, part string, pause func() time.Durat
 		if found := find(ctx); ctx.Err() == nil {
 			a.setConditions(part, found)
 		}
-		if !sleep(ctx, pause(), nil) {
+		if !delay.Sleep(ctx, delay.Aligned(pause())) {
 			return
 		}
 	}

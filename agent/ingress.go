@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/internal/ingress"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 )
@@ -184,7 +185,7 @@ func (a *Agent) reportIngress(ctx context.Context) {
 			return
 		case <-s.reportDue:
 			changed = true
-		case <-time.After(ingressReportInterval):
+		case <-delay.Tick(ingressReportInterval):
 		}
 		s.fillReport(&report)
 		if !changed && !failed && len(report.Requests) == 0 {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/delay"
 )
 
 // serveNames keeps the name server of the machines running until ctx ends.
@@ -30,7 +31,7 @@ func (a *Agent) updateResolvers(ctx context.Context) error {
 			a.o.Logger.Warn("instances may have outdated name servers; retrying", "node", a.o.ID, "err", failure)
 		}
 		told = failure
-		if !sleep(ctx, a.interval(), nil) {
+		if !delay.Sleep(ctx, delay.Aligned(a.interval())) {
 			return nil
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -39,7 +40,7 @@ func (a *Agent) measure(ctx context.Context) error {
 		if usage == nil || len(usage.Machines) == 0 || len(usage.Machines) < len(m.machines) {
 			pause /= 2 // a new machine has its first figure after two readings
 		}
-		if !sleep(ctx, max(pause, time.Second), nil) {
+		if !sleep(ctx, max(delay.Aligned(pause), time.Second), nil) {
 			return nil
 		}
 	}

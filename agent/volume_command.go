@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/deploy"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/replace"
 	"github.com/muster-cloud/muster/model"
 )
@@ -213,7 +214,7 @@ func (a *Agent) finishInterruptedBackups(ctx context.Context, turn chan struct{}
 	if _, able := a.o.Driver.(volumeHost); !able {
 		return
 	}
-	for sleep(ctx, owedRetry, nil) {
+	for delay.Sleep(ctx, delay.Aligned(owedRetry)) {
 		select {
 		case turn <- struct{}{}:
 			a.runOwedCommands(ctx, a.hasRunningReplica)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -22,7 +23,7 @@ func (a *Agent) measureVolumes(ctx context.Context) error {
 	if !ok {
 		return nil
 	}
-	for sleep(ctx, a.interval(), nil) {
+	for delay.Sleep(ctx, delay.Aligned(a.interval())) {
 		names, _ := host.Volumes(ctx) // a report fails with the same error
 		for name := range a.volumes.sizes.Range {
 			if !slices.Contains(names, name.(string)) {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/volumedir"
 	"github.com/muster-cloud/muster/model"
 )
@@ -82,7 +83,7 @@ func (a *Agent) watchVolumes(ctx context.Context) error {
 	}
 	var last []model.VolumeDirectory
 	unmarked := a.complaint("a volume cannot be given an id")
-	for sleep(ctx, volumeLook, nil) {
+	for delay.Sleep(ctx, delay.Aligned(volumeLook)) {
 		names, _ := host.Volumes(ctx) // a report fails with the same error
 		found := a.readDirectories(names)
 		for k := range found {

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
@@ -40,6 +41,8 @@ type servers struct {
 	// excuse is the reason that another server gave for not being ready, if the last search found none that is.
 	excuse   string
 	searched time.Time // the end of that search
+
+	firstCheck time.Time // later checks follow it at multiples of their interval
 }
 
 // present returns a context that ends when the client moves, and the servers that it can move to.
@@ -163,18 +166,27 @@ func (c *Client) readiness(api *url.URL) readiness {
 	return readiness{api: api, ready: response.StatusCode == http.StatusOK}
 }
 
+// untilCheck returns the pause before the next check. The streams of a client check together and share one request.
+// Different clients don't, which spreads their requests.
+func (s *servers) untilCheck(every time.Duration) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.known) == 0 { // there is no request
+		return delay.Aligned(every)
+	}
+	if s.firstCheck.IsZero() {
+		s.firstCheck = time.Now()
+	}
+	return every - time.Since(s.firstCheck)%every
+}
+
 // suspect checks the server at an interval, and calls abort when the client moves, until stop is called.
 func (c *Client) suspect(stay context.Context, every time.Duration, abort func()) (stop func()) {
 	ctx, cancel := context.WithCancel(stay)
 	release := context.AfterFunc(stay, abort)
 	go func() {
-		for every > 0 {
-			select {
-			case <-time.After(every):
-				c.findServer(ctx)
-			case <-ctx.Done():
-				return
-			}
+		for pause := every; every > 0 && delay.Sleep(ctx, pause); pause = c.servers.untilCheck(every) {
+			c.findServer(ctx)
 		}
 	}()
 	return func() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -14,13 +15,13 @@ import (
 func (r *Registry) collectGarbage(ctx context.Context) error {
 	flush := time.NewTicker(r.core.Opts.FlushInterval)
 	defer flush.Stop()
-	sweep := time.NewTicker(r.core.Opts.SweepInterval)
-	defer sweep.Stop()
+	sweep := delay.Tick(r.core.Opts.SweepInterval)
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-sweep.C:
+		case <-sweep:
+			sweep = delay.Tick(r.core.Opts.SweepInterval)
 			r.expireObjects(ctx)
 			r.fleet.PlaceOnFreedMemory(ctx)
 		case <-flush.C:

@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/workers"
 	"github.com/muster-cloud/muster/agent/proc"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -82,7 +83,7 @@ type Manager struct {
 	processes  driver.Processes // nil: the driver cannot run processes
 	supervisor *proc.Supervisor
 	slots      chan struct{} // limits the checks that run at a time
-	epoch      time.Time     // of all checks
+	epoch      time.Time     // of all checks: a full second
 	fetches    chan struct{} // limits the downloads at a time
 	publisher  publisher
 	workers    *workers.Pool // one worker for each unit
@@ -112,7 +113,8 @@ func New(o Options) *Manager {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	m := &Manager{
-		o: o, epoch: time.Now(), slots: make(chan struct{}, o.Checks), fetches: make(chan struct{}, o.Fetches),
+		o: o, epoch: time.Now().Add(delay.Aligned(time.Second) - time.Second),
+		slots: make(chan struct{}, o.Checks), fetches: make(chan struct{}, o.Fetches),
 		units: map[model.ServiceID]*unit{}, workers: workers.New(),
 		settled: make(chan struct{}), told: make(chan []*unit, 1),
 	}

@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/delay"
 )
 
 const (
@@ -15,6 +17,8 @@ const (
 	busyBytes = 1 << 20
 	// settleIntervals is the time from a release to its repetition. JetStream drops its buffers after 10 s.
 	settleIntervals = 15
+	// smallHeap is the size up to which more collections than by default would free too little.
+	smallHeap = 16 << 20
 	// The room for garbage, as in GOGC.
 	busyPercent, leastPercent = 100, 25
 	// forcedIntervals is the time after which Go collects garbage in any case.
@@ -27,16 +31,9 @@ func Run(ctx context.Context) {
 		return
 	}
 	defer debug.SetGCPercent(busyPercent)
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
 	t := trimmer{percent: busyPercent}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			t.adapt()
-		}
+	for delay.Sleep(ctx, delay.Aligned(interval)) {
+		t.adapt()
 	}
 }
 
@@ -70,7 +67,7 @@ func (t *trimmer) adapt() {
 		t.burst = 0
 		t.repeatIn = settleIntervals
 		releaseMemory()
-	case t.repeatIn == 0:
+	case t.repeatIn == 0 && live > smallHeap:
 		releaseMemory()
 	}
 }
@@ -78,6 +75,9 @@ func (t *trimmer) adapt() {
 // quietPercent returns the room for the garbage between two forced collections, in steps of leastPercent. With less,
 // an idle process would collect more often than by default.
 func quietPercent(rate, live uint64) int {
+	if live <= smallHeap {
+		return busyPercent
+	}
 	needed := int(100 * rate * forcedIntervals / max(live, 1))
 	return min(needed-needed%leastPercent+leastPercent, busyPercent)
 }

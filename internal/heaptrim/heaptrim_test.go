@@ -19,7 +19,7 @@ func read(name string) uint64 {
 func TestRun_ReleasesABurstAndThenRests(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
-	defer runtime.KeepAlive(make([]byte, 8<<20))
+	defer runtime.KeepAlive(make([]byte, 20<<20))
 	runtime.GC()
 	synctest.Test(t, func(t *testing.T) {
 		go heaptrim.Run(t.Context())
@@ -35,7 +35,7 @@ func TestRun_ReleasesABurstAndThenRests(t *testing.T) {
 				t.Errorf("GOGC is %d, want %d", got, want)
 			}
 		}
-		if kept := read("/memory/classes/heap/objects:bytes") + read("/memory/classes/heap/free:bytes"); kept > 20<<20 {
+		if kept := read("/memory/classes/heap/objects:bytes") + read("/memory/classes/heap/free:bytes"); kept > 32<<20 {
 			t.Errorf("the heap keeps %d bytes", kept)
 		}
 		time.Sleep(time.Minute)

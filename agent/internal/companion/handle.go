@@ -163,7 +163,7 @@ func (h *Handle) ReapChildren() {
 
 // AwaitEnd returns when the process or ctx ends, or after a few seconds. It may run beside other calls.
 func (h *Handle) AwaitEnd(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, statusInterval)
+	ctx, cancel := context.WithTimeout(ctx, delay.Aligned(statusInterval))
 	defer cancel()
 	watch, err := Dial(h.Dir)
 	if err != nil {

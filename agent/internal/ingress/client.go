@@ -16,6 +16,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/internal/companion"
 	"github.com/muster-cloud/muster/internal/applog"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/directory"
 	"github.com/muster-cloud/muster/internal/replace"
 	"github.com/muster-cloud/muster/internal/routing"
@@ -137,7 +138,7 @@ func (c *Client) Run(ctx context.Context, settings func() Settings, observe func
 		if status := c.deliver(ctx, state{settings(), table}, changes); ctx.Err() == nil {
 			observe(status)
 		}
-		tick = time.After(checkInterval)
+		tick = delay.Tick(checkInterval)
 	}
 }
 

@@ -88,7 +88,7 @@ func dropPrivileges() error {
 
 // waitUntil tests a condition each second, until it holds or ctx ends.
 func waitUntil(ctx context.Context, holds func() bool) {
-	for !holds() && delay.Sleep(ctx, time.Second) {
+	for !holds() && delay.Sleep(ctx, delay.Aligned(time.Second)) {
 	}
 }
 

@@ -66,7 +66,7 @@ func Run(ctx context.Context, path string, log *slog.Logger) error {
 	defer listener.Close()
 	p.workers.Go(func() { companion.ServeLinks(ctx, listener, os.Geteuid(), p.serveClient) })
 	for pause := sweepInterval; delay.Sleep(ctx, pause); {
-		pause = p.sweep(ctx)
+		pause = delay.Aligned(p.sweep(ctx))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -53,7 +54,7 @@ func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {
 	if v.Meta().Sequences[model.VolumeJobSequence] > 0 {
 		r.CommitIfChanged(ctx, removeTemporaries)
 	}
-	return r.Opts.SweepInterval
+	return delay.Aligned(r.Opts.SweepInterval)
 }
 
 // appsToExamine returns the apps that had volumes in the last pass or have changed since, oldest first.

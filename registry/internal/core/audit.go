@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -107,16 +108,10 @@ func (f *refusals) take() []*model.AuditEntry {
 
 // WriteRefusals writes refused attempts until ctx ends.
 func (r *Core) WriteRefusals(ctx context.Context) error {
-	tick := time.NewTicker(refusalPause)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			r.FlushRefusals(ctx)
-		}
+	for delay.Sleep(ctx, delay.Aligned(refusalPause)) {
+		r.FlushRefusals(ctx)
 	}
+	return nil
 }
 
 // FlushRefusals writes the collected attempts. The write continues when the caller's context ends.

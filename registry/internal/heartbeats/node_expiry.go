@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -24,8 +25,7 @@ const shortestWait = 20 * time.Millisecond
 // sweepNodes checks the silence and the conditions of the nodes at each SweepInterval, whenever it is woken, and at the
 // moment at which a node becomes UNHEALTHY.
 func (r *Area) sweepNodes(ctx context.Context) error {
-	ticker := time.NewTicker(r.Opts.SweepInterval)
-	defer ticker.Stop()
+	tick := delay.Tick(r.Opts.SweepInterval)
 	early := time.NewTicker(max(r.Opts.SweepInterval/3, time.Millisecond))
 	defer early.Stop()
 	var due <-chan time.Time
@@ -38,7 +38,8 @@ func (r *Area) sweepNodes(ctx context.Context) error {
 				early.Stop()
 			}
 			continue
-		case <-ticker.C:
+		case <-tick:
+			tick = delay.Tick(r.Opts.SweepInterval)
 		case <-r.sweeps:
 		case <-due:
 		}
@@ -53,17 +54,18 @@ func (r *Area) sweepNodes(ctx context.Context) error {
 // watchClockAndPort checks the clocks and the server's own port. It is separate from the sweeper, which may have to
 // wait for a commit, and runs so often that its own pauses do not look like a suspended process.
 func (r *Area) watchClockAndPort(ctx context.Context) error {
-	clocks := time.NewTicker(max(min(r.Opts.SweepInterval, r.Opts.Liveness.Interval/4), time.Millisecond))
-	defer clocks.Stop()
-	port := time.NewTicker(max(r.Opts.Liveness.Interval/2, time.Millisecond))
-	defer port.Stop()
+	clocksEvery := max(min(r.Opts.SweepInterval, r.Opts.Liveness.Interval/4), time.Millisecond)
+	portEvery := max(r.Opts.Liveness.Interval/2, time.Millisecond)
+	clocks, port := delay.Tick(clocksEvery), delay.Tick(portEvery)
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-clocks.C:
+		case <-clocks:
+			clocks = delay.Tick(clocksEvery)
 			r.pulse.Look(time.Now())
-		case <-port.C:
+		case <-port:
+			port = delay.Tick(portEvery)
 			r.probe(ctx)
 		}
 	}

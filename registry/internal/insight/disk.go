@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -33,8 +34,6 @@ func (r *Area) watchDisk(ctx context.Context) error {
 	if !ok {
 		return nil
 	}
-	ticker := time.NewTicker(r.Opts.SweepInterval)
-	defer ticker.Stop()
 	failing := false
 	for {
 		d, err := store.CheckDisk(ctx)
@@ -50,7 +49,7 @@ func (r *Area) watchDisk(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-ticker.C:
+		case <-delay.Tick(r.Opts.SweepInterval):
 		}
 	}
 }

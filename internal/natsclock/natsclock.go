@@ -1,0 +1,33 @@
+// Package natsclock slows the cached clock by which JetStream expires buffers and old messages. nats-server wakes the
+// process ten times a second to advance it, and has no setting for that (decision 0101).
+package natsclock
+
+import (
+	"sync/atomic"
+	"time"
+	_ "unsafe" // for go:linkname
+
+	_ "github.com/nats-io/nats-server/v2/server/ats" // has the variables
+
+	"github.com/muster-cloud/muster/internal/delay"
+)
+
+// users counts the stores that use the clock. The first one starts the ticker, and the last one stops it.
+//
+//go:linkname users github.com/nats-io/nats-server/v2/server/ats.refs
+var users atomic.Int64
+
+//go:linkname unixNanos github.com/nats-io/nats-server/v2/server/ats.utime
+var unixNanos atomic.Int64
+
+// Slow makes the clock advance once a second until the process ends. It has no effect once a NATS server runs.
+func Slow() {
+	if users.CompareAndSwap(0, 1) { // no store is the first or the last one any more
+		advance()
+	}
+}
+
+func advance() {
+	unixNanos.Store(time.Now().UnixNano())
+	time.AfterFunc(delay.Aligned(time.Second), advance)
+}

@@ -66,7 +66,7 @@ func TestFootprint(t *testing.T) {
 	s := newPathSite(t, "", "")
 	l, peer := s.light[0], s.light[1]
 	s.stopServer()
-	s.startServerWith("--encrypt-paths")
+	s.startServerWith("--encrypt-paths", "--unhealthy-after", "30s") // the default
 	s.startAgent(l, "--cpus", "8", "--memory", "4096")
 	s.await(l, 1)
 	busybox, err := os.ReadFile(l.state + "/images/minimal/bin/busybox")

@@ -72,7 +72,7 @@ func (r *Area) watchClockAndPort(ctx context.Context) error {
 }
 
 func (r *Area) probe(ctx context.Context) {
-	if r.Opts.Probe == nil {
+	if r.Opts.Probe == nil || r.hearsAllNodes() {
 		return
 	}
 	asked, cancel := context.WithTimeout(ctx, r.Opts.Liveness.Interval/2)
@@ -80,6 +80,18 @@ func (r *Area) probe(ctx context.Context) {
 	if err := r.Opts.Probe(asked); err != nil && ctx.Err() == nil {
 		r.pulse.Deaf("this server's own port does not answer, so that no beat may come through: " + err.Error())
 	}
+}
+
+// hearsAllNodes reports whether there are nodes, and none has missed a heartbeat. The port then needs no probe, which
+// costs a TLS handshake.
+func (r *Area) hearsAllNodes() (heard bool) {
+	since := time.Now().Add(-r.Opts.Liveness.Interval)
+	for n := range r.View().LiveNodes() {
+		if heard = r.Beats.copyOf(n.UID).at.After(since); !heard {
+			break
+		}
+	}
+	return heard
 }
 
 // survey is the input of a sweep.

@@ -1,6 +1,5 @@
-// Package natsclock slows the cached clock by which JetStream expires buffers and old messages. nats-server wakes the
-// process ten times a second to advance it, and has no setting for that (decision 0101).
-package natsclock
+// Package natsidle quiets two timers of nats-server that wake an idle process and have no setting (decision 0101).
+package natsidle
 
 import (
 	"sync/atomic"
@@ -20,8 +19,9 @@ var users atomic.Int64
 //go:linkname unixNanos github.com/nats-io/nats-server/v2/server/ats.utime
 var unixNanos atomic.Int64
 
-// Slow makes the clock advance once a second until the process ends. It has no effect once a NATS server runs.
-func Slow() {
+// SlowClock makes the cached clock by which JetStream expires buffers and old messages advance once a second instead
+// of ten times, until the process ends. It has no effect once a NATS server runs.
+func SlowClock() {
 	if users.CompareAndSwap(0, 1) { // no store is the first or the last one any more
 		advance()
 	}

@@ -1,4 +1,4 @@
-package natsclock_test
+package natsidle_test
 
 import (
 	"runtime/pprof"
@@ -8,7 +8,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server/ats"
 
-	"github.com/muster-cloud/muster/internal/natsclock"
+	"github.com/muster-cloud/muster/internal/natsidle"
 )
 
 func tickerRuns() bool {
@@ -18,8 +18,8 @@ func tickerRuns() bool {
 }
 
 // It fails when a new nats-server keeps its clock in another way.
-func TestSlow_AdvancesTheClockWithoutTheTicker(t *testing.T) {
-	natsclock.Slow()
+func TestSlowClock_AdvancesTheClockWithoutTheTicker(t *testing.T) {
+	natsidle.SlowClock()
 	for range 2 { // a stream is deleted and created again
 		began := time.Now()
 		ats.Register()

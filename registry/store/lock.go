@@ -41,6 +41,11 @@ func claim(dir string) (*lockFile, error) {
 	return l, nil
 }
 
+// Close unlocks and closes the file. Closing alone would leave it locked while a child process is being started.
+func (l *lockFile) Close() error {
+	return errors.Join(unix.Flock(int(l.Fd()), unix.LOCK_UN), l.File.Close())
+}
+
 func lock(f *os.File, dir string) error {
 	err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {

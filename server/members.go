@@ -201,7 +201,7 @@ func (m *members) decorate(w http.ResponseWriter, r *http.Request) bool {
 }
 
 func (m *members) metrics() []metric {
-	each := func(name, help string, holds func(*model.Server) bool) metric {
+	byServer := func(name, help string, holds func(*model.Server) bool) metric {
 		return metric{name: name, help: help, kind: prometheus.GaugeValue, label: "server", read: func(e emit) {
 			for _, s := range m.List() {
 				e(map[bool]float64{true: 1}[holds(s)], s.Name)
@@ -209,11 +209,11 @@ func (m *members) metrics() []metric {
 		}}
 	}
 	return []metric{
-		each("muster_servers_current", "1 for each server that answers and has all changes, otherwise 0.",
+		byServer("muster_servers_current", "1 for each server that answers and has all changes, otherwise 0.",
 			func(s *model.Server) bool { return s.Status == model.ServerCurrent }),
-		each("muster_servers_leader", "1 for the leader, 0 for the other servers.",
+		byServer("muster_servers_leader", "1 for the leader, 0 for the other servers.",
 			func(s *model.Server) bool { return s.Role == model.ServerLeader }),
-		each("muster_servers_voting", "1 for each server that votes, otherwise 0.",
+		byServer("muster_servers_voting", "1 for each server that votes, otherwise 0.",
 			func(s *model.Server) bool { return s.Votes }),
 	}
 }

@@ -1,4 +1,4 @@
-// Command muster is the registry of a small cloud; see `muster --help`.
+// Command muster is the control plane of a small cloud; see `muster --help`.
 package main
 
 import (

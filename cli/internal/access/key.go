@@ -31,7 +31,7 @@ func KeyCommand(cli *kit.CLI) *cobra.Command {
 const keyCreateLong = `Create an access key. Its role determines what it may do:
 
     VIEWER      read everything except keys and the audit
-    OPERATOR    also launch and stop instances, and cordon nodes
+    OPERATOR    also deploy apps and run any command in instances, which amounts to root on every node
     ADMIN       everything
     NODE        work as the agent of the nodes in --node; machines that join get such a key by themselves
     REGISTRAR   publish entries in the discovery feed, for --cluster and --service

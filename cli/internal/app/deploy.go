@@ -22,7 +22,7 @@ import (
 const appDeployLong = `Create an app, or update it without an outage. An app is a number of equal replicas,
 each a service in an instance of its own. APP is NAME, or PROJECT/NAME.
 
-What is not given stays as it was. --env and --remove-env change single variables, and
+Omitted settings keep their values. --env and --remove-env change single variables, and
 --host and --remove-host single hosts. Other flags that may be repeated replace the
 earlier list. --reset returns a setting to its default.
 

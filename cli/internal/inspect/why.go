@@ -63,7 +63,7 @@ func (w *answer) because(format string, args ...any) {
 func WhyCommand(cli *kit.CLI) *cobra.Command {
 	var to string
 	command := &cobra.Command{
-		Use:     "why [INSTANCE|SERVICE|NODE|APP]",
+		Use:     "why [INSTANCE|SERVICE|NODE|APP|PROJECT|URL]",
 		Short:   "Explain why an object is not healthy or waits, and what to do",
 		Long:    whyLong,
 		Example: whyExamples,

@@ -49,7 +49,7 @@ func (d *ServiceFlags) Declare(f *pflag.FlagSet) {
 	f.StringVar(&d.User, "user", "",
 		"`USER` to run as, with an optional :GROUP; if unset, the image's, or an unprivileged one")
 	f.StringVar(&d.Dir, "dir", "",
-		"absolute `PATH` of the working directory in the instance; if unset, the directory of the service's files")
+		"absolute `PATH` of the working directory in the instance; if unset, that of the service's files or image")
 	f.StringVar(&d.restart, "restart", "",
 		"`WHEN` to restart the service after it exits: always, on-failure or never; if unset, on-failure")
 	f.Var(flagvalue.Amount{To: &d.attempts, Kind: "int", Parse: flagvalue.ParseInteger}, "restart-attempts",

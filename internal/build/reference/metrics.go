@@ -22,6 +22,7 @@ var declarations = map[string]metric{
 	"byStatus": {kind: "gauge", label: "status"},
 	"bySource": {kind: "counter", label: "source"},
 	"byApp":    {kind: "gauge", label: "project, app"},
+	"byServer": {kind: "gauge", label: "server"},
 	"byHost":   {kind: "gauge", label: "host"},
 
 	"countByCode":    {kind: "counter", label: "project, app, code"},

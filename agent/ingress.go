@@ -138,6 +138,9 @@ func (a *Agent) observeIngress(now ingress.Status) {
 	if now.Problem != "" && now.Problem != before.Problem {
 		a.o.Logger.Warn("this node does not answer for hosts", "node", a.o.ID, "reason", now.Problem)
 	}
+	if now.HasHosts && now.Problem == "" && before.Problem != "" {
+		a.o.Logger.Info("this node answers for hosts again", "node", a.o.ID)
+	}
 	if now.Table != before.Table || now.Problem != before.Problem ||
 		!slices.Equal(now.Unreachable, before.Unreachable) {
 		s.reportDue.raise()

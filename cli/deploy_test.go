@@ -283,3 +283,10 @@ func FuzzDeploy_File(f *testing.F) {
 		sentOrRefused(t, url, text, "instance", "launch", "--file=-")
 	})
 }
+
+func TestDeploy_ListsOnlyNamedSettingsForReset(t *testing.T) {
+	code, _, said := answers(t, nil, "deploy", "web", "--reset", "size")
+	if code != 2 || !strings.Contains(said, "is not a setting; use add-host, ") {
+		t.Errorf("it ended with %d and said %q", code, said)
+	}
+}

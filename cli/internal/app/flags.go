@@ -266,8 +266,9 @@ func (d *appFlags) rollout(in *model.DeployAppInput) error {
 	}
 	fields := map[string]string{}
 	for _, field := range model.AppSettingNames() {
-		flag, _ := spec.FlagOfField(field)
-		fields[strings.ToLower(strings.TrimPrefix(flag, "--"))] = field
+		if flag, _ := spec.FlagOfField(field); flag != "" {
+			fields[strings.ToLower(strings.TrimPrefix(flag, "--"))] = field
+		}
 	}
 	fields["publish"] = "publish" // it resets the list too, and every server knows it
 	fields["upload"] = "deployUrl"

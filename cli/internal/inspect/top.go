@@ -23,8 +23,17 @@ import (
 
 const topLong = `Show resource usage, highest CPU first. On a terminal, the list is updated until Ctrl-C;
 otherwise it is printed once. CPU is in percent of one core, averaged over the last few
-seconds. Agents report it with their heartbeats. The size of an instance's own disk,
-without volumes, is measured every few minutes, and less often for large disks.`
+seconds. Agents report it with their heartbeats.`
+
+const instanceTopLong = topLong + `
+
+The size of an instance's own disk, without volumes, is measured every few minutes, and
+less often for large disks. If names repeat, the table has replicas as PROJECT/NAME.`
+
+const nodeTopLong = topLong + `
+
+CPU and MEMORY are those of the whole machine, including muster and other programs.
+PROMISED is what instances have reserved, and OF is what the node offers to them.`
 
 // topFlags are the flags that `instance top` and `node top` share.
 type topFlags struct {
@@ -44,16 +53,20 @@ func InstanceTopCommand(cli *kit.CLI) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "top",
 		Short: "Show CPU, memory and disk usage of instances",
-		Long:  topLong,
+		Long:  instanceTopLong,
 		Args:  kit.ExactArgs(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			filter := &model.InstanceFilter{
 				NodeID: flagvalue.NilIfEmpty(node), Status: []model.InstanceStatus{model.Running, model.Stopping},
 			}
+			var names instanceNames
 			return printTop(c.Context(), cli, flags, func(
 				ctx context.Context, api *client.Client,
 			) (any, func(io.Writer), error) {
 				usages, err := kit.Collect(api.InstanceUsages(ctx, filter))
+				if err == nil && cli.Format == output.AsTable {
+					err = names.addProjects(ctx, api, usages)
+				}
 				slices.SortStableFunc(usages,
 					func(a, b *client.InstanceUsage) int { return cmp.Compare(busy(b.Usage), busy(a.Usage)) })
 				return usages, func(w io.Writer) { printInstanceUsages(cli, w, usages) }, err
@@ -69,7 +82,10 @@ func InstanceTopCommand(cli *kit.CLI) *cobra.Command {
 func NodeTopCommand(cli *kit.CLI) *cobra.Command {
 	var flags topFlags
 	c := &cobra.Command{
-		Use: "top", Short: "Show CPU and memory usage of nodes", Long: topLong, Args: kit.ExactArgs(0, "no arguments"),
+		Use:   "top",
+		Short: "Show CPU and memory usage of nodes",
+		Long:  nodeTopLong,
+		Args:  kit.ExactArgs(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return printTop(c.Context(), cli, flags, func(
 				ctx context.Context, api *client.Client,

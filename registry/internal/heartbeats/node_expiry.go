@@ -26,7 +26,7 @@ const shortestWait = 20 * time.Millisecond
 // moment at which a node becomes UNHEALTHY.
 func (r *Area) sweepNodes(ctx context.Context) error {
 	tick := delay.Tick(r.Opts.SweepInterval)
-	early := time.NewTicker(max(r.Opts.SweepInterval/3, time.Millisecond))
+	early := time.NewTicker(max((r.Opts.SweepInterval+2)/3, time.Millisecond)) // three ticks reach a whole interval
 	defer early.Stop()
 	var due <-chan time.Time
 	for {

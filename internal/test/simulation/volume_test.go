@@ -132,11 +132,24 @@ func (d *depot) recoverEmpty(app string) {
 		if !slices.ContainsFunc(listed, func(o *model.Volume) bool {
 			record := v.VolumeRecord(name)
 			return o.Name == name && o.Status == model.VolumePresent && v.NodeByUID(o.NodeUID).Status == model.Healthy &&
-				record != nil && record.VolumeID == o.ID
+				record != nil && record.VolumeID == o.ID && !d.lostMeanwhile(o, v.Head().Revision, out.Revision)
 		}) {
 			d.ledger.giveUp(v, name)
 		}
 	}
+}
+
+// lostMeanwhile reports whether a volume was reported as lost after the operator's list and before the commit of the
+// operator's request, which has waited behind that report.
+func (d *depot) lostMeanwhile(o *model.Volume, listed, committed int64) (lost bool) {
+	d.book.read(d.server())
+	rows := d.book.since(listed)[:committed-listed]
+	for _, row := range rows {
+		if n := row.Node; n != nil && n.UID == o.NodeUID && row.Actor != rows[len(rows)-1].Actor {
+			lost = n.Status != model.Healthy || n.VolumeIdentity(o.Name).Found != o.ID
+		}
+	}
+	return lost
 }
 
 // tidyUp tries to remove all volumes, as a person does who relies on the refusal of those that are needed.

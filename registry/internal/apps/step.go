@@ -200,8 +200,11 @@ func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 	} else if s := o.services[culprit]; s == nil {
 		failed.StatusReason = fmt.Sprintf("no progress within the deadline of %s: %s", a.Rollout.Deadline, o.awaited(v))
 		if a.Member == nil {
-			failed.StatusReason = strings.Replace(failed.StatusReason, stopFirstAdvice(a),
-				". To stop the old replica first, repeat the deployment with --unavailable 1", 1)
+			advice := ". To stop the old replica first, repeat the deployment with --unavailable 1"
+			if failed.RestartOf != 0 { // that command has no such flag
+				advice = stopFirstAdvice(a) + ", and restart again"
+			}
+			failed.StatusReason = strings.Replace(failed.StatusReason, stopFirstAdvice(a), advice, 1)
 		}
 	} else {
 		failed.StatusReason = fmt.Sprintf("%s on %s: %s", s.Name, nodeName(v, s), o.failures[culprit])

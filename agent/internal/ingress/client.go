@@ -135,7 +135,8 @@ func (c *Client) Run(ctx context.Context, settings func() Settings, observe func
 			observe(Status{Table: table})
 			continue
 		}
-		if status := c.deliver(ctx, state{settings(), table}, changes); ctx.Err() == nil {
+		status := c.deliver(ctx, state{settings(), table}, changes)
+		if ctx.Err() == nil || len(status.Requests) > 0 { // the ingress hands out each count only once
 			observe(status)
 		}
 		tick = delay.Tick(checkInterval)

@@ -83,13 +83,20 @@ func (p *process) finishConnections(ctx context.Context, successor *companion.Li
 	for {
 		var r request
 		files, err := successor.Receive(&r)
-		isLast := r.Collect && isIdle()
+		isLast := r.Collect && isIdle() && !p.hasPredecessor()
 		if err != nil || successor.Send(p.handleRequest(r, files)) != nil || isLast {
 			break
 		}
 	}
 	p.proxy.Shutdown(ctx)
 	waitUntil(ctx, isIdle)
+}
+
+// hasPredecessor reports whether an older process needs this one to pass on its routes and its records.
+func (p *process) hasPredecessor() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.predecessor != nil
 }
 
 func (p *process) callPredecessor(r request) (answer response) {

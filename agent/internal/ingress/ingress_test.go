@@ -142,6 +142,9 @@ func TestHandOver_FailsNoRequest(t *testing.T) {
 	if _, text, err := socket.ReadMessage(); string(text) != "still there" {
 		t.Errorf("the WebSocket has %q, %v", text, err)
 	}
+	if hasEnded(n.pids[1]) {
+		t.Error("the second process has ended, although the first one gets its routes from it")
+	}
 	socket.Close()
 	n.await("the predecessors end", func() bool { return hasEnded(n.pids[0]) && hasEnded(n.pids[1]) })
 }

@@ -41,7 +41,12 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	os.Exit(isolate.Run(m, isolate.Options{Around: runInOwnHome, First: longTests(), HostNetwork: downloadingTests()}))
+	os.Exit(isolate.Run(m, isolate.Options{
+		Around:      runInOwnHome,
+		First:       longTests(),
+		Alone:       []string{"TestDirectory_AmongManyReplicas"},
+		HostNetwork: downloadingTests(),
+	}))
 }
 
 // longTests returns the tests that start first, so that none of them is left to run alone at the end.

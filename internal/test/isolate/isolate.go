@@ -19,6 +19,7 @@ import (
 // Options configures Run. The lists have names of top-level tests.
 type Options struct {
 	First       []string // long tests, which start before the others
+	Alone       []string // tests that need all processors, which run one at a time after the others
 	HostNetwork []string // tests that stay in the machine's network, because they download packages
 	// Around is called in each test's process, and calls run between its set-up and its clean-up. It may be nil.
 	Around func(run func() int) int
@@ -45,7 +46,13 @@ func Run(m *testing.M, o Options) int {
 		return m.Run() // prints that nothing matches
 	}
 	r := &run{o: o}
-	r.runTests(names)
+	isAlone := func(name string) bool { return slices.Contains(o.Alone, name) }
+	r.runTests(slices.DeleteFunc(slices.Clone(names), isAlone))
+	for _, name := range names {
+		if isAlone(name) {
+			r.runTests([]string{name})
+		}
+	}
 	if r.failed.Load() {
 		fmt.Println(frame() + "FAIL")
 		return 1

@@ -99,7 +99,7 @@ func runLanes(r *report, flags []string) error {
 }
 
 func runGoTest(r *report, events io.Writer, args []string) error {
-	cmd := exec.Command("go", append([]string{"test", "-json", "-count=1", "-vet=off", "-timeout=1h"}, args...)...)
+	cmd := exec.Command("go", append([]string{"test", "-json", "-count=1", "-vet=off", "-timeout=90m"}, args...)...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {

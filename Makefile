@@ -22,7 +22,9 @@ test check: export GOGC ?= 400
 VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 # Where goroutines matter; real instances are slow under the race detector and
 # have their own tests.
-RACE := ./agent/artifact ./agent/check ./agent/deploy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... \
+# The detector also multiplies the CPU time that TestProbes limits.
+RACE := -skip='^TestProbes_' \
+	./agent/artifact ./agent/check ./agent/deploy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... \
 	./internal/test/simulation ./registration ./registry/... ./server
 
 .PHONY: help setup run build install package man test test-all test-v2 test-upgrade test-packages test-images test-console proof race fuzz soak bench bench-peers bench-growth lint generate check compat clean

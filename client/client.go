@@ -96,6 +96,8 @@ func New(o Options) (*Client, error) {
 		o.Transport = o.Transport.Clone()
 		o.Transport.TLSClientConfig = o.verify()
 	}
+	// A transport sets up HTTP/2 at its first use, which changes TLSClientConfig while other calls read it.
+	_ = o.Transport.Clone() // counts as that use
 	c := &Client{options: o}
 	c.servers.known = slices.Clone(o.Servers)
 	c.replaced.load(o.Replaced)

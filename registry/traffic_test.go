@@ -125,7 +125,8 @@ func TestDirectory_BackendsFollowHealthAndRollouts(t *testing.T) {
 		backends()
 		same(t, "after the rollout", []string{"i-3", "i-4"}, backends())
 		same(t, "the new release is current", []string{"i-3", "i-4"}, backends("i-3", "i-4"))
-		backends()
+		f.alter = nil
+		f.settleApps(t) // without reading d, which a timer changes next
 		f.silent[f.nodes[0].UID] = true
 		time.Sleep(45 * time.Second)
 		same(t, "the agent is stopped", []string{"i-3", "i-4"}, backends())

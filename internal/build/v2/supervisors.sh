@@ -24,3 +24,4 @@ done
 kill -USR1 "$(sed 's/.*"main":{"pid":\([0-9]*\).*/\1/' $data/dev/agent/processes/machines/*/state.json)"
 prints bye logs web
 prints 'status 7' why web
+"$MUSTER" app remove web --wait # later tests fail if an interface is left

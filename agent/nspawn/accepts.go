@@ -8,7 +8,6 @@ import (
 
 	"github.com/muster-cloud/muster/agent/internal/rawfile"
 	"github.com/muster-cloud/muster/agent/network"
-	"github.com/muster-cloud/muster/internal/thread"
 )
 
 // ownNetwork returns a descriptor of this process's network namespace, which stays open.
@@ -20,7 +19,16 @@ func (d *Driver) AcceptsAtOnce(name string, address netip.AddrPort) bool {
 	if !isName(name) || !address.Addr().Is4() {
 		return false
 	}
-	fd, err := socketIn(network.Namespace(name))
+	home, err := ownNetwork()
+	if err != nil {
+		return false
+	}
+	namespace, err := rawfile.Open(network.Namespace(name))
+	if err != nil {
+		return false
+	}
+	defer unix.Close(namespace)
+	fd, err := socketIn(namespace, home, unix.AF_INET, unix.SOCK_STREAM)
 	if err != nil {
 		return false
 	}
@@ -32,24 +40,4 @@ func (d *Driver) AcceptsAtOnce(name string, address netip.AddrPort) bool {
 	local, _ := unix.Getsockname(fd)
 	own, ok := local.(*unix.SockaddrInet4)
 	return ok && own.Port != int(address.Port()) // without a listener, a socket can connect to itself
-}
-
-// socketIn returns a non-blocking TCP socket in the network namespace at a path.
-func socketIn(path string) (fd int, err error) {
-	home, err := ownNetwork()
-	if err != nil {
-		return -1, err
-	}
-	namespace, err := rawfile.Open(path)
-	if err != nil {
-		return -1, err
-	}
-	defer unix.Close(namespace)
-	err = thread.Borrow(func() (err error) {
-		if err = unix.Setns(namespace, unix.CLONE_NEWNET); err == nil {
-			fd, err = unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
-		}
-		return err
-	}, func() error { return unix.Setns(home, unix.CLONE_NEWNET) })
-	return fd, err
 }

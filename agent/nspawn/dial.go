@@ -62,15 +62,22 @@ func replaceSocket(fd, namespace int) error {
 		return fmt.Errorf("open the network namespace of the agent: %w", err)
 	}
 	defer unix.Close(home)
-	return thread.Borrow(func() error {
+	inner, err := socketIn(namespace, home, family, kind)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(inner)
+	return unix.Dup3(inner, fd, unix.O_CLOEXEC)
+}
+
+// socketIn creates a non-blocking socket in a network namespace. The thread that does so then returns to home.
+func socketIn(namespace, home, family, kind int) (fd int, err error) {
+	err = thread.Borrow(func() (err error) {
 		if err := unix.Setns(namespace, unix.CLONE_NEWNET); err != nil {
 			return fmt.Errorf("enter the network of the instance: %w", err)
 		}
-		inner, err := unix.Socket(family, kind|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
-		if err != nil {
-			return os.NewSyscallError("socket", err)
-		}
-		defer unix.Close(inner)
-		return unix.Dup3(inner, fd, unix.O_CLOEXEC)
+		fd, err = unix.Socket(family, kind|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+		return os.NewSyscallError("socket", err)
 	}, func() error { return unix.Setns(home, unix.CLONE_NEWNET) })
+	return fd, err
 }

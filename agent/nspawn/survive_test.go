@@ -77,6 +77,9 @@ func killAll(t *testing.T, pids ...int) {
 // TestSurvive_AgentKilled has another process launch a machine and be killed.
 func TestSurvive_AgentKilled(t *testing.T) {
 	h := newHost(t)
+	// On cgroup v2, the first direct launch needs a cgroup without other processes. The child would share ours.
+	run(t, h.open(), h.spec("first", "exec sleep 60"))
+	remove(t, h.open())
 	spec := h.spec("a", "trap 'echo was stopped; exit 4' TERM; echo trapped; while :; do sleep 60 & wait $!; done")
 	text, err := json.Marshal(spec)
 	if err != nil {

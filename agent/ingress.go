@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/internal/ingress"
-	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 )
@@ -188,7 +187,7 @@ func (a *Agent) reportIngress(ctx context.Context) {
 			return
 		case <-s.reportDue:
 			changed = true
-		case <-delay.Tick(ingressReportInterval):
+		case <-time.After(ingressReportInterval): // not aligned, or the reports of many nodes would arrive together
 		}
 		s.fillReport(&report)
 		if !changed && !failed && len(report.Requests) == 0 {

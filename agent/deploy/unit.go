@@ -143,7 +143,7 @@ func (u *unit) run(ctx context.Context) {
 		wait := u.pass(ctx, w)
 		u.look()
 		if wait == 0 {
-			wait = relook - time.Since(u.m.epoch)%relook // all services together, for one report
+			wait = relook - time.Since(u.m.epoch)%relook // all services wake together
 		}
 		select {
 		case <-ctx.Done():

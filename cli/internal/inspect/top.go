@@ -32,8 +32,8 @@ less often for large disks. If names repeat, the table has replicas as PROJECT/N
 
 const nodeTopLong = topLong + `
 
-CPU and MEMORY are those of the whole machine, including muster and other programs.
-PROMISED is what instances have reserved, and OF is what the node offers to them.`
+CPU and MEMORY cover the whole machine, including muster and other programs. The column
+PROMISED sums the reservations of instances. The column OF is the node's capacity for them.`
 
 // topFlags are the flags that `instance top` and `node top` share.
 type topFlags struct {
@@ -65,7 +65,7 @@ func InstanceTopCommand(cli *kit.CLI) *cobra.Command {
 			) (any, func(io.Writer), error) {
 				usages, err := kit.Collect(api.InstanceUsages(ctx, filter))
 				if err == nil && cli.Format == output.AsTable {
-					err = names.addProjects(ctx, api, usages)
+					_ = names.addProjects(ctx, api, usages) // an old server has no apps; the table works without
 				}
 				slices.SortStableFunc(usages,
 					func(a, b *client.InstanceUsage) int { return cmp.Compare(busy(b.Usage), busy(a.Usage)) })

@@ -78,7 +78,7 @@ func quietPercent(rate, live uint64) int {
 	if live <= smallHeap {
 		return busyPercent
 	}
-	needed := int(100 * rate * forcedIntervals / max(live, 1))
+	needed := int(100 * rate * forcedIntervals / live)
 	return min(needed-needed%leastPercent+leastPercent, busyPercent)
 }
 

@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// writerDSN returns the settings of connections that write. The driver caches prepared statements, because GORM
-// prepares them again in each transaction.
+// writerDSN returns the settings of connections that write. GORM prepares its statements again in each transaction,
+// so the driver caches the reads and cachingConn the writes.
 func (s *Store) writerDSN() string {
 	return s.dsn(url.Values{
 		"mode":             {"rwc"},

@@ -66,7 +66,7 @@ func copyDatabase(ctx context.Context, to *sql.DB, from *sql.Conn) error {
 	defer copied.Close()
 	return copied.Raw(func(target any) error {
 		return from.Raw(func(source any) error {
-			return copyPages(ctx, target.(*sqlite3.SQLiteConn), source.(*sqlite3.SQLiteConn))
+			return copyPages(ctx, sqliteConn(target), sqliteConn(source))
 		})
 	})
 }

@@ -83,10 +83,7 @@ func (s *Store) open(ctx context.Context) error {
 	if err := s.touch(); err != nil {
 		return err
 	}
-	writer, err := s.connect(s.writerDSN(), 1)
-	if err != nil {
-		return s.unusable(err)
-	}
+	writer := s.connect(s.writerDSN(), 1)
 	if err := s.migrate(ctx, writer); err != nil {
 		return s.unusable(err)
 	}
@@ -114,18 +111,10 @@ func (s *Store) open(ctx context.Context) error {
 		s.encryption = &c.encryptionRow
 	}
 	_ = s.loadKey("") // a replica may get encrypted rows later; checkKey has refused to go without a required key
-	keeper, err := s.connect(s.writerDSN(), 1)
-	if err != nil {
+	if s.keeper, err = s.gorm(s.connect(s.writerDSN(), 1)); err != nil {
 		return err
 	}
-	if s.keeper, err = s.gorm(keeper); err != nil {
-		return err
-	}
-	history, err := s.connect(s.historyDSN(), s.o.Readers)
-	if err != nil {
-		return err
-	}
-	s.history, err = s.gorm(history)
+	s.history, err = s.gorm(s.connect(s.historyDSN(), s.o.Readers))
 	return err
 }
 
@@ -184,15 +173,12 @@ func (s *Store) Statements() int64 { return s.traced.n.Load() }
 func (s *Store) path() string { return filepath.Join(s.o.Dir, FileName) }
 
 // connect opens a connection pool, which release closes.
-func (s *Store) connect(dsn string, connections int) (*sql.DB, error) {
-	db, err := sql.Open(sqlite.DriverName, dsn)
-	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", s.path(), err)
-	}
+func (s *Store) connect(dsn string, connections int) *sql.DB {
+	db := sql.OpenDB(connector{dsn})
 	db.SetMaxOpenConns(connections)
 	db.SetMaxIdleConns(connections)
 	s.pools = append(s.pools, db)
-	return db, nil
+	return db
 }
 
 func (s *Store) gorm(db *sql.DB) (*gorm.DB, error) {

@@ -2,7 +2,9 @@ package netd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 
 	"golang.org/x/sys/unix"
 
@@ -72,5 +74,8 @@ func (c *Client) StopIfUnused() {
 
 func (c *Client) call(r request) (answer response, err error) {
 	err = c.net.Call(r, &answer, r.files...)
+	if err != nil && !errors.Is(err, companion.ErrDisconnected) && !errors.Is(err, os.ErrDeadlineExceeded) {
+		c.o.Logger.Warn("lost the connection to muster-net, which answers DNS queries of instances", "err", err)
+	}
 	return answer, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -51,6 +52,7 @@ type node struct {
 	t         testing.TB
 	dir, conf string
 	stopAgent func()
+	log       strings.Builder // to be read after stopAgent
 
 	mu        sync.Mutex
 	binary    string
@@ -85,7 +87,7 @@ func (n *node) startAgent(program string) {
 		Sources: netd.Sources{Node: n.conf},
 		Program: program,
 		Start:   n.startNet,
-		Logger:  slog.New(slog.NewTextHandler(n.t.Output(), nil)),
+		Logger:  slog.New(slog.NewTextHandler(io.MultiWriter(n.t.Output(), &n.log), nil)),
 		Instances: func() []netd.Instance {
 			n.mu.Lock()
 			defer n.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -132,6 +133,9 @@ func TestNet_Crashes(t *testing.T) {
 	n.stopAgent()
 	if !isKept() {
 		t.Error("the new net has not got the file")
+	}
+	if want := load.Size("lost the connection", "does not answer"); strings.Count(n.log.String(), want) != 1 {
+		t.Errorf("the agent has not logged %q once", want)
 	}
 
 	t.Log("without an agent, it restarts from a journal whose last line is cut")

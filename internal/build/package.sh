@@ -12,6 +12,7 @@ cd "$(dirname "$0")/../.."
 out=$(realpath -m "${OUT:-bin/packages}")
 parts=$PWD/internal/build/package
 host=$(go env GOHOSTARCH)
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/muster-build
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 if [ -n "${VERSION:-}" ]; then
@@ -42,7 +43,8 @@ build() { # arch, file
 		*) echo "package: there are no packages for $1, only for amd64 and arm64" >&2 && exit 2 ;;
 		esac
 	fi
-	env CGO_ENABLED=1 GOARCH="$1" ${cc:+CC=$cc} go build -trimpath \
+	# A second build for the architecture waits, and then finds everything in Go's cache.
+	flock "$cache/$1.lock" env CGO_ENABLED=1 GOARCH="$1" ${cc:+CC=$cc} go build -trimpath \
 		-ldflags="-s -w -X $(go list -m)/cli/internal/buildversion.packageVersion=${VERSION#v}" -o "$2" ./cmd/muster
 }
 
@@ -52,8 +54,8 @@ newest_glibc() { readelf --version-info "$1" | grep -o 'GLIBC_[0-9.]*' | sed 's/
 VERSION=${VERSION:-$(version_of_source)}
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 export VERSION SOURCE_DATE_EPOCH
-nfpm=${XDG_CACHE_HOME:-$HOME/.cache}/muster-build/nfpm-$(sha256sum <"$parts/nfpm.mod" | cut -c 1-12)
-mkdir -p "${nfpm%/*}"
+nfpm=$cache/nfpm-$(sha256sum <"$parts/nfpm.mod" | cut -c 1-12)
+mkdir -p "$cache"
 (
 	flock 9
 	[ ! -x "$nfpm" ] || exit 0

@@ -15,6 +15,10 @@ import (
 // consoleSite is a cluster that a browser reaches through a tunnel, as with ssh -L.
 type consoleSite struct {
 	*appSite
+	*consoleTunnel
+}
+
+type consoleTunnel struct {
 	url string
 
 	mu     sync.Mutex
@@ -23,11 +27,16 @@ type consoleSite struct {
 }
 
 func withConsole(s *appSite) *consoleSite {
+	return &consoleSite{s, openTunnel(s.t, s.net.transport(hostServer))}
+}
+
+// openTunnel forwards a local port to the server on the loopback interface that a transport reaches.
+func openTunnel(t *testing.T, to *http.Transport) *consoleTunnel {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(s.t, err)
-	c := &consoleSite{appSite: s, url: "http://" + listener.Addr().String()}
-	s.t.Cleanup(func() { _ = listener.Close() })
-	ctx := s.t.Context()
+	must(t, err)
+	c := &consoleTunnel{url: "http://" + listener.Addr().String()}
+	t.Cleanup(func() { _ = listener.Close() })
+	ctx := t.Context()
 	go func() {
 		for {
 			near, err := listener.Accept()
@@ -36,7 +45,7 @@ func withConsole(s *appSite) *consoleSite {
 			}
 			go func() {
 				defer near.Close()
-				far, err := s.net.dial(ctx, hostServer, "tcp", "127.0.0.1:9000")
+				far, err := to.DialContext(ctx, "tcp", "127.0.0.1:9000")
 				if err == nil {
 					c.relay(near, far)
 				}
@@ -46,7 +55,7 @@ func withConsole(s *appSite) *consoleSite {
 	return c
 }
 
-func (c *consoleSite) relay(near, far net.Conn) {
+func (c *consoleTunnel) relay(near, far net.Conn) {
 	defer far.Close()
 	c.mu.Lock()
 	frozen := c.frozen
@@ -72,7 +81,7 @@ func (c *consoleSite) relay(near, far net.Conn) {
 }
 
 // freeze ends all connections without telling the browser, as the sleep of a laptop does, and refuses new ones.
-func (c *consoleSite) freeze(frozen bool) {
+func (c *consoleTunnel) freeze(frozen bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.frozen = frozen; frozen {

@@ -28,6 +28,13 @@ func TestInstanceTop_AddsProjectsToEqualNames(t *testing.T) {
 			},
 			[]string{"i-1 one/db-1", "i-2 two/db-1", "i-3 box"},
 		},
+		"a server without apps": {
+			map[string]string{
+				"ListInstanceUsages": page("instances", first, `{"id": "i-2", "name": "db-1"}`),
+				"ListApps":           `null, "errors": [{"message": "Cannot query field apps on type Query."}]`,
+			},
+			[]string{"i-1 db-1", "i-2 db-1"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out, said := answers(t, c.data, "instance", "top")

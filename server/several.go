@@ -19,7 +19,7 @@ import (
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
-// authorityEvery is the interval at which a follower looks for a new certificate authority in its database.
+// authorityEvery is the interval at which a follower looks for a new certificate authority while its database changes.
 // A join token that was created after a rotation trusts only the new one.
 const authorityEvery = 50 * time.Millisecond
 
@@ -166,7 +166,7 @@ func (s *Server) runMember(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if s.store != nil {
-		following.Go(func() { s.followAuthority(ctx) })
+		following.Go(func() { s.followAuthority(ctx, g) })
 	}
 	if s.options.NewAdminKey && s.store != nil && s.first == nil {
 		following.Go(func() { s.fetchAdminKey(ctx, g) })
@@ -208,14 +208,13 @@ func (s *Server) lead(ctx context.Context, r *quorum.Leadership) error {
 }
 
 // followAuthority activates a certificate authority that the leader has stored.
-func (s *Server) followAuthority(ctx context.Context) {
+func (s *Server) followAuthority(ctx context.Context, g *quorum.Group) {
 	var seen uint64
 	for failed := false; delay.Sleep(ctx, authorityEvery); {
-		applied := s.store.Applied()
-		if applied == seen && !failed {
-			continue
+		if !failed && !g.AwaitEntryAfter(ctx, seen) {
+			return
 		}
-		seen = applied
+		seen = s.store.Applied()
 		err := s.authority.follow(ctx, s.cluster)
 		if err != nil && !failed && ctx.Err() == nil {
 			s.log.Warn("the certificate authority was not read again; retrying", "err", err)

@@ -68,6 +68,11 @@ func (g *Group) awaitApplied(ctx context.Context, index uint64) bool {
 	return p.applied.Load() >= index
 }
 
+// AwaitEntryAfter returns true once the database has an entry after an index, and false if ctx ends first.
+func (g *Group) AwaitEntryAfter(ctx context.Context, index uint64) bool {
+	return g.progress.changed.await(ctx, func() bool { return g.progress.applied.Load() > index })
+}
+
 // applyLog applies committed entries until the group ends. It never drops one: after an error it tries again.
 func (g *Group) applyLog() {
 	p := &g.progress

@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"context"
 	"fmt"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -11,6 +12,17 @@ import (
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
+
+// BenchmarkVersion measures the CPU time that every command and supervisor spends on starting.
+func BenchmarkVersion(b *testing.B) {
+	var used time.Duration
+	for b.Loop() {
+		version := exec.Command("muster", "--version")
+		must(b, version.Run())
+		used += version.ProcessState.UserTime() + version.ProcessState.SystemTime()
+	}
+	b.ReportMetric(used.Seconds()*1000/float64(b.N), "CPU-ms/op")
+}
 
 // BenchmarkDeploy deploys a program, which is fetched by http, into an instance that runs, and measures how long it takes
 // until a watcher hears that it is RUNNING, and that its check, of 1 s, has found it HEALTHY. Medians are reported.

@@ -31,5 +31,5 @@ go test -run='^$' -bench=. -benchmem -timeout=30m "$@" ./... | awk '
 		}
 		printf "| %s | %s |\n", name, row
 	}
-	/^(FAIL|---|panic)/ { print > "/dev/stderr"; failed = 1 }
+	/^(FAIL|--- FAIL|panic)/ { print > "/dev/stderr"; failed = 1 }
 	END { exit failed }'

@@ -92,6 +92,8 @@ type Options struct {
 
 	// RolloutStep is called after each committed step of an app, for tests that kill the server. Default: none.
 	RolloutStep func(step, app string)
+	// RegistryNow is the clock for schedules and the times of objects, for tests with recorded data. Default: time.Now.
+	RegistryNow func() time.Time
 
 	Now    func() time.Time // clock for certificates; default: time.Now
 	Logger *slog.Logger     // default: slog.Default()
@@ -108,6 +110,7 @@ func (o Options) defaultRegistry() string {
 // registry returns the settings of the registry.
 func (o Options) registry() registry.Options {
 	return registry.Options{
+		Now:             o.RegistryNow,
 		Version:         o.Version,
 		DefaultRegistry: o.defaultRegistry(),
 		Liveness: liveness.Options{

@@ -97,7 +97,7 @@ func TestBackup_OfTheServer(t *testing.T) {
 		if _, err := server.RestoreBackup(t.Context(), backup, filepath.Join(dir, "restored")); err != nil {
 			t.Fatal(err)
 		}
-		o := startServer(t, dir, "restored", "127.0.0.1:0")
+		o := r.startServer(t, dir, "restored", "127.0.0.1:0")
 		o.awaitServing()
 		o.compareApps(r, "apps")
 	})
@@ -144,7 +144,7 @@ func TestServers_Resume(t *testing.T) {
 		for n := 1; n <= 3; n++ {
 			name := fmt.Sprint("s", n)
 			markAsOriginal(t, filepath.Join(dir, name, "servers", "log.db"))
-			third = startServer(t, dir, name, fmt.Sprintf("127.71.51.%d:19000", n))
+			third = r.startServer(t, dir, name, fmt.Sprintf("127.71.51.%d:19000", n))
 		}
 		db := openDatabase(t, filepath.Join(dir, "s3", "muster.db")+"?mode=ro")
 		for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(100 * time.Millisecond) {

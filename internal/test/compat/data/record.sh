@@ -20,6 +20,8 @@ if [ -z "${INNER:-}" ]; then
 	tar c -C "$top" internal/test/compat/data internal/test/isolate | tar x -C "$old"
 	cd "$old/internal/test/compat/data"
 	[ "$commit" != fc9f5b7 ] || rm apps_test.go # it lacks what these tests use
+	# Without that clock, a release runs the jobs that are due by today: check the new answers for their results.
+	grep -rq RegistryNow "$old/server" || sed -i /RegistryNow/d server_test.go
 	rm -rf "testdata/$commit/said"
 	mkdir "testdata/$commit/said"
 	go test -trimpath -count=1 -run="/$commit" . -args -record

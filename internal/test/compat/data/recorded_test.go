@@ -44,22 +44,43 @@ func since(t *testing.T, oldest release, test func(*testing.T, release)) {
 	}
 }
 
+// openedAt returns the time at which a server's clock starts, so that no result depends on today's date. It is 13 hours
+// after the recording: one key has expired, and no backup or verification is due.
+func (r release) openedAt(t *testing.T) time.Time {
+	t.Helper()
+	header, err := r.archive(t).Next()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return header.ModTime.Add(13 * time.Hour)
+}
+
+func clockFrom(start time.Time) func() time.Time {
+	age := time.Since(start)
+	return func() time.Time { return time.Now().Add(-age) }
+}
+
 func (r release) path(name string) string { return filepath.Join("testdata", string(r), name) }
 
-// unpack returns a directory with the recorded ones, such as "server" and "agent".
-func (r release) unpack(t *testing.T) string {
+func (r release) archive(t *testing.T) *tar.Reader {
 	t.Helper()
 	packed, err := os.Open(r.path("cluster.tar.gz"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer packed.Close()
+	t.Cleanup(func() { _ = packed.Close() })
 	plain, err := gzip.NewReader(packed)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return tar.NewReader(plain)
+}
+
+// unpack returns a directory with the recorded ones, such as "server" and "agent".
+func (r release) unpack(t *testing.T) string {
+	t.Helper()
 	dir := t.TempDir()
-	for archive := tar.NewReader(plain); ; {
+	for archive := r.archive(t); ; {
 		header, err := archive.Next()
 		if errors.Is(err, io.EOF) {
 			return dir
@@ -140,7 +161,7 @@ func (r release) compare(t *testing.T, dir, name string, said any) {
 	if err := errors.Join(json.Unmarshal(before, &want), json.Unmarshal(text, &got)); err != nil {
 		t.Fatal(err)
 	}
-	expire(want)
+	expire(want, r.openedAt(t))
 	differences := differ(name, want, got)
 	for _, d := range differences[:min(len(differences), 20)] {
 		t.Error(d)
@@ -151,20 +172,20 @@ func (r release) compare(t *testing.T, dir, name string, said any) {
 }
 
 // expire changes the recorded status of each access key that has expired since it was recorded.
-func expire(recorded any) {
+func expire(recorded any, now time.Time) {
 	switch v := recorded.(type) {
 	case []any:
 		for _, element := range v {
-			expire(element)
+			expire(element, now)
 		}
 	case map[string]any:
 		text, _ := v["expiresAt"].(string)
 		at, err := time.Parse(time.RFC3339Nano, text)
-		if err == nil && at.Before(time.Now()) && v["status"] == "ACTIVE" {
+		if err == nil && at.Before(now) && v["status"] == "ACTIVE" {
 			v["status"] = "EXPIRED"
 		}
 		for _, field := range v {
-			expire(field)
+			expire(field, now)
 		}
 	}
 }

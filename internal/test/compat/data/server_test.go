@@ -32,13 +32,13 @@ type opened struct {
 // openServer starts the single server of a release.
 func openServer(t *testing.T, r release) *opened {
 	t.Helper()
-	o := startServer(t, r.unpack(t), "server", "127.0.0.1:0")
+	o := r.startServer(t, r.unpack(t), "server", "127.0.0.1:0")
 	o.awaitServing()
 	return o
 }
 
 // startServer starts a server on a directory in top. It changes nothing by itself, however old the data is.
-func startServer(t *testing.T, top, name, listen string) *opened {
+func (r release) startServer(t *testing.T, top, name, listen string) *opened {
 	t.Helper()
 	o := &opened{t: t, dir: top, ended: make(chan error, 1)}
 	const never = 200 * 365 * 24 * time.Hour
@@ -52,6 +52,7 @@ func startServer(t *testing.T, top, name, listen string) *opened {
 		DataDir: dir, Listen: listen, TLS: true, Logger: slog.New(slog.DiscardHandler),
 		UnhealthyAfter: never / 2, PruneAfter: never, BrakeMax: never, SweepInterval: never, TombstoneTTL: never,
 		RetainFor: never, RequestTTL: never, TerminatedTTL: never, RetainAudit: never,
+		RegistryNow: clockFrom(r.openedAt(t)),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -167,7 +168,10 @@ func compareRetries(t *testing.T, r release) {
 func TestServer_Log(t *testing.T) { since(t, first, compareLog) }
 
 func compareLog(t *testing.T, r release) {
-	began := time.Now()
+	began := r.openedAt(t)
+	if now := time.Now(); now.Before(began) { // a new recording, whose server may have the real clock
+		began = now
+	}
 	o := openServer(t, r)
 	for name, list := range map[string]string{"changes": "changes", "audit": "auditLog"} {
 		entries := o.pages(name, list, began)

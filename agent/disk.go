@@ -13,19 +13,37 @@ import (
 )
 
 const (
-	// diskAge is the minimum time between two measurements of a disk. Large disks are measured less often: the pause is
-	// also at least diskRest times as long as the last measurement took.
-	diskAge, diskRest = 2 * time.Minute, 20
+	// The pause between two measurements grows from diskFirstPause to diskPause, because programs write much just after
+	// their start.
+	diskFirstPause, diskPause = 5 * time.Second, 2 * time.Minute
+	// Large disks are measured less often: the pause is at least diskRest times as long as the last measurement took.
+	diskRest = 20
 	// diskWalks is the maximum number of disks that are measured at a time.
 	diskWalks = 2
 )
 
+// diskSchedule decides when a disk or a volume is measured. The zero value is due at once.
+type diskSchedule struct {
+	first, next time.Time
+}
+
+func (s diskSchedule) due(now time.Time) bool { return !now.Before(s.next) }
+
+// measured schedules the measurement after one that has just ended.
+func (s *diskSchedule) measured(began time.Time) {
+	if s.first.IsZero() {
+		s.first = began
+	}
+	now := time.Now()
+	s.next = now.Add(max(diskFirstPause, min(now.Sub(s.first), diskPause), diskRest*now.Sub(began)))
+}
+
 // diskFigure is the last measurement of a disk.
 type diskFigure struct {
+	diskSchedule
 	bytes int64
 	at    time.Time // zero: not measured yet
-	next  time.Time // time of the next measurement
-	busy  bool      // a measurement is in progress
+	busy  bool      // a measurement is waiting or in progress
 }
 
 // measureDisks regularly measures the disk usage of running machines, which the heartbeats report. When ctx ends, it
@@ -39,13 +57,10 @@ func (a *Agent) measureDisks(ctx context.Context) error {
 	walks.SetLimit(diskWalks)
 	for {
 		for _, machine := range a.dueDisks(ctx) {
-			started := walks.TryGo(func() error {
+			walks.Go(func() error {
 				a.measureDisk(ctx, disks, machine)
 				return nil
 			})
-			if !started { // try again next time
-				a.setDisk(machine, func(f *diskFigure) { f.busy = false })
-			}
 		}
 		if !delay.Sleep(ctx, delay.Aligned(a.interval())) {
 			return walks.Wait()
@@ -69,7 +84,7 @@ func (a *Agent) dueDisks(ctx context.Context) (due []string) {
 			continue
 		}
 		f := a.state.disks[m.Spec.Machine]
-		if !f.busy && !now.Before(f.next) {
+		if !f.busy && f.due(now) {
 			f.busy = true
 			due = append(due, m.Spec.Machine)
 		}
@@ -86,10 +101,10 @@ func (a *Agent) measureDisk(ctx context.Context, disks driver.Disks, machine str
 		a.o.Logger.Warn("an instance's disk usage cannot be measured", "node", a.o.ID, "machine", machine, "err", err)
 	}
 	a.setDisk(machine, func(f *diskFigure) {
-		now := time.Now()
-		f.busy, f.next = false, now.Add(max(diskAge, diskRest*now.Sub(began)))
+		f.busy = false
+		f.measured(began)
 		if err == nil {
-			f.bytes, f.at = bytes, now
+			f.bytes, f.at = bytes, time.Now()
 		}
 	})
 }

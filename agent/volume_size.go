@@ -12,9 +12,9 @@ import (
 
 // volumeSize is the last measurement of a volume.
 type volumeSize struct {
-	id    string    // of the directory
-	bytes *int64    // nil: it has failed
-	next  time.Time // time of the next measurement
+	diskSchedule
+	id    string // of the directory
+	bytes *int64 // nil: it has failed
 }
 
 // measureVolumes measures the disk usage of one volume after the other, as often as that of disks.
@@ -33,14 +33,14 @@ func (a *Agent) measureVolumes(ctx context.Context) error {
 		measured := false
 		for _, d := range a.readDirectories(names) {
 			began := time.Now()
-			if began.Before(a.volumes.sizeOf(d).next) {
+			size := volumeSize{diskSchedule: a.volumes.sizeOf(d).diskSchedule, id: d.ID}
+			if !size.due(began) {
 				continue
 			}
-			size := volumeSize{id: d.ID}
 			if bytes, err := host.VolumeUsage(ctx, d.Name); err == nil {
 				size.bytes = &bytes
 			}
-			size.next = time.Now().Add(max(diskAge, diskRest*time.Since(began)))
+			size.measured(began)
 			a.volumes.sizes.Store(d.Name, size)
 			measured = true
 		}

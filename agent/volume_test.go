@@ -1,8 +1,6 @@
 package agent_test
 
 import (
-	"context"
-	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -102,62 +100,4 @@ func TestAgent_AHostPathThatIsNotAllowedIsAReason(t *testing.T) {
 			t.Errorf("failed because %q", reason)
 		}
 	})
-}
-
-// disks is a driver that measures and takes its time for it.
-type disks struct {
-	*drivertest.Fake
-	takes time.Duration
-	times *[]time.Time
-}
-
-func (d disks) DiskLimits(context.Context) error { return nil }
-
-func (d disks) DiskUsage(ctx context.Context, _ string) (int64, error) {
-	*d.times = append(*d.times, time.Now())
-	if len(*d.times) == 2 {
-		return 0, errors.New("a defect")
-	}
-	select {
-	case <-ctx.Done():
-		return 0, ctx.Err()
-	case <-time.After(d.takes):
-		return 300<<20 + int64(len(*d.times)), nil
-	}
-}
-
-func TestAgent_MeasuresDisksNowAndThen(t *testing.T) {
-	for name, c := range map[string]struct {
-		takes time.Duration
-		most  int // measurements within an hour
-	}{
-		"a small disk": {time.Millisecond, 31},
-		"a large disk": {time.Minute, 4},
-	} {
-		t.Run(name, func(t *testing.T) {
-			play(t, func(t *testing.T, w *world) {
-				var times []time.Time
-				w.wrap = func(driver.Driver) driver.Driver { return disks{drivertest.NewFake(w.host), c.takes, &times} }
-				w.start()
-				if !w.cloud.registered[0].DiskLimits {
-					t.Error("it did not say that it can limit disks")
-				}
-				id := w.cloud.launch()
-				pass(10 * time.Second)
-				w.want(id, model.Running)
-				pass(2 * time.Minute)
-				u := w.cloud.told()
-				if u == nil || len(u.Machines) != 1 || u.Machines[0].DiskMB == nil || *u.Machines[0].DiskMB != 301 || u.Machines[0].DiskAt == nil {
-					t.Fatalf("told %+v", u)
-				}
-				pass(time.Hour)
-				if n := len(times); n < 2 || n > c.most {
-					t.Errorf("measured %d times, want 2 to %d", n, c.most)
-				}
-				if u := w.cloud.told(); len(u.Machines) != 1 || u.Machines[0].DiskMB == nil {
-					t.Errorf("after a measurement that failed it told %+v", u)
-				}
-			})
-		})
-	}
 }

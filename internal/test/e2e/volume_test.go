@@ -83,7 +83,11 @@ func (c *cloud) hostPath(t *testing.T, shared string) {
 }
 
 func (c *cloud) diskLimited(t *testing.T) {
-	i := c.begun("--type", "NANO", "--disk", "64", "--", "/bin/sh", "-c", "dd if=/dev/zero of=/big bs=1M count=20; dd if=/dev/zero of=/more bs=1M count=100; rm /more; sleep 600")
+	i := c.begun("--type", "NANO", "--disk", "64", "--", "/bin/sh", "-c", "dd if=/dev/zero of=/big bs=1M count=20; dd if=/dev/zero of=/more bs=1M count=100; rm /more; echo written; sleep 600")
+	c.until("it has written", func() bool { // until then, any size is right
+		text, err := c.try("logs", i.ID)
+		return err == nil && strings.Contains(text, "written")
+	})
 	c.until("its disk is measured, with what is still there", func() bool {
 		var all []struct {
 			ID          string

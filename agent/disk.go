@@ -29,7 +29,7 @@ type diskSchedule struct {
 
 func (s diskSchedule) due(now time.Time) bool { return !now.Before(s.next) }
 
-// measured schedules the measurement after one that has just ended.
+// measured schedules the next measurement. Call it when a measurement ends.
 func (s *diskSchedule) measured(began time.Time) {
 	if s.first.IsZero() {
 		s.first = began

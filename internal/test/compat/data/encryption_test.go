@@ -11,6 +11,9 @@ import (
 // encrypt turns encryption on. Afterwards, only the copies that it names may have the recorded variables and keys.
 func (o *opened) encrypt(servers ...string) {
 	o.t.Helper()
+	if *record { // the releases have no encryption, and this step records no answer
+		return
+	}
 	search := func(server string) []string {
 		const marked = `s3cr3t|t0k3n|"MODE":|PRIVATE KEY`
 		found, _ := exec.Command("grep", "-rlE", "--exclude=ca.pem", marked, filepath.Join(o.dir, server)).Output()

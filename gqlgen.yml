@@ -157,6 +157,14 @@ models:
     model: github.com/muster-cloud/muster/model.SecretMount
   VolumeFillInput:
     model: github.com/muster-cloud/muster/model.VolumeFill
+  CheckoutInput:
+    model: github.com/muster-cloud/muster/model.Checkout
+  CheckoutVariableInput:
+    model: github.com/muster-cloud/muster/model.CheckoutVariable
+  CheckoutPathInput:
+    model: github.com/muster-cloud/muster/model.CheckoutPath
+  CheckoutFileInput:
+    model: github.com/muster-cloud/muster/model.CheckoutFile
   FillCheckInput:
     model: github.com/muster-cloud/muster/model.FillCheck
   FillFileInput:

@@ -10,7 +10,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// run connects to a session, and serves it with a command or a port of its machine.
+// run connects to a session, and serves it with a command, a port of its machine or a volume.
 func (a *Agent) run(ctx context.Context, request model.ExecRequest) {
 	sessions, ok := a.o.Registry.(Sessions)
 	if !ok {
@@ -19,9 +19,12 @@ func (a *Agent) run(ctx context.Context, request model.ExecRequest) {
 	err := sessions.ServeExec(ctx, request.Session, func(ctx context.Context, s client.ExecStreams) model.ExecExited {
 		var exit driver.Exit
 		var err error
-		if request.Port != 0 {
+		switch {
+		case request.Transfer != nil:
+			exit, err = a.serveTransfer(ctx, *request.Transfer, s)
+		case request.Port != 0:
 			err = a.forwardPort(ctx, request, s)
-		} else {
+		default:
 			exit, err = a.execCommand(ctx, request, s)
 		}
 		if err != nil {

@@ -123,6 +123,8 @@ func (a *Agent) answerTo(ctx context.Context, logs driver.Logs, request model.Ag
 		return a.answerAppLog(ctx, *request.AppLog)
 	case request.Fill != nil:
 		return a.answerFill(*request.Fill)
+	case request.FillState != nil:
+		return a.answerFillState(*request.FillState)
 	case request.Probe != nil:
 		return a.answerProbe(ctx, *request.Probe)
 	case request.Log == nil:
@@ -151,7 +153,7 @@ func (a *Agent) answerExec(ctx context.Context, request model.ExecRequest) model
 	if _, ok := a.o.Registry.(Sessions); !ok {
 		return unanswered(model.Invalid, "this agent cannot connect a command's streams")
 	}
-	if _, ok := a.o.Driver.(driver.Exec); !ok {
+	if _, ok := a.o.Driver.(driver.Exec); !ok && request.Transfer == nil {
 		return unanswered(model.Invalid, "this node cannot run commands in instances")
 	}
 	a.sessions.Go(func() { a.run(ctx, request) })

@@ -50,18 +50,25 @@ func (t *volumeTask) fetch(ctx context.Context) error {
 }
 
 // download restores a backup as the temporary volume, and sets its size.
-func (t *volumeTask) download(ctx context.Context, o model.JobVolume, b *model.VolumeBackup) (err error) {
-	// restic creates the volume's directory inside of the target. Both are temporary volumes, so the server has them
-	// deleted if this is interrupted.
+func (t *volumeTask) download(ctx context.Context, o model.JobVolume, b *model.VolumeBackup) error {
+	return t.createTemporary(ctx, o, func(parent string) (err error) {
+		b.Size, err = t.session.Restore(ctx, o.Name, b.ID, parent)
+		return err
+	})
+}
+
+// createTemporary has write create a directory o.Name in parent, and makes that the temporary volume.
+func (t *volumeTask) createTemporary(ctx context.Context, o model.JobVolume, write func(parent string) error) error {
+	// The parent is a temporary volume too, so the server has it deleted if this is interrupted.
 	stage := o.Temporary + "-part"
 	if err := errors.Join(t.host.RemoveVolume(ctx, stage), t.host.RemoveVolume(ctx, o.Temporary)); err != nil {
 		return err
 	}
 	if o.As != "" && volumedir.IsMountPoint(filepath.Join(t.dir, o.As)) {
-		return t.downloadToMountPoint(ctx, o, b)
+		return t.downloadToMountPoint(o, write)
 	}
 	target := filepath.Join(t.dir, stage)
-	if b.Size, err = t.session.Restore(ctx, o.Name, b.ID, target); err != nil {
+	if err := write(target); err != nil {
 		return errors.Join(err, t.host.RemoveVolume(ctx, stage))
 	}
 	if err := os.Rename(filepath.Join(target, o.Name), filepath.Join(t.dir, o.Temporary)); err != nil {

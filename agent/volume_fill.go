@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -56,18 +57,25 @@ func (a *Agent) fillVolume(ctx context.Context, host fillHost, server mountcache
 	}
 	defer lock.Release(1)
 	parts := f.Parts()
-	conflicts, err := volumefill.Apply(ctx, dir, func(n int) (*os.File, error) {
+	open := func(n int) (*os.File, error) {
 		if n >= len(parts) {
 			return nil, errors.New("the release lacks a part of its files")
 		}
-		if err := mountcache.Fetch(ctx, host.MountedFilesDir(), server, parts[n:n+1]); err != nil {
+		err := mountcache.Fetch(ctx, host.MountedFilesDir(), server, parts[n:n+1])
+		if errors.Is(err, mountcache.ErrLost) && n >= len(f.LastingParts()) {
+			return nil, volumefill.ErrNoContent
+		} else if err != nil {
 			return nil, err
 		}
 		return os.Open(filepath.Join(host.MountedFilesDir(), parts[n].ID))
+	}
+	withheld, err := volumefill.Apply(ctx, dir, volumefill.Node{
+		OpenPart:     open,
+		AwaitWriters: func() error { return a.awaitWriters(ctx, f) },
 	})
-	if len(conflicts) > 0 {
-		a.o.Logger.Warn("files that have changed in a volume were not replaced",
-			"node", a.o.ID, "volume", f.Volume, "files", len(conflicts), "first", conflicts[0])
+	if len(withheld) > 0 {
+		a.o.Logger.Warn("a volume keeps its files, because it is not safe to change them",
+			"node", a.o.ID, "volume", f.Volume, "files", len(withheld), "first", withheld[0])
 	}
 	return err
 }
@@ -93,4 +101,30 @@ func (a *Agent) answerFill(check model.FillCheck) model.AgentAnswerInput {
 		}
 	}
 	return answer
+}
+
+// answerFillState returns a piece of the description of a volume. It keeps a long one for the next requests.
+func (a *Agent) answerFillState(request model.FillStateRequest) model.AgentAnswerInput {
+	const keptFor = 2 * time.Minute
+	stored, _ := a.volumes.states.Load(request.Key)
+	whole, _ := stored.([]byte)
+	if request.Offset == 0 {
+		dir, err := a.presentVolume(request.Volume)
+		if err == nil {
+			whole, err = volumefill.Describe(dir, request.Question)
+		}
+		if err != nil {
+			return unanswered(model.Internal, model.Printable(err.Error(), 1000))
+		}
+		a.volumes.states.Store(request.Key, whole)
+		time.AfterFunc(keptFor, func() { a.volumes.states.Delete(request.Key) })
+	}
+	if request.Offset < 0 || request.Offset >= len(whole) {
+		return unanswered(model.Unavailable, "the answer has expired; try again")
+	}
+	end := min(request.Offset+model.MaxLogData, len(whole))
+	if end == len(whole) {
+		a.volumes.states.Delete(request.Key)
+	}
+	return model.AgentAnswerInput{Data: whole[request.Offset:end], End: int64(len(whole))}
 }

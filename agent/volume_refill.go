@@ -29,8 +29,8 @@ func (t *volumeTask) refillOf(o model.JobVolume) volumedir.Refill {
 	}
 }
 
-// downloadToMountPoint restores a backup beside the present files of a volume, and sets its size.
-func (t *volumeTask) downloadToMountPoint(ctx context.Context, o model.JobVolume, b *model.VolumeBackup) error {
+// downloadToMountPoint has the new files of a volume written beside its present ones.
+func (t *volumeTask) downloadToMountPoint(o model.JobVolume, write func(parent string) error) error {
 	refill, temporary := t.refillOf(o), filepath.Join(t.dir, o.Temporary)
 	if err := refill.Prepare(); err != nil {
 		return err
@@ -41,7 +41,7 @@ func (t *volumeTask) downloadToMountPoint(ctx context.Context, o model.JobVolume
 		return err
 	}
 	stage := refill.Stage()
-	if b.Size, err = t.session.Restore(ctx, o.Name, b.ID, stage); err == nil && o.Name != o.As {
+	if err = write(stage); err == nil && o.Name != o.As {
 		err = os.Rename(filepath.Join(stage, o.Name), filepath.Join(stage, o.As))
 	}
 	if err != nil {

@@ -38,7 +38,7 @@ type taskID struct {
 func (a *Agent) features() []string {
 	features := model.Features()
 	if _, ok := a.o.Driver.(volumeHost); ok {
-		features = append(features, model.FeatureVolumeIDs, model.FeatureProjectData)
+		features = append(features, model.FeatureVolumeIDs, model.FeatureProjectData, model.FeatureVolumeFiles)
 		if restic.Installed() {
 			features = append(features, model.FeatureRestic)
 		}
@@ -148,6 +148,8 @@ func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
 	switch t.Kind {
 	case model.RenameTask:
 		return a.renameVolumes(ctx, t)
+	case model.ImportTask:
+		return a.importVolume(ctx, t)
 	case model.SendTask, model.ReceiveTask, model.ReceiveRestTask:
 		return a.doMoveTask(ctx, t)
 	}

@@ -25,6 +25,8 @@ type volumeState struct {
 	stuck   sync.Map   // the paths of the directories that do not answer
 	sizes   sync.Map   // the volumeSize by name
 	fills   sync.Map   // by name, the semaphore that is held during a fill
+	states  sync.Map   // by key, the descriptions that the server reads in pieces
+	imports sync.Map   // by job, the channel of its importStream
 	uses    volumeUses
 }
 

@@ -273,6 +273,10 @@ bindings:
     type: github.com/muster-cloud/muster/model.PlannedVolume
   VolumeStatus:
     type: github.com/muster-cloud/muster/model.VolumeStatus
+  FillState:
+    type: github.com/muster-cloud/muster/model.FillState
+  ImportVolumeInput:
+    type: github.com/muster-cloud/muster/model.ImportVolumeInput
   FillCheckInput:
     type: github.com/muster-cloud/muster/model.FillCheck
   AcceptVolumeInput:

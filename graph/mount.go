@@ -28,6 +28,22 @@ func (r *queryResolver) FillConflicts(ctx context.Context, input model.FillCheck
 	return r.registry.FillConflicts(ctx, input)
 }
 
+// FillState describes a volume for the plan of a fill.
+func (r *queryResolver) FillState(ctx context.Context, volume string, question []byte) (*model.FillState, error) {
+	return r.registry.FillState(ctx, volume, question)
+}
+
+// ImportVolume starts to replace a volume by a tar file.
+func (r *mutationResolver) ImportVolume(
+	ctx context.Context, input model.ImportVolumeInput,
+) (*generated.ImportVolumePayload, error) {
+	j, revision, err := r.registry.ImportVolume(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.ImportVolumePayload{Job: j, Revision: revision}, nil
+}
+
 // AssignedSecret returns the value of a secret to the node that mounts it.
 func (r *queryResolver) AssignedSecret(ctx context.Context, uid string, incarnation int64, id string) ([]byte, error) {
 	return r.registry.AssignedSecret(ctx, model.NodeUID(uid), incarnation, id)

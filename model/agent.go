@@ -259,6 +259,8 @@ type AgentRequest struct {
 	AppLog *AppLogRequest `json:"appLog,omitempty"`
 	Probe  *ProbeRequest  `json:"probe,omitempty"`
 	Fill   *FillCheck     `json:"fill,omitempty"`
+
+	FillState *FillStateRequest `json:"fillState,omitempty"`
 }
 
 // CheckRequest passes on the result of a TTL check that a service reported.

@@ -21,6 +21,8 @@ type ExecRequest struct {
 	Process string `json:"process,omitempty"`
 	// Port is a TCP port in the machine to connect the streams to, in place of a command. It is for GET /forward only.
 	Port int `json:"port,omitempty"`
+	// Transfer takes the place of a command and a machine. It is for GET /exec/volumes only.
+	Transfer *VolumeTransfer `json:"transfer,omitempty"`
 }
 
 // ExecToolsDir is the directory of the programs that ExecRequest.Tools adds. It ends with the machine.

@@ -37,6 +37,8 @@ type ApplyProjectInput struct {
 	// Close says whether the first version closes the project. nil closes it, unless ProjectPlan.Closes needs consent.
 	Close     *bool  `json:"close,omitzero"`
 	RequestID string `json:"requestId,omitzero"`
+	// Checkout describes the directory of Source; nil for none.
+	Checkout *Checkout `json:"checkout,omitzero"`
 }
 
 // ProjectAppInput is an app of an ApplyProjectInput.

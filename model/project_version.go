@@ -21,6 +21,8 @@ type AppliedProject struct {
 	Nodes map[string]NodeUID `json:"nodes,omitempty"`
 	// DeletesVolumes reports that the removal in progress includes Volumes.
 	DeletesVolumes bool `json:"deletesVolumes,omitempty"`
+	// Checkout is the last one from which the project was deployed; nil for none.
+	Checkout *Checkout `json:"checkout,omitempty"`
 }
 
 // ProjectStatus is the observed status of an applied project.
@@ -109,6 +111,8 @@ type ProjectVersion struct {
 	Completed bool      `json:"completed"`
 	Actor     string    `json:"actor"`
 	CreatedAt time.Time `json:"createdAt"`
+	// Variables are those of its checkout, for a rollback. They are not part of the API.
+	Variables []CheckoutVariable `json:"variables,omitempty"`
 }
 
 // VersionApp is an app in a ProjectVersion. The server retains its release, also after the removal of the app.

@@ -20,6 +20,10 @@ type VolumeFill struct {
 	Volume    string   `json:"volume"`
 	Checksums []string `json:"checksums,omitempty"`
 	IDs       []string `json:"ids,omitempty"`
+	// Transient is the number of parts at the end that the server deletes once the volume has their content.
+	Transient int `json:"transient,omitempty"`
+	// DataID changes when a fill replaces files that are not text. All apps that write to the volume then stop first.
+	DataID string `json:"dataId,omitempty"`
 }
 
 // String returns the volume with the beginning of the id of its manifest.
@@ -41,7 +45,22 @@ func (f VolumeFill) Parts() (parts []FileMount) {
 	return parts
 }
 
-// StoredMounts returns the files that the server has to keep: MountFiles and the parts of VolumeFills.
+// LastingParts returns Parts without the transient ones.
+func (f VolumeFill) LastingParts() []FileMount {
+	parts := f.Parts()
+	return parts[:len(parts)-min(max(f.Transient, 0), len(parts))]
+}
+
+// LastingMounts returns the files that the server has to keep: StoredMounts without transient parts.
+func (r Runtime) LastingMounts() []FileMount {
+	all := slices.Clip(r.MountFiles)
+	for _, f := range r.VolumeFills {
+		all = append(all, f.LastingParts()...)
+	}
+	return all
+}
+
+// StoredMounts returns the files that a node may fetch from the server: MountFiles and the parts of VolumeFills.
 func (r Runtime) StoredMounts() []FileMount {
 	all := slices.Clip(r.MountFiles)
 	for _, f := range r.VolumeFills {
@@ -68,6 +87,12 @@ func (r Runtime) checkVolumeFills() error {
 		if (len(f.Checksums) == 0) == (len(f.IDs) == 0) || len(parts) > MaxFillParts {
 			return InvalidField(at, "give 1 to %d parts, either as checksums or as ids", MaxFillParts)
 		}
+		if f.Transient < 0 || f.Transient >= len(parts) {
+			return InvalidField(at+".transient", "%d is not between 0 and %d", f.Transient, len(parts)-1)
+		}
+		if err := CheckText(at+".dataId", f.DataID, MaxNameBytes); err != nil {
+			return err
+		}
 		for _, part := range parts {
 			if err := part.checkContent(at); err != nil {
 				return err
@@ -87,4 +112,24 @@ type FillCheck struct {
 type FillFile struct {
 	Path    string `json:"path"`    // relative to the source, which itself is "."
 	Content string `json:"content"` // "dir", "link:TARGET" or "file:SHA256"
+}
+
+// FillState is what a client needs to plan the next fill of a volume.
+type FillState struct {
+	// Manifest is that of the newest fill among the apps. It is empty if there is none, and for a question.
+	Manifest []byte `json:"manifest"`
+	// Answer is the description of the volume by its node. It is empty if no node has the volume yet.
+	Answer []byte `json:"answer"`
+	// Obstacle says why the node cannot be asked; empty if it has answered.
+	Obstacle string `json:"obstacle"`
+	// Outdated reports that the obstacle is the version of the agent.
+	Outdated bool `json:"outdated"`
+}
+
+// FillStateRequest asks an agent for a piece of FillState.Answer.
+type FillStateRequest struct {
+	Volume   string `json:"volume"`
+	Question []byte `json:"question"`
+	Key      string `json:"key"` // the same for all pieces of an answer
+	Offset   int    `json:"offset"`
 }

@@ -23,6 +23,25 @@ func (r *Registry) FillConflicts(ctx context.Context, check model.FillCheck) ([]
 	return r.agentcalls.FillConflicts(ctx, check)
 }
 
+// FillState returns what a client needs to plan the next fill of a volume.
+func (r *Registry) FillState(ctx context.Context, volume string, question []byte) (*model.FillState, error) {
+	state, err := r.agentcalls.FillState(ctx, volume, question)
+	if err == nil && len(question) == 0 {
+		state.Manifest, err = r.catalog.ManifestWith(ctx, volume, model.VolumeFill.LastingParts)
+	}
+	return state, err
+}
+
+// ImportVolume starts a job that replaces a volume by a tar file.
+func (r *Registry) ImportVolume(ctx context.Context, in model.ImportVolumeInput) (*model.VolumeJob, int64, error) {
+	return r.backups.ImportVolume(ctx, in)
+}
+
+// TransferVolume is Exec for the tar file of an import or export, in place of a command.
+func (r *Registry) TransferVolume(ctx context.Context, session string, t model.VolumeTransfer) (model.NodeUID, error) {
+	return r.agentcalls.TransferVolume(ctx, session, t)
+}
+
 // AssignedSecret returns the value of a secret that an instance on the calling node mounts.
 func (r *Registry) AssignedSecret(
 	ctx context.Context, uid model.NodeUID, incarnation int64, id string,

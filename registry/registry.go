@@ -88,11 +88,12 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Apps:       r.apps,
 	})
 	r.versions = versions.New(c, versions.Areas{
-		Jobs:    r.jobs,
-		Volumes: r.volumes,
-		Catalog: r.catalog,
-		Fleet:   r.fleet,
-		Apps:    r.apps,
+		AgentCalls: r.agentcalls,
+		Jobs:       r.jobs,
+		Volumes:    r.volumes,
+		Catalog:    r.catalog,
+		Fleet:      r.fleet,
+		Apps:       r.apps,
 	})
 	r.nodesync = nodesync.New(c, nodesync.Areas{
 		Network:    r.network,

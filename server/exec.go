@@ -35,6 +35,7 @@ const (
 	inInstance sessionKind = iota // a command
 	inService                     // a command with the settings of a service
 	toPort                        // a TCP port of an instance
+	toVolume                      // a tar file of a volume
 )
 
 // execs tracks the sessions of commands. A session connects a caller with an agent.
@@ -90,7 +91,7 @@ func (t *term) exec(kind sessionKind) http.Handler {
 		}
 		defer func() { _ = caller.Close() }()
 		session.flow.Store(caller.Subprotocol() == model.ExecFlowProtocol)
-		target := cmp.Or(r.PathValue("instance"), r.PathValue("service"))
+		target := cmp.Or(r.PathValue("instance"), r.PathValue("service"), r.PathValue("volume"))
 		if err := t.execOver(ctx, target, id, session, caller); err != nil {
 			t.registry.AuditRefused(p, err)
 			farewell(caller, err)
@@ -158,6 +159,10 @@ func (t *term) askAgent(
 	switch kind {
 	case inService:
 		return t.registry.ExecInService(ctx, model.ServiceID(target), request)
+	case toVolume:
+		transfer := *cmp.Or(request.Transfer, &model.VolumeTransfer{})
+		transfer.Volume = target
+		node, err = t.registry.TransferVolume(ctx, request.Session, transfer)
 	case toPort:
 		node, err = t.registry.Forward(ctx, model.InstanceID(target), request.Session, request.Port)
 	default:

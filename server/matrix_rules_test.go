@@ -127,6 +127,7 @@ func queries() map[string]rule {
 		"peers":                  ofAgents(`peers(uid: %q, incarnation: 1) { tag }`),
 		"assignedSecret":         none(node, about(`assignedSecret(uid: %q, incarnation: 1, secret: "none")`, "own uid")),
 		"fillManifest":           only(admin+operator, plain(`fillManifest(volume: "none")`)),
+		"fillState":              only(admin+operator, plain(`fillState(volume: "none") { obstacle }`)),
 		"fillConflicts":          only(admin+operator, plain(`fillConflicts(input: {volume: "none", files: []})`)),
 		"peerChanges":            ofAgents(`peerChanges(uid: %q, incarnation: 1, since: "") { tag }`),
 	}
@@ -215,6 +216,7 @@ func mutations() map[string]rule {
 		"createVolume":          only(admin+operator, plain(`createVolume(input: {name: "created"}) { revision }`)),
 		"acceptVolume":          none(admin+operator, plain(`acceptVolume(input: {name: "none"}) { revision }`)),
 		"backUpVolume":          none(admin+operator, plain(`backUpVolume(input: {name: "none"}) { revision }`)),
+		"importVolume":          only(admin+operator, plain(`importVolume(input: {name: "none"}) { revision }`)),
 		"restoreVolume":         only(admin+operator, plain(`restoreVolume(input: {name: "none"}) { revision }`)),
 		"verifyVolumeBackup":    only(admin+operator, plain(`verifyVolumeBackup(input: {name: "none"}) { revision }`)),
 		"scanVolumeBackups":     only(admin+operator, plain(`scanVolumeBackups(input: {name: "none"}) { revision }`)),

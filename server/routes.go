@@ -34,6 +34,7 @@ func (t *term) routes() []route {
 		{"GET /backup", model.ForAdmin, t.getBackup()},
 		{"GET /exec/{instance}", model.ForOperator, t.exec(inInstance)},
 		{"GET /exec/services/{service}", model.ForOperator, t.exec(inService)},
+		{"GET /exec/volumes/{volume}", model.ForOperator, t.exec(toVolume)},
 		{"GET /forward/{instance}", model.ForOperator, t.exec(toPort)},
 		{"GET /exec/sessions/{session}", model.ForNode, t.execAgent()},
 		{"POST " + joinPath, model.ForJoining, t.admitServer()},
@@ -59,6 +60,8 @@ func (r route) action() string {
 		return "joinServer"
 	case "GET /backup":
 		return "createBackup"
+	case "GET /exec/volumes/{volume}":
+		return "transferVolume"
 	case "GET /forward/{instance}":
 		return "forward"
 	case "GET /exec/{instance}", "GET /exec/services/{service}":

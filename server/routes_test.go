@@ -43,6 +43,7 @@ func ways() map[string]way {
 		"GET /backup":                            {open: admin, method: "GET", path: "/backup"},
 		"GET /exec/{instance}":                   {open: admin + operator + scopedOperator, method: "GET", path: "/exec/i-1"},
 		"GET /exec/services/{service}":           {open: admin + operator + scopedOperator, method: "GET", path: "/exec/services/svc-1"},
+		"GET /exec/volumes/{volume}":             {open: admin + operator + scopedOperator, method: "GET", path: "/exec/volumes/none"},
 		"GET /forward/{instance}":                {open: admin + operator + scopedOperator, method: "GET", path: "/forward/i-1"},
 		"GET /exec/sessions/{session}":           {open: admin + node, method: "GET", path: "/exec/sessions/none"},
 		"POST /servers/join":                     {open: joining, method: "POST", path: "/servers/join", body: "none"},

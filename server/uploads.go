@@ -104,7 +104,7 @@ func (t *term) sweepUploads(ctx context.Context) {
 func (t *term) addUploads(ctx context.Context, b *snapshot, state *model.State) (err error) {
 	faults := map[string]string{}
 	for _, service := range slices.Concat(state.Services, releasesAsServices(state)) {
-		for _, checksum := range service.StoredFiles() {
+		for _, checksum := range lastingFiles(*service) {
 			if _, seen := faults[checksum]; !seen {
 				if faults[checksum], err = t.addUpload(ctx, b, checksum); err != nil {
 					return err
@@ -119,6 +119,12 @@ func (t *term) addUploads(ctx context.Context, b *snapshot, state *model.State) 
 		}
 	}
 	return nil
+}
+
+// lastingFiles returns the stored files of a service without those that only pass through the server to a volume.
+func lastingFiles(s model.Service) []string {
+	s.Runtime = model.Runtime{MountFiles: s.Runtime.LastingMounts()}
+	return s.StoredFiles()
 }
 
 // releasesAsServices returns for each release a service with the files that the server retains for it.

@@ -2660,6 +2660,96 @@ func (v *ImagePull) GetProblem() string { return v.Problem }
 // GetImage returns ImagePull.Image, and is useful for accessing the field via an interface.
 func (v *ImagePull) GetImage() *Image { return v.Image }
 
+// ImportVolumeImportVolumeImportVolumePayload includes the requested fields of the GraphQL type ImportVolumePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `importVolume`.
+type ImportVolumeImportVolumeImportVolumePayload struct {
+	// The job.
+	Job *model.VolumeJob `json:"-"`
+}
+
+// GetJob returns ImportVolumeImportVolumeImportVolumePayload.Job, and is useful for accessing the field via an interface.
+func (v *ImportVolumeImportVolumeImportVolumePayload) GetJob() *model.VolumeJob { return v.Job }
+
+func (v *ImportVolumeImportVolumeImportVolumePayload) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ImportVolumeImportVolumeImportVolumePayload
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ImportVolumeImportVolumeImportVolumePayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.VolumeJob)
+			err = UnmarshalVolumeJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ImportVolumeImportVolumeImportVolumePayload.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalImportVolumeImportVolumeImportVolumePayload struct {
+	Job json.RawMessage `json:"job"`
+}
+
+func (v *ImportVolumeImportVolumeImportVolumePayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ImportVolumeImportVolumeImportVolumePayload) __premarshalJSON() (*__premarshalImportVolumeImportVolumeImportVolumePayload, error) {
+	var retval __premarshalImportVolumeImportVolumeImportVolumePayload
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeJob(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal ImportVolumeImportVolumeImportVolumePayload.Job: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// ImportVolumeResponse is returned by ImportVolume on success.
+type ImportVolumeResponse struct {
+	// Starts to replace a volume by a tar file, or to create it. Send the file through `/exec/volumes/NAME` within a minute.
+	// Nothing changes unless all of it arrives, and the former volume is renamed and kept. Fails with CONFLICT while an
+	// instance uses the volume.
+	ImportVolume *ImportVolumeImportVolumeImportVolumePayload `json:"importVolume"`
+}
+
+// GetImportVolume returns ImportVolumeResponse.ImportVolume, and is useful for accessing the field via an interface.
+func (v *ImportVolumeResponse) GetImportVolume() *ImportVolumeImportVolumeImportVolumePayload {
+	return v.ImportVolume
+}
+
 // Instance includes the GraphQL fields of Instance requested by the fragment Instance.
 // The GraphQL type's documentation follows.
 //
@@ -5056,6 +5146,15 @@ type ReadFillManifestResponse struct {
 
 // GetFillManifest returns ReadFillManifestResponse.FillManifest, and is useful for accessing the field via an interface.
 func (v *ReadFillManifestResponse) GetFillManifest() *[]byte { return v.FillManifest }
+
+// ReadFillStateResponse is returned by ReadFillState on success.
+type ReadFillStateResponse struct {
+	// Returns what `muster up` needs to plan the next fill of a volume: the last fill, and where services have written.
+	FillState *model.FillState `json:"fillState"`
+}
+
+// GetFillState returns ReadFillStateResponse.FillState, and is useful for accessing the field via an interface.
+func (v *ReadFillStateResponse) GetFillState() *model.FillState { return v.FillState }
 
 // ReadImageTagResponse is returned by ReadImageTag on success.
 type ReadImageTagResponse struct {
@@ -10414,6 +10513,14 @@ type __ImageByNameInput struct {
 // GetName returns __ImageByNameInput.Name, and is useful for accessing the field via an interface.
 func (v *__ImageByNameInput) GetName() string { return v.Name }
 
+// __ImportVolumeInput is used internally by genqlient
+type __ImportVolumeInput struct {
+	Input model.ImportVolumeInput `json:"input"`
+}
+
+// GetInput returns __ImportVolumeInput.Input, and is useful for accessing the field via an interface.
+func (v *__ImportVolumeInput) GetInput() model.ImportVolumeInput { return v.Input }
+
 // __InstanceByIDInput is used internally by genqlient
 type __InstanceByIDInput struct {
 	Id string `json:"id"`
@@ -11445,6 +11552,18 @@ type __ReadFillManifestInput struct {
 
 // GetVolume returns __ReadFillManifestInput.Volume, and is useful for accessing the field via an interface.
 func (v *__ReadFillManifestInput) GetVolume() string { return v.Volume }
+
+// __ReadFillStateInput is used internally by genqlient
+type __ReadFillStateInput struct {
+	Volume   string  `json:"volume"`
+	Question *[]byte `json:"question"`
+}
+
+// GetVolume returns __ReadFillStateInput.Volume, and is useful for accessing the field via an interface.
+func (v *__ReadFillStateInput) GetVolume() string { return v.Volume }
+
+// GetQuestion returns __ReadFillStateInput.Question, and is useful for accessing the field via an interface.
+func (v *__ReadFillStateInput) GetQuestion() *[]byte { return v.Question }
 
 // __ReadImageTagInput is used internally by genqlient
 type __ReadImageTagInput struct {
@@ -12765,6 +12884,11 @@ subscription AgentRequests ($uid: ID!, $incarnation: Int64!) {
 			tools
 			process
 			port
+			transfer {
+				volume
+				job
+				kept
+			}
 		}
 		probe {
 			kind
@@ -12777,6 +12901,12 @@ subscription AgentRequests ($uid: ID!, $incarnation: Int64!) {
 				path
 				content
 			}
+		}
+		fillState {
+			volume
+			question
+			key
+			offset
 		}
 	}
 }
@@ -12878,6 +13008,16 @@ fragment AppliedProjectFields on AppliedProject {
 		source
 		kind
 		volume
+	}
+	checkout {
+		id
+		repository
+		paths {
+			source
+			identity
+			changedAt
+			keepsData
+		}
 	}
 	notes
 	volumes
@@ -13328,6 +13468,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -13529,6 +13671,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -14033,6 +14177,16 @@ fragment AppliedProjectFields on AppliedProject {
 		source
 		kind
 		volume
+	}
+	checkout {
+		id
+		repository
+		paths {
+			source
+			identity
+			changedAt
+			keepsData
+		}
 	}
 	notes
 	volumes
@@ -14683,6 +14837,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -14891,6 +15047,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -15716,6 +15874,16 @@ fragment AppliedProjectFields on AppliedProject {
 		kind
 		volume
 	}
+	checkout {
+		id
+		repository
+		paths {
+			source
+			identity
+			changedAt
+			keepsData
+		}
+	}
 	notes
 	volumes
 }
@@ -15885,6 +16053,63 @@ func ImageByName(
 	}
 
 	data_ = &ImageByNameResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by ImportVolume.
+const ImportVolume_Operation = `
+mutation ImportVolume ($input: ImportVolumeInput!) {
+	importVolume(input: $input) {
+		job {
+			... VolumeJobFields
+		}
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+		volumeId
+	}
+}
+`
+
+func ImportVolume(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.ImportVolumeInput,
+) (data_ *ImportVolumeResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ImportVolume",
+		Query:  ImportVolume_Operation,
+		Variables: &__ImportVolumeInput{
+			Input: input,
+		},
+	}
+
+	data_ = &ImportVolumeResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -16702,6 +16927,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -17993,6 +18220,16 @@ fragment AppliedProjectFields on AppliedProject {
 		kind
 		volume
 	}
+	checkout {
+		id
+		repository
+		paths {
+			source
+			identity
+			changedAt
+			keepsData
+		}
+	}
 	notes
 	volumes
 }
@@ -18349,6 +18586,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -19054,6 +19293,16 @@ fragment AppliedProjectFields on AppliedProject {
 		source
 		kind
 		volume
+	}
+	checkout {
+		id
+		repository
+		paths {
+			source
+			identity
+			changedAt
+			keepsData
+		}
 	}
 	notes
 	volumes
@@ -20302,6 +20551,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -20490,6 +20741,45 @@ func ReadFillManifest(
 	}
 
 	data_ = &ReadFillManifestResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by ReadFillState.
+const ReadFillState_Operation = `
+query ReadFillState ($volume: String!, $question: Bytes) {
+	fillState(volume: $volume, question: $question) {
+		manifest
+		answer
+		obstacle
+		outdated
+	}
+}
+`
+
+func ReadFillState(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	volume string,
+	question *[]byte,
+) (data_ *ReadFillStateResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReadFillState",
+		Query:  ReadFillState_Operation,
+		Variables: &__ReadFillStateInput{
+			Volume:   volume,
+			Question: question,
+		},
+	}
+
+	data_ = &ReadFillStateResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -21263,6 +21553,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -22104,6 +22396,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -22456,6 +22750,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -22797,6 +23093,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -23096,6 +23394,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -23713,6 +24013,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -24484,6 +24786,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -25155,6 +25459,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -25526,6 +25832,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -26492,6 +26800,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init
@@ -26875,6 +27185,16 @@ fragment AppliedProjectFields on AppliedProject {
 		kind
 		volume
 	}
+	checkout {
+		id
+		repository
+		paths {
+			source
+			identity
+			changedAt
+			keepsData
+		}
+	}
 	notes
 	volumes
 }
@@ -27169,6 +27489,8 @@ fragment RuntimeFields on Runtime {
 	volumeFills {
 		volume
 		ids
+		transient
+		dataId
 	}
 	internal
 	init

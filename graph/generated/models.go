@@ -305,6 +305,14 @@ type ForgetNodePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `importVolume`.
+type ImportVolumePayload struct {
+	// The job.
+	Job *model.VolumeJob `json:"job,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The result of `labelInstance`.
 type LabelInstancePayload struct {
 	// The instance.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -134,7 +135,7 @@ func (p *Project) chooseKind(b *Bind, former model.Bind) error {
 	case absent, info.IsDir() && (p.isWrittenTo(b) || former.Kind == "" && isEmpty(b.Local)):
 		b.Kind = model.BindVolume
 		return nil
-	case info.Mode().IsRegular() && b.isWritable():
+	case info.Mode().IsRegular() && (b.isWritable() || p.joinsWritableParent(b, former)):
 		b.Kind = model.BindWritableFile
 		return nil
 	case !info.IsDir() && !info.Mode().IsRegular():
@@ -155,6 +156,25 @@ func (p *Project) chooseKind(b *Bind, former model.Bind) error {
 		r.MountFiles = append(r.MountFiles, model.FileMount{Path: u.Target, SHA256: checksum})
 	}
 	return nil
+}
+
+// joinsWritableParent reports whether a read-only file is mounted from the volume of a directory above it. It notes why
+// a file in such a directory is not.
+func (p *Project) joinsWritableParent(b *Bind, former model.Bind) bool {
+	k := slices.IndexFunc(p.Binds, func(outer *Bind) bool { return outer.contains(b) && outer.isWritable() })
+	if k < 0 {
+		return false
+	}
+	outer := p.Binds[k]
+	top, _ := filepath.EvalSymlinks(outer.Local)
+	file, _ := filepath.EvalSymlinks(b.Local)
+	linked := file != filepath.Join(top, strings.TrimPrefix(b.Local, outer.Local)) // a subpath follows no link
+	if !linked && (former.Kind == "" || !outer.Remembered) {
+		return true
+	}
+	p.Files.Note(b.uses[0].at, "%s is a separate copy, which lacks what services write to %s; mount its directory instead",
+		b.Source, outer.Source)
+	return false
 }
 
 func (b *Bind) mustExist(former model.Bind) bool {

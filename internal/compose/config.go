@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -47,7 +48,17 @@ func (p *Project) addLocalUpload(name string) (checksum string, err error) {
 	if err != nil {
 		return "", err
 	}
-	return p.addUpload(m.Size, m.Pack)
+	content := sha256.New()
+	if err := m.Portable().Pack(content); err != nil {
+		return "", err
+	}
+	checksum, err = p.addUpload(m.Size, m.Pack)
+	source, _ := filepath.Rel(p.Files.Dir(), local) // both are absolute
+	file := model.CheckoutFile{Source: source, Checksum: checksum, Content: fmt.Sprintf("%x", content.Sum(nil))}
+	if !slices.Contains(p.LocalFiles, file) {
+		p.LocalFiles = append(p.LocalFiles, file)
+	}
+	return checksum, err
 }
 
 func (p *Project) addTextUpload(text string) (checksum string, err error) {

@@ -28,6 +28,8 @@ type Project struct {
 	Services []*Service // sorted by name, as the apps of Input
 	Binds    []*Bind    // sorted by source
 	Uploads  []Upload
+	// LocalFiles describes those of Uploads that come from local paths.
+	LocalFiles []model.CheckoutFile
 
 	options  Options
 	spec     *types.Project

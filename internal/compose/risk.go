@@ -8,16 +8,19 @@ import (
 )
 
 // DataRisks describes the effects of a plan on data that need the consent of the user.
-func DataRisks(plan *model.ProjectPlan) (all []string) {
+func DataRisks(plan *model.ProjectPlan) (all []model.Warning) {
 	for _, a := range plan.Apps {
 		for _, w := range cmp.Or(a.Plan, &model.AppPlan{}).Warnings {
-			if RisksData(a, w) && !slices.Contains(all, w.Message) {
-				all = append(all, w.Message)
+			if RisksData(a, w) && !slices.Contains(all, w) {
+				all = append(all, w)
 			}
 		}
 	}
 	for _, v := range plan.Volumes {
-		all = append(all, "the volume "+v.Name+" of a removed service is left behind with its data")
+		all = append(all, model.Warning{
+			Code:    model.WarnVolumeLeftBehind,
+			Message: "the volume " + v.Name + " of a removed service is left behind with its data",
+		})
 	}
 	return all
 }

@@ -102,6 +102,18 @@ func mountTooLarge() error {
 	return err
 }
 
+// Portable returns a mount with only what all clones of a repository share: no owners, and one bit of each mode.
+func (m *Mount) Portable() *Mount {
+	out := &Mount{}
+	for _, e := range m.entries {
+		h := *e.header
+		h.Uid, h.Gid = 0, 0
+		h.Mode &= 0o100
+		out.entries = append(out.entries, mountEntry{&h, e.file})
+	}
+	return out
+}
+
 // Pack writes the tar file, which has Size bytes. It fails if the size of a file has changed since ScanMount.
 func (m *Mount) Pack(to io.Writer) error {
 	w := tar.NewWriter(to)

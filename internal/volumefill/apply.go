@@ -1,67 +1,79 @@
 package volumefill
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path"
 	"slices"
 	"strconv"
-	"strings"
-
-	"github.com/muster-cloud/muster/internal/upload"
+	"time"
 )
 
-// OpenPart opens the stored form of a part of a fill. Number 0 is the manifest.
-type OpenPart func(number int) (*os.File, error)
+// maxHistory exceeds the number of releases to which the apps of a volume can return.
+const maxHistory = 100
+
+// ErrNoContent means that neither the server nor the volume has the content of a file.
+var ErrNoContent = errors.New("the server no longer has its content: restore a backup, or run muster up")
+
+// Node has what Apply needs from its caller.
+type Node struct {
+	// OpenPart opens the stored form of a part of the fill. Number 0 is the manifest. ErrNoContent: it is gone.
+	OpenPart func(number int) (*os.File, error)
+	// AwaitWriters returns once no instance can write to the volume, or an error if one will not stop.
+	AwaitWriters func() error
+}
 
 // fill is one run of Apply.
 type fill struct {
 	*volume
-	wanted    *manifest
-	open      OpenPart
-	parts     map[int]*os.File
-	touched   map[string]bool // directories to sync
-	conflicts []string
+	node   Node
+	wanted *manifest
+	parts  map[int]*os.File
+	staged map[string]string // the places of new entries, by path
+	shared bool              // a rollback has to assume that services write
 }
 
-// Apply brings the volume at dir to the state of a fill, and returns the paths that it left out because they have
-// changed in the volume. It opens only the parts that it needs. After an interruption, the next call continues. Calls
-// for one volume must not overlap.
-func Apply(ctx context.Context, dir string, open OpenPart) (conflicts []string, err error) {
+// Apply brings the volume at dir to the state of a fill. If that is not safe, it changes no file, and returns the
+// paths that stand against it. It opens only the parts that it needs. After an interruption, the next call continues.
+// Calls for one volume must not overlap.
+func Apply(ctx context.Context, dir string, node Node) (withheld []string, err error) {
 	v, err := openVolume(dir)
 	if err != nil {
 		return nil, err
 	}
 	f := &fill{
-		volume:  v,
-		open:    open,
-		parts:   map[int]*os.File{},
-		touched: map[string]bool{},
+		volume: v,
+		node:   node,
+		parts:  map[int]*os.File{},
+		staged: map[string]string{},
 	}
 	defer f.closeFiles()
+	if err := v.recoverLayout(); err != nil {
+		return nil, err
+	}
 	list, err := f.readPart(0)
 	if err != nil {
 		return nil, err
 	}
-	if f.wanted, err = decodeManifest(list); err != nil {
+	if f.wanted, err = decodeManifest(list); err != nil || f.isDone() {
 		return nil, err
 	}
-	if f.wanted.Series == v.last.Series && maps.EqualFunc(f.wanted.Entries, v.last.Entries, entry.equals) {
-		return nil, nil
-	}
-	if err := cmp.Or(v.RemoveAll(stageName), v.Mkdir(stageName, 0o700)); err != nil {
+	if err := v.Mkdir(stageName, 0o700); err != nil {
 		return nil, err
 	}
-	if err = f.writeChanges(ctx); err == nil {
-		f.removeLaterEntries()
-		err = f.writeRecord()
+	j, err := f.stageFill(ctx)
+	if err != nil {
+		return nil, errors.Join(err, v.RemoveAll(stageName))
 	}
-	return f.conflicts, errors.Join(err, v.RemoveAll(stageName))
+	withheld = f.last.Withheld
+	return withheld, v.commit(j)
+}
+
+func (f *fill) isDone() bool {
+	return f.last.isAt(f.wanted) || f.wanted.ID == "" && f.wanted.Series == f.last.Series &&
+		maps.EqualFunc(f.wanted.Entries, f.last.Entries, entry.equals)
 }
 
 func (f *fill) closeFiles() {
@@ -71,154 +83,169 @@ func (f *fill) closeFiles() {
 	_ = f.Close()
 }
 
-func (f *fill) readPart(number int) (*io.SectionReader, error) {
-	if f.parts[number] == nil {
-		file, err := f.open(number)
-		if err != nil {
-			return nil, err
-		}
-		f.parts[number] = file
+// stageFill prepares the new files, and turns f.last into the next record.
+func (f *fill) stageFill(ctx context.Context) (j journal, err error) {
+	s, err := f.survey()
+	if err != nil {
+		return j, err
 	}
-	return upload.FileIn(f.parts[number])
+	f.last.Withheld = nil
+	switch {
+	case s.isBlank(), f.wanted.Replaces == s.dataName():
+		j, err = f.stageWhole(ctx, !s.isBlank())
+	case f.last.isOtherSeries(f.wanted):
+		f.last.Withheld = []string{"."}
+	default:
+		j, err = f.stageChanges(ctx)
+		f.last.Series = f.wanted.Series
+	}
+	f.last.Current = f.wanted.ID
+	f.last.remember(f.wanted.ID)
+	return j, err
 }
 
-func stagedName(n int) string { return path.Join(stageName, strconv.Itoa(n)) }
+func (r *record) remember(id string) {
+	if id != "" && !slices.Contains(r.History, id) {
+		r.History = append(r.History[max(len(r.History)-maxHistory, 0):], id)
+	}
+}
 
-// writeChanges makes all new entries durable before it moves any, because a torn file would pass for a service's.
-func (f *fill) writeChanges(ctx context.Context) error {
-	var staged, unsynced []string
-	for _, name := range sortedPaths(f.wanted.Entries) {
-		e, needed, err := f.decideEntry(name)
-		if to := stagedName(len(staged)); needed {
-			err = f.createEntry(to, e)
-			staged = append(staged, name)
-			if !strings.HasPrefix(e.Content, linkPrefix) {
-				unsynced = append(unsynced, to)
+// stageWhole prepares a whole tree, which takes the place of the present one.
+func (f *fill) stageWhole(ctx context.Context, replaces bool) (j journal, err error) {
+	f.last.Entries = map[string]entry{}
+	for name := range f.wanted.Entries {
+		f.staged[name] = path.Join(stageName, Subpath, name)
+	}
+	if err := f.createEntries(ctx, f.wanted.Entries); err != nil {
+		return j, err
+	}
+	if replaces {
+		err = f.node.AwaitWriters()
+	}
+	f.last.remember(f.last.Series) // its manifests of version 0.3 have no ids
+	f.last.Series = f.wanted.Series
+	f.last.Written = nil
+	for name := range f.wanted.Entries {
+		f.recordEntry(name, false)
+	}
+	return journal{Whole: true, KeptIn: newKeptDirectory() + wholeSuffix, KeptAs: f.wanted.KeptAs}, err
+}
+
+// decide judges the volume as it is now.
+func (f *fill) decide() (verdict, map[string]entry, error) {
+	s, err := f.survey()
+	if f.shared {
+		s.Written.add(".")
+	}
+	live := f.readLive(f.last.changesOf(f.wanted))
+	return judge(s, f.wanted, live), live, err
+}
+
+// stageChanges decides twice, because services may write during the download, and while they stop.
+func (f *fill) stageChanges(ctx context.Context) (j journal, err error) {
+	if err := f.detectText(); err != nil {
+		return j, err
+	}
+	v, live, err := f.decide()
+	if err != nil || len(v.unsafe) > 0 {
+		f.last.Withheld = v.unsafe
+		return j, err
+	}
+	if err := f.createEntries(ctx, f.chooseEntries(v.safe, live)); errors.Is(err, ErrNoContent) {
+		f.last.Withheld = v.safe // as after the restore of an older backup, on which the services have to start
+		return j, nil
+	} else if err != nil {
+		return j, err
+	}
+	if v.exclusive {
+		err := f.node.AwaitWriters()
+		if f.shared = err != nil; f.shared && (ctx.Err() != nil || !f.last.isRollback(f.wanted)) {
+			return j, err
+		}
+	}
+	v, _, err = f.decide()
+	for _, name := range v.safe {
+		if _, known := f.staged[name]; !known {
+			v.unsafe = append(v.unsafe, name)
+		}
+	}
+	if err != nil || len(v.unsafe) > 0 {
+		f.last.Withheld = v.unsafe
+		return j, err
+	}
+	return f.recordChanges(v), f.applyModes()
+}
+
+// chooseEntries returns the entries to create. A replaced one keeps its owner, and a mode that the source has not
+// changed, because images often adjust both when they start.
+func (f *fill) chooseEntries(names []string, live map[string]entry) map[string]entry {
+	entries := map[string]entry{}
+	for n, name := range names {
+		e, now := f.wanted.Entries[name], live[name]
+		if e.Content == "" {
+			f.staged[name] = ""
+			continue
+		}
+		if now.Content != "" {
+			e.UID, e.GID = now.UID, now.GID
+			if e.Mode == f.last.Entries[name].Mode {
+				e.Mode = now.Mode
 			}
 		}
-		if err := cmp.Or(err, ctx.Err()); err != nil {
-			return fmt.Errorf("write %.200q: %w", name, err)
-		}
+		f.staged[name] = path.Join(stageName, strconv.Itoa(n))
+		entries[name] = e
 	}
-	if err := f.syncEntries(unsynced); err != nil {
-		return err
-	}
-	for n, name := range staged {
-		if err := f.moveIntoPlace(stagedName(n), name); err != nil {
-			return err
-		}
-	}
-	return nil
+	return entries
 }
 
-// decideEntry returns the entry to create, if any. It applies a change of the mode alone at once. A replaced entry
-// keeps its owner, and a mode that the source has not changed, because images often adjust both when they start.
-func (f *fill) decideEntry(name string) (e entry, needed bool, err error) {
-	e = f.wanted.Entries[name]
-	last := f.last.Entries[name]
-	if e.equals(last) {
-		return e, false, nil
-	}
-	switch present := f.readEntry(name); {
-	case present.Content == e.Content, last.Content == e.Content:
-		if present.equals(last) && !strings.HasPrefix(e.Content, linkPrefix) {
-			err = f.Chmod(path.Join(Subpath, name), e.Mode)
+func (f *fill) recordChanges(v verdict) journal {
+	j := journal{KeptIn: newKeptDirectory()}
+	for _, name := range v.safe {
+		if last := f.last.Entries[name]; last.isFile() {
+			f.last.Kept[last.Content] = j.keptPath(name)
 		}
-		return e, false, err
-	case !f.mayReplace(name, present.Content, e.Content):
-		f.conflicts = append(f.conflicts, name)
-		return e, false, nil
-	case present.Content != "":
-		e.UID, e.GID = present.UID, present.GID
-		if e.Mode == last.Mode {
-			e.Mode = present.Mode
+		j.Moves = append(j.Moves, move{Name: name, From: f.staged[name]})
+		f.recordEntry(name, false)
+	}
+	for _, name := range v.present {
+		if f.wanted.Entries[name].Content != directory {
+			f.last.Written.add(path.Dir(name))
 		}
+		f.recordEntry(name, true)
 	}
-	return e, true, nil
+	return j
 }
 
-func (f *fill) createEntry(name string, e entry) (err error) {
-	if target, isLink := strings.CutPrefix(e.Content, linkPrefix); isLink {
-		return cmp.Or(f.Symlink(target, name), f.Lchown(name, e.UID, e.GID))
-	}
-	if e.Content == directory {
-		err = f.Mkdir(name, 0o700)
-	} else {
-		err = f.createFile(name, e)
-	}
-	return cmp.Or(err, f.Lchown(name, e.UID, e.GID), f.Chmod(name, e.Mode), f.Chtimes(name, e.Time, e.Time))
-}
-
-func (f *fill) createFile(name string, e entry) error {
-	var pieces []io.Reader
-	for _, x := range e.Extents {
-		content, err := f.readPart(x.Part + 1)
-		if err != nil {
-			return err
-		}
-		pieces = append(pieces, io.NewSectionReader(content, x.Offset, x.Size))
-	}
-	file, err := f.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	content, _, err := hashContent(io.TeeReader(io.MultiReader(pieces...), file))
-	if err == nil && content != e.Content {
-		err = errors.New("its content does not match its checksum")
-	}
-	return errors.Join(err, file.Close())
-}
-
-// moveIntoPlace compares again, because another instance may have written to the volume during the download.
-func (f *fill) moveIntoPlace(staged, name string) error {
-	present, wanted := f.readEntry(name).Content, f.wanted.Entries[name].Content
-	if present == wanted {
-		return nil
-	}
-	if !f.mayReplace(name, present, wanted) {
-		f.conflicts = append(f.conflicts, name)
-		return nil
-	}
-	to := path.Join(Subpath, name)
-	f.touched[path.Dir(to)] = true
-	return cmp.Or(f.MkdirAll(path.Dir(to), 0o755), f.Rename(staged, to))
-}
-
-// removeLaterEntries completes a rollback. The manifests of a series only grow, so a later one has added what the
-// wanted one lacks.
-func (f *fill) removeLaterEntries() {
-	if f.wanted.Series != f.last.Series {
+func (f *fill) recordEntry(name string, adopted bool) {
+	const coarsestClock = 2 * time.Second
+	e, wanted := f.wanted.Entries[name]
+	if !wanted {
+		delete(f.last.Entries, name)
 		return
 	}
-	for _, name := range slices.Backward(sortedPaths(f.last.Entries)) {
-		if _, wanted := f.wanted.Entries[name]; !wanted && f.readEntry(name).Content == f.last.Entries[name].Content {
-			name = path.Join(Subpath, name)
-			_ = f.Remove(name) // a directory with files of a service stays
-			f.touched[path.Dir(name)] = true
-		}
-	}
+	e.Extents = nil
+	e.Adopted = adopted
+	e.Recent = time.Since(e.Time) < coarsestClock
+	f.last.Entries[name] = e
 }
 
-// writeRecord stores what was written. The checksums of the parts stay out, because they give access to uploads.
-func (f *fill) writeRecord() error {
-	record := &manifest{Series: f.wanted.Series, Entries: map[string]entry{}}
+// applyModes applies the changes of modes and extended attributes alone, unless a service has changed the entry.
+func (f *fill) applyModes() error {
 	for name, e := range f.wanted.Entries {
-		e.Extents = nil
-		record.Entries[name] = e
+		last := f.last.Entries[name]
+		if e.Content != last.Content || e.equals(last) {
+			continue
+		}
+		now := f.readLive(question{name: e.Size})[name]
+		if now.Content == last.Content && now.Mode == last.Mode && !e.isLink() {
+			if err := f.applyMode(path.Join(Subpath, name), e, last); err != nil {
+				return err
+			}
+		}
+		last.Mode = e.Mode
+		last.Attributes = e.Attributes
+		last.Checkout = e.Checkout
+		f.last.Entries[name] = last
 	}
-	for _, name := range f.conflicts {
-		record.Entries[name] = f.last.Entries[name]
-	}
-	packed, err := record.encode()
-	if err != nil {
-		return err
-	}
-	staged := path.Join(stageName, recordName)
-	if err := f.WriteFile(staged, packed, 0o600); err != nil {
-		return err
-	}
-	if err := f.syncEntries(slices.AppendSeq([]string{staged}, maps.Keys(f.touched))); err != nil {
-		return err
-	}
-	return cmp.Or(f.Rename(staged, recordName), f.syncEntries([]string{"."}))
+	return nil
 }

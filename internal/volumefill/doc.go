@@ -1,10 +1,10 @@
-// Package volumefill keeps a local file or directory in a volume that a service may write to.
+// Package volumefill keeps a local file or directory in a volume that services may write to.
 //
-// A client describes the source in a manifest, and uploads the content that the last manifest lacks. A node compares
-// three states of each entry: the manifest of the release, the last fill, and the volume. It writes an entry only if
-// the volume still has it as the last fill left it. The record of that fill is in the volume, beside the files, so it
-// travels with backups and moves.
+// A client describes the source in a manifest, and uploads the content that the volume lacks. One function, judge,
+// compares three states: the manifest, the record of the last fill, and the live files. Clients call it for a plan, and
+// the node calls it again before it writes. A fill is applied whole or not at all, also across a crash, and what it
+// replaces or removes is kept. Record and kept files are in the volume, so they travel with backups and moves.
 //
-// The package does NOT copy changes back, does NOT delete what is deleted locally, and does NOT keep hard links or
-// extended attributes.
+// The package does NOT copy changes back, and does NOT delete what is deleted locally, except for the journal of a
+// database that it replaces.
 package volumefill

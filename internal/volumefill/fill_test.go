@@ -20,12 +20,15 @@ type site struct {
 	t        *testing.T
 	store    *upload.Store
 	deployed model.VolumeFill
+	options  volumefill.Options
+	expired  bool         // the server has deleted the transient parts
+	stopping func() error // what the writers do when the node waits for them
 }
 
 func newSite(t *testing.T, script string) *site {
 	t.Chdir(t.TempDir())
 	store, err := upload.Open(upload.Options{Dir: "store"})
-	s := &site{t: t, store: store}
+	s := &site{t: t, store: store, stopping: func() error { return nil }}
 	s.check(err)
 	s.sh("mkdir volume; ln -s volume/files node;" + script)
 	return s
@@ -55,19 +58,29 @@ func (s *site) expect(got any, want string) {
 }
 
 func (s *site) openPart(n int) (*os.File, error) {
+	if s.expired && n >= len(s.deployed.LastingParts()) {
+		return nil, volumefill.ErrNoContent
+	}
 	return s.store.Open(upload.MountKey{}.ID(s.deployed.Checksums[n]))
 }
 
-func (s *site) FillManifest(context.Context, string) ([]byte, error) {
-	if s.deployed.Volume == "" {
-		return nil, nil
+func (s *site) FillState(_ context.Context, _ string, question []byte) (*model.FillState, error) {
+	answer, err := volumefill.Describe("volume", question)
+	return &model.FillState{Manifest: s.manifest(s.deployed), Answer: answer}, err
+}
+
+func (s *site) manifest(of model.VolumeFill) []byte {
+	if of.Volume == "" {
+		return nil
 	}
-	f, err := s.openPart(0)
+	f, err := s.store.Open(upload.MountKey{}.ID(of.Checksums[0]))
 	s.check(err)
 	defer f.Close()
 	content, err := upload.FileIn(f)
 	s.check(err)
-	return io.ReadAll(content)
+	packed, err := io.ReadAll(content)
+	s.check(err)
+	return packed
 }
 
 func (s *site) FillConflicts(_ context.Context, check model.FillCheck) (paths []string, err error) {
@@ -86,7 +99,7 @@ func (s *site) UploadMountedFile(ctx context.Context, body io.Reader, size int64
 }
 
 func (s *site) prepare() (*volumefill.Plan, error) {
-	return volumefill.Prepare(s.t.Context(), s, "v", "src")
+	return volumefill.Prepare(s.t.Context(), s, "v", "src", s.options)
 }
 
 func (s *site) send() *volumefill.Plan {
@@ -100,7 +113,7 @@ func (s *site) send() *volumefill.Plan {
 func (s *site) apply(p *volumefill.Plan) []string {
 	s.t.Helper()
 	s.deployed = p.Fill
-	conflicts, err := volumefill.Apply(s.t.Context(), "volume", s.openPart)
+	conflicts, err := volumefill.Apply(s.t.Context(), "volume", volumefill.Node{OpenPart: s.openPart, AwaitWriters: s.stopping})
 	s.check(err)
 	return conflicts
 }
@@ -166,16 +179,6 @@ func TestFill_KeepsWhatAServiceWrote(t *testing.T) {
 	}
 }
 
-func TestFill_IsRolledBack(t *testing.T) {
-	s := newSite(t, tree)
-	first := s.up()
-	s.sh("mkdir src/e; echo 1 | tee src/a src/d/b src/e/new src/e/used")
-	s.up()
-	s.sh("echo 2 | tee node/d/b node/e/used")
-	s.expect(s.apply(first), "[d/b]")
-	s.expect(s.sh("cat node/a node/d/b node/e/*"), "a 2 2")
-}
-
 func TestFill_AfterTheAppWasRemoved(t *testing.T) {
 	s := newSite(t, tree)
 	s.up()
@@ -192,6 +195,7 @@ func TestFill_ReportsAWriteAfterTheCheck(t *testing.T) {
 	p := s.send()
 	s.sh("echo 2 >node")
 	s.expect(s.apply(p), "[.]")
+	s.expect(model.CodeOf(p.CheckApplied(t.Context())), "CONFLICT")
 	_, err := s.prepare()
 	s.expect(fmt.Sprint(model.CodeOf(err), " ", s.sh("cat node")), "CONFLICT 2")
 }
@@ -200,14 +204,14 @@ func TestFill_ContinuesAfterAnInterruption(t *testing.T) {
 	s := newSite(t, tree+"truncate -s 64M src/big; echo end >>src/big")
 	p := s.send()
 	s.deployed = p.Fill
-	_, err := volumefill.Apply(t.Context(), "volume", func(n int) (*os.File, error) {
+	_, err := volumefill.Apply(t.Context(), "volume", volumefill.Node{OpenPart: func(n int) (*os.File, error) {
 		if n == 2 {
 			return nil, io.ErrClosedPipe
 		}
 		return s.openPart(n)
-	})
+	}})
 	s.expect(fmt.Sprint(errors.Is(err, io.ErrClosedPipe), s.sh("ls volume")), "true")
-	s.sh("mkdir volume/files volume/next-fill; cp src/a node; touch volume/next-fill/0") // as after a kill
+	s.sh("mkdir -p volume/next-fill/files; cp src/a volume/next-fill/files") // as after a kill
 	s.expect(s.apply(p), "[]")
 	s.sh("diff -r src node/")
 }

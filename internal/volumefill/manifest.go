@@ -3,8 +3,8 @@ package volumefill
 import (
 	"bytes"
 	"compress/gzip"
-	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/muster-cloud/muster/model"
 )
 
 // Names at the top of a filled volume. Instances mount only Subpath.
@@ -20,6 +22,7 @@ const (
 	Subpath    = "files"
 	recordName = "last-fill.json.gz"
 	stageName  = "next-fill"
+	keptName   = "kept"
 )
 
 const (
@@ -33,14 +36,23 @@ const (
 	directory  = "dir"
 	linkPrefix = "link:"
 	filePrefix = "file:"
+	// foreign is content that equals that of no manifest, such as a socket or a path below a file.
+	foreign = "other"
 )
 
-// manifest describes a source, and where its content is stored.
+// manifest describes a source, and where its content is stored. Version 0.3 reads and writes the first three fields.
 type manifest struct {
-	// Series is a random id that a manifest shares with its predecessor.
+	// Series is a random id that a manifest shares with its predecessor, unless it replaces the data.
 	Series  string           `json:"series"`
 	Parts   []string         `json:"parts"`   // checksums
 	Entries map[string]entry `json:"entries"` // by path; the source itself is "."
+
+	ID        string `json:"id,omitempty"`        // random; empty from version 0.3
+	Transient int    `json:"transient,omitempty"` // as in model.VolumeFill
+	DataID    string `json:"dataId,omitempty"`    // as in model.VolumeFill
+	// Replaces is the state.dataName of the data that the user has chosen to replace as a whole.
+	Replaces string `json:"replaces,omitempty"`
+	KeptAs   string `json:"keptAs,omitempty"` // the volume for that data
 }
 
 type entry struct {
@@ -50,8 +62,20 @@ type entry struct {
 	GID     int         `json:"gid"`
 	Time    time.Time   `json:"time"`
 	Size    int64       `json:"size,omitempty"`
-	Extents []extent    `json:"extents,omitempty"`
-	Updated bool        `json:"updated,omitempty"` // it differs from the first manifest of the series
+	Extents []extent    `json:"extents,omitempty"` // none if only the volume has the content
+
+	Text       bool              `json:"text,omitempty"`
+	Holes      bool              `json:"holes,omitempty"`
+	HardLink   string            `json:"hardLink,omitempty"` // an earlier name of the same file
+	Attributes map[string][]byte `json:"attributes,omitempty"`
+	Checkout   string            `json:"checkout,omitempty"` // that has set mode and attributes
+
+	// The other fields are for records.
+
+	// Recent marks a file that was copied so soon after its Time that a later write may have the same.
+	Recent bool `json:"recent,omitempty"`
+	// Adopted marks content that a service has written, and that the source has too.
+	Adopted bool `json:"adopted,omitempty"`
 }
 
 // extent is a piece of a file.
@@ -62,7 +86,14 @@ type extent struct {
 }
 
 // equals ignores owners and times, which differ between two checkouts.
-func (e entry) equals(other entry) bool { return e.Content == other.Content && e.Mode == other.Mode }
+func (e entry) equals(other entry) bool {
+	return e.Content == other.Content && e.Mode == other.Mode &&
+		maps.EqualFunc(e.Attributes, other.Attributes, bytes.Equal)
+}
+
+func (e entry) isFile() bool   { return strings.HasPrefix(e.Content, filePrefix) }
+func (e entry) isLink() bool   { return strings.HasPrefix(e.Content, linkPrefix) }
+func (e entry) isBinary() bool { return e.isFile() && !e.Text }
 
 // sortedPaths returns the paths with each directory before its entries.
 func sortedPaths(entries map[string]entry) []string {
@@ -75,37 +106,47 @@ func sortedPaths(entries map[string]entry) []string {
 	return slices.SortedFunc(maps.Keys(entries), func(a, b string) int { return strings.Compare(key(a), key(b)) })
 }
 
-func (m *manifest) encode() ([]byte, error) {
+func encode(value any) ([]byte, error) {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	if err := json.NewEncoder(w).Encode(m); err != nil {
+	if err := json.NewEncoder(w).Encode(value); err != nil {
 		return nil, err
 	}
 	err := w.Close()
 	return packed.Bytes(), err
 }
 
-func decodeManifest(packed io.Reader) (*manifest, error) {
-	m := &manifest{}
+func decode(packed io.Reader, into any) error {
 	r, err := gzip.NewReader(packed)
 	if err == nil {
-		err = json.NewDecoder(io.LimitReader(r, maxManifestBytes)).Decode(m)
+		err = json.NewDecoder(io.LimitReader(r, maxManifestBytes)).Decode(into)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the list of files: %w", err)
+		return fmt.Errorf("read the list of files: %w", err)
+	}
+	return nil
+}
+
+func decodeManifest(packed io.Reader) (*manifest, error) {
+	m := &manifest{}
+	if err := decode(packed, m); err != nil {
+		return nil, err
 	}
 	for name, e := range m.Entries {
 		unknown := func(x extent) bool { return x.Part < 0 || x.Part >= len(m.Parts) }
-		if !fs.ValidPath(name) || slices.ContainsFunc(e.Extents, unknown) {
+		if !fs.ValidPath(name) || e.Size < 0 || slices.ContainsFunc(e.Extents, unknown) {
 			return nil, fmt.Errorf("the list of files has the invalid entry %.200q", name)
 		}
+	}
+	if m.Entries["."].Content == "" || m.KeptAs != "" && model.CheckName("volume", m.KeptAs) != nil {
+		return nil, errors.New("the list of files is invalid")
 	}
 	return m, nil
 }
 
-// hashContent returns the content of the entry for a file, and its size.
-func hashContent(file io.Reader) (string, int64, error) {
-	sum := sha256.New()
-	size, err := io.Copy(sum, file)
-	return fmt.Sprintf("%s%x", filePrefix, sum.Sum(nil)), size, err
+func (m *manifest) isTransient(x extent) bool { return x.Part >= len(m.Parts)-m.Transient }
+
+// hasContent reports whether the server stores the content of an entry, for good unless transient is set.
+func (m *manifest) hasContent(e entry, transient bool) bool {
+	return e.Size == 0 || len(e.Extents) > 0 && (transient || !m.isTransient(e.Extents[0]))
 }

@@ -16,10 +16,11 @@ var errChanged = errors.New("its files changed while they were read: stop what w
 
 // part is the content of one upload: data, followed by pieces of local files.
 type part struct {
-	data     []byte
-	pieces   []piece
-	size     int64
-	checksum string
+	data      []byte
+	pieces    []piece
+	size      int64
+	checksum  string
+	transient bool
 }
 
 type piece struct {

@@ -2,226 +2,269 @@ package volumefill
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
-	"os"
+	"maps"
 	"path"
-	"path/filepath"
-	"slices"
 	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 )
 
 // Server has the calls of a client that a fill needs.
 type Server interface {
-	FillManifest(ctx context.Context, volume string) ([]byte, error)
+	Inspector
 	FillConflicts(ctx context.Context, check model.FillCheck) ([]string, error)
 	UploadMountedFile(ctx context.Context, body io.Reader, size int64) (checksum string, err error)
+}
+
+// Options change a plan. The zero value works.
+type Options struct {
+	// KeepData sends only the edits of configuration if other changes are not safe.
+	KeepData bool
+	// ReplaceData replaces all files of the volume by the source.
+	ReplaceData bool
+	// RollingOut says that the last fill may still be on its way to the node.
+	RollingOut bool
+	// Checkout identifies the directory of the project. Only the checkout that has sent a file changes its mode.
+	Checkout string
+	// OwnsUnmarked says that this checkout has also sent the files of version 0.3.
+	OwnsUnmarked bool
+	// MayBeData returns those of some text files that need the user's consent beside live data; default none.
+	MayBeData func(paths []string) []string
 }
 
 // Plan lists the changes to send for a volume. Its paths are relative to the source, which itself is ".".
 type Plan struct {
 	// Fill belongs into the runtime settings of every app that mounts the volume. It changes only with the source.
-	Fill    model.VolumeFill
-	First   bool     // no app fills the volume yet, so everything is sent
-	Bytes   int64    // to send
-	Changed []string // new and changed entries
-	Kept    []string // entries that are deleted locally, and stay in the volume
-	Skipped []string // devices, pipes and sockets
+	Fill   model.VolumeFill
+	Source model.CheckoutPath // without its names and KeepsData
 
+	First    bool   // the volume has no files yet, so everything is sent
+	Replaces bool   // all of its files are replaced
+	KeptAs   string // the volume that these become; empty: they are among the kept files
+	Bytes    int64  // to send
+
+	Changed    []string // new and changed entries
+	SetAside   []string // live entries that are replaced or removed, and kept
+	Doubtful   []string // the result of Options.MayBeData; KeepData withholds them
+	Withheld   []string // changes that KeepData does not send
+	Kept       []string // entries that are deleted locally, and stay in the volume
+	OtherModes []string // entries that keep the mode from another checkout
+	Skipped    []string // devices, pipes and sockets
+
+	options  Options
+	remote   remote
 	source   *source
+	state    state
+	outdated bool      // the node or the server is of version 0.3
+	last     *manifest // of the apps; it has no entries if there is none
 	manifest *manifest
 	parts    []*part // to send
 }
 
-// Prepare compares a local file or directory with the last fill of a volume. It changes nothing. A source that does not
-// exist counts as an empty directory, or leaves the last fill as it is. CONFLICT: a changed entry has changed in the
-// volume too; INVALID: the source cannot be sent.
-func Prepare(ctx context.Context, server Server, volume, sourcePath string) (*Plan, error) {
-	last, err := server.FillManifest(ctx, volume)
-	if err != nil {
-		return nil, err
+// Conflict is the error for changes that are not safe, because of what services have written.
+type Conflict struct {
+	Paths []string
+}
+
+func (c *Conflict) Error() string {
+	return fmt.Sprintf("%q has changed here, and services have written to it or beside it", c.Paths[0])
+}
+
+// Prepare compares a local file or directory with a volume. It changes nothing. A source that is "" or does not exist
+// counts as an empty directory, and so changes no file. CONFLICT, with a *Conflict: a change is not safe. UNAVAILABLE:
+// there are changes, and the node cannot judge them. INVALID: the source cannot be sent.
+func Prepare(ctx context.Context, server Server, volume, sourcePath string, o Options) (*Plan, error) {
+	invalid := func(err error) error {
+		return model.Errorf(model.Invalid, "%s cannot be copied to the volume %s: %w", sourcePath, volume, err)
 	}
 	s, err := scanSource(ctx, sourcePath)
-	var p *Plan
-	if err == nil {
-		p, err = newPlan(s, last)
-	}
 	if err != nil {
-		return nil, model.Errorf(model.Invalid, "%s cannot be copied to the volume %s: %w", sourcePath, volume, err)
+		return nil, invalid(err)
 	}
-	p.Fill.Volume = volume
-	if err := p.checkConflicts(ctx, server, sourcePath); err != nil {
-		return nil, err
+	if o.ReplaceData && len(s.entries) == 0 {
+		return nil, invalid(errors.New("it does not exist; to start without data, create an empty directory"))
 	}
-	return p, nil
-}
-
-// PrepareEmpty is Prepare for a source that does not exist. It reads no file.
-func PrepareEmpty(ctx context.Context, server Server, volume string) (*Plan, error) {
-	last, err := server.FillManifest(ctx, volume)
+	p := &Plan{
+		Source:  s.describe(),
+		Skipped: s.skipped,
+		options: o,
+		remote:  remote{server, volume},
+		source:  s,
+		last:    &manifest{},
+	}
+	given, err := p.readState(ctx)
 	if err != nil {
 		return nil, err
 	}
-	p, err := newPlan(&source{}, last)
-	if err != nil {
-		return nil, err
-	}
-	p.Fill.Volume = volume
-	return p, nil
-}
-
-// newPlan extends the last manifest, or begins a series if that is empty.
-func newPlan(s *source, last []byte) (p *Plan, err error) {
-	p = &Plan{First: len(last) == 0, Skipped: s.skipped, source: s}
-	if p.First {
-		p.manifest = &manifest{Series: rand.Text(), Entries: map[string]entry{".": {Content: directory, Mode: 0o755}}}
-	} else if p.manifest, err = decodeManifest(bytes.NewReader(last)); err != nil {
-		return nil, err
-	}
+	p.beginManifest()
 	if err := p.mergeSource(); err != nil {
+		return nil, invalid(err)
+	}
+	if given.Obstacle != "" {
+		err = p.judgeUnseen(ctx, server, given.Obstacle)
+	} else if !p.state.isBlank() && !p.Replaces {
+		err = p.judgeChanges(ctx)
+	}
+	if err != nil {
 		return nil, err
 	}
-	p.dropUnusedParts()
-	for _, name := range p.Changed {
-		p.assignExtents(name)
+	if err := p.completeFill(given.Manifest); err != nil {
+		return nil, invalid(err)
 	}
-	switch fits := len(p.manifest.Parts)+len(p.parts) < model.MaxFillParts; {
-	case fits:
-		return p, p.computeChecksums(last)
-	case p.First:
-		return nil, fmt.Errorf("it has more than %d GiB: use a named volume, and fill it with muster cp",
-			(model.MaxFillParts-1)*partSize>>30)
+	return p, nil
+}
+
+// readState assumes that a volume whose node cannot be asked has the last manifest.
+func (p *Plan) readState(ctx context.Context) (*model.FillState, error) {
+	given, err := p.remote.server.FillState(ctx, p.remote.volume, nil)
+	if err == nil && len(given.Manifest) > 0 {
+		p.last, err = decodeManifest(bytes.NewReader(given.Manifest))
 	}
-	return newPlan(s, nil)
+	if err != nil {
+		return nil, err
+	}
+	p.outdated = given.Outdated
+	if given.Obstacle != "" {
+		p.state.Record = record{Series: p.last.Series, Entries: p.last.Entries, Current: p.last.ID}
+		return given, nil
+	}
+	return given, p.remote.decodeAnswer(given, &p.state)
+}
+
+// beginManifest sets the manifest to what the volume has, or is about to get.
+func (p *Plan) beginManifest() {
+	m := &manifest{
+		Series:  cmp.Or(p.state.Record.Series, p.last.Series, rand.Text()),
+		Entries: map[string]entry{},
+		ID:      rand.Text(),
+		DataID:  p.last.DataID,
+	}
+	p.manifest = m
+	switch {
+	case p.options.ReplaceData && !p.state.isBlank():
+		p.Replaces = true
+		m.Series = rand.Text()
+		m.DataID = rand.Text()
+		m.Replaces = p.state.dataName()
+		if !p.state.Mounted && p.state.Record.Entries["."].Content == directory {
+			suffix := ".kept-" + time.Now().UTC().Format("20060102-") + strings.ToLower(m.ID[:4])
+			m.KeptAs = fmt.Sprintf("%.*s%s", model.MaxNameBytes-len(suffix), p.remote.volume, suffix)
+		}
+	case p.options.RollingOut && p.last.Replaces == p.state.dataName():
+		p.Replaces = true
+		m.Series = p.last.Series
+		m.Replaces = p.last.Replaces
+		m.KeptAs = p.last.KeptAs
+		maps.Copy(m.Entries, p.last.Entries)
+	case p.state.isBlank():
+		maps.Copy(m.Entries, p.last.Entries)
+		maps.DeleteFunc(m.Entries, func(_ string, e entry) bool { return !p.last.hasContent(e, p.options.RollingOut) })
+		p.First = len(m.Entries) == 0 || len(m.Entries) < len(p.last.Entries)
+	default:
+		maps.Copy(m.Entries, p.state.Record.Entries)
+	}
+	p.KeptAs = m.KeptAs
+	if len(m.Entries)+len(p.source.entries) == 0 {
+		m.Entries["."] = entry{Content: directory, Mode: 0o755}
+	}
 }
 
 func (p *Plan) mergeSource() error {
 	entries := p.manifest.Entries
-	for _, name := range sortedPaths(entries) {
-		if _, exists := p.source.entries[name]; !exists && name != "." {
-			p.Kept = append(p.Kept, name)
-		}
-	}
+	replaced := map[string]bool{}
 	for _, name := range sortedPaths(p.source.entries) {
 		e := p.source.entries[name]
-		if before, known := entries[name]; known && !p.First {
-			if e.equals(before) {
-				continue
-			}
-			if (e.Content == directory) != (before.Content == directory) {
-				return fmt.Errorf("%q has changed between file and directory: give it another name", name)
-			}
+		e.Checkout = p.options.Checkout
+		before, known := entries[name]
+		if known && (e.Content == directory) != (before.Content == directory) {
+			return fmt.Errorf("%q has changed between file and directory: give it another name, or use --replace-data",
+				name)
 		}
-		e.Updated = !p.First
+		if known {
+			e = p.inheritMode(name, e, before)
+			replaced[name] = e.isBinary() && e.Content != before.Content
+		}
+		if !e.equals(before) {
+			p.Changed = append(p.Changed, name)
+		}
 		entries[name] = e
-		p.Changed = append(p.Changed, name)
+	}
+	for _, name := range sortedPaths(entries) {
+		switch _, exists := p.source.entries[name]; {
+		case exists || name == ".":
+		case entries[name].isFile() && replaced[databaseOf(name)]:
+			delete(entries, name)
+		default:
+			p.Kept = append(p.Kept, name)
+		}
 	}
 	return nil
 }
 
-// dropUnusedParts renumbers the parts that entries still refer to, in their order.
-func (p *Plan) dropUnusedParts() {
-	m := p.manifest
-	used := make([]bool, len(m.Parts))
-	for _, e := range m.Entries {
-		for _, x := range e.Extents {
-			used[x.Part] = true
+// databaseOf returns the file whose journal a path may be, or "". An old journal would destroy a new database.
+func databaseOf(name string) string {
+	for _, suffix := range []string{"-wal", "-shm", "-journal", ".wal"} {
+		if database, ok := strings.CutSuffix(name, suffix); ok {
+			return database
 		}
 	}
-	var kept []string
-	numbers := make([]int, len(m.Parts))
-	for n, checksum := range m.Parts {
-		if used[n] {
-			numbers[n] = len(kept)
-			kept = append(kept, checksum)
-		}
-	}
-	m.Parts = kept
-	for _, e := range m.Entries {
-		for k, x := range e.Extents {
-			e.Extents[k].Part = numbers[x.Part]
-		}
-	}
+	return ""
 }
 
-// assignExtents appends the content of an entry to the new parts.
-func (p *Plan) assignExtents(name string) {
-	e := p.manifest.Entries[name]
-	for offset := int64(0); offset < e.Size; {
-		if len(p.parts) == 0 || p.parts[len(p.parts)-1].size == partSize {
-			p.parts = append(p.parts, &part{})
-		}
-		last := p.parts[len(p.parts)-1]
-		size := min(e.Size-offset, partSize-last.size)
-		e.Extents = append(e.Extents, extent{len(p.manifest.Parts) + len(p.parts) - 1, last.size, size})
-		last.pieces = append(last.pieces, piece{filepath.Join(p.source.root, name), offset, size})
-		last.size += size
-		offset += size
+// inheritMode gives e the attributes of its predecessor, if they differ only as those of two checkouts do.
+func (p *Plan) inheritMode(name string, e, before entry) entry {
+	const executable = 0o100
+	unmarked := before.Checkout == "" && e.Checkout != ""
+	own := before.Checkout == e.Checkout || unmarked && p.options.OwnsUnmarked
+	if unmarked && e.Content == before.Content { // version 0.3 sent none, and an upgrade restarts nothing
+		e.Attributes = before.Attributes
 	}
-	p.Bytes += e.Size
-	p.manifest.Entries[name] = e
+	if own || e.Mode&executable != before.Mode&executable || e.isLink() != before.isLink() {
+		return e
+	}
+	if e.Mode != before.Mode {
+		p.OtherModes = append(p.OtherModes, name)
+	}
+	e.Mode = before.Mode
+	e.UID, e.GID = before.UID, before.GID
+	e.Attributes = before.Attributes
+	e.Checkout = before.Checkout
+	return e
 }
 
-// computeChecksums completes the manifest and Fill. An unchanged manifest keeps its bytes, and so its checksum.
-func (p *Plan) computeChecksums(last []byte) (err error) {
-	for _, content := range p.parts {
-		if err := content.computeChecksum(); err != nil {
-			return err
-		}
-		p.manifest.Parts = append(p.manifest.Parts, content.checksum)
+// WasReplaced reports whether the source was put back since the server remembered it, as from a backup, while the
+// volume keeps other data.
+func (p *Plan) WasReplaced(before model.CheckoutPath) bool {
+	if !p.state.isWritten() || p.Replaces || before.Identity == "" {
+		return false
 	}
-	for _, name := range p.Changed {
-		info, err := os.Lstat(filepath.Join(p.source.root, name))
-		if err != nil || !info.IsDir() && !info.ModTime().Equal(p.source.entries[name].Time) {
-			return errChanged
+	at, _ := time.Parse(time.RFC3339Nano, before.ChangedAt)
+	for name, changed := range p.source.changedAt {
+		isSent := p.manifest.Entries[name].Content != p.state.Record.Entries[name].Content
+		if !isSent && (changed.After(at) || before.Identity != p.Source.Identity) {
+			return true
 		}
 	}
-	list := &part{data: last}
-	if p.First || len(p.Changed) > 0 {
-		if list.data, err = p.manifest.encode(); err != nil {
-			return err
-		}
-		p.parts = append(p.parts, list)
-	}
-	list.size = int64(len(list.data))
-	err = list.computeChecksum()
-	p.Fill.Checksums = append([]string{list.checksum}, p.manifest.Parts...)
-	return err
+	return false
 }
 
-// checkConflicts also asks about earlier updates, because a service may have written a file between check and fill.
-func (p *Plan) checkConflicts(ctx context.Context, server Server, sourcePath string) error {
-	var files []model.FillFile
-	for _, name := range sortedPaths(p.source.entries) {
-		if e := p.manifest.Entries[name]; p.First || e.Updated {
-			files = append(files, model.FillFile{Path: name, Content: e.Content})
-		}
-	}
-	var conflicts []string
-	for batch := range slices.Chunk(files, model.MaxFillCheckFiles/2) {
-		found, err := server.FillConflicts(ctx, model.FillCheck{Volume: p.Fill.Volume, Files: batch})
-		if model.CodeOf(err) == model.Unavailable && len(p.Changed) == 0 {
-			break
-		} else if err != nil {
-			return err
-		}
-		for _, name := range found {
-			conflicts = append(conflicts, fmt.Sprintf("%q", filepath.Join(sourcePath, name)))
-		}
-	}
-	const named = 5
-	if more := len(conflicts) - named; more > 0 {
-		conflicts = append(conflicts[:named], fmt.Sprintf("%d more", more))
-	}
-	if len(conflicts) == 0 {
+// CheckApplied returns CONFLICT, with a *Conflict, if the node has refused the changes of the plan.
+func (p *Plan) CheckApplied(ctx context.Context) error {
+	if p.First || p.outdated || len(p.Changed) == 0 {
 		return nil
 	}
-	return model.Errorf(model.Conflict, "changed both here and in the volume %s: %s; undo the local change, or make "+
-		"the two copies equal with muster cp", p.Fill.Volume, strings.Join(conflicts, ", "))
+	var s state
+	if err := p.remote.ask(ctx, nil, &s); err != nil || !s.Record.isAt(p.manifest) || len(s.Record.Withheld) == 0 {
+		return err
+	}
+	return model.Errorf(model.Conflict, "%w", &Conflict{s.Record.Withheld})
 }
 
 // Mount returns the mount of the source at a path of an instance. below names an entry to mount instead, or is empty.

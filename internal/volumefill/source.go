@@ -2,55 +2,75 @@ package volumefill
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
-	"syscall"
+	"slices"
+	"strings"
+	"time"
 	"unicode/utf8"
+
+	"github.com/muster-cloud/muster/internal/filemeta"
+	"github.com/muster-cloud/muster/model"
 )
+
+const tooLargeAdvice = "use a named volume, and fill it with muster volume import"
 
 // source is the listing of a local file or directory.
 type source struct {
-	root    string
-	entries map[string]entry // empty if it does not exist
-	skipped []string
+	root      string
+	entries   map[string]entry     // empty if it does not exist
+	changedAt map[string]time.Time // of its files, without the placeholders of git
+	skipped   []string
 }
 
 func scanSource(ctx context.Context, path string) (*source, error) {
+	s := &source{entries: map[string]entry{}, changedAt: map[string]time.Time{}}
 	root, err := filepath.EvalSymlinks(path)
-	s := &source{root: root, entries: map[string]entry{}}
-	if errors.Is(err, fs.ErrNotExist) {
+	if path == "" || errors.Is(err, fs.ErrNotExist) {
 		return s, nil
 	} else if err != nil {
 		return nil, err
 	}
-	return s, filepath.Walk(root, func(file string, info fs.FileInfo, err error) error {
+	s.root = root
+	links := map[filemeta.Inode][]string{}
+	err = filepath.Walk(root, func(file string, info fs.FileInfo, err error) error {
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
 		if len(s.entries) == maxEntries {
-			return fmt.Errorf("it has more than %d files: use a named volume, and fill it with muster cp", maxEntries)
+			return fmt.Errorf("it has more than %d files: %s", maxEntries, tooLargeAdvice)
 		}
-		return s.addEntry(file, info)
+		name, _ := filepath.Rel(root, file) // it is below root
+		if inode := filemeta.InodeOf(info); info.Mode().IsRegular() && filemeta.Stat(info).Nlink > 1 {
+			links[inode] = append(links[inode], name)
+		}
+		return s.addEntry(file, name, info)
 	})
+	for _, names := range links {
+		slices.Sort(names)
+		for _, name := range names[1:] {
+			e := s.entries[name]
+			e.HardLink = names[0]
+			s.entries[name] = e
+		}
+	}
+	return s, err
 }
 
-func (s *source) addEntry(file string, info fs.FileInfo) error {
-	name, err := filepath.Rel(s.root, file)
-	if err != nil {
-		return err
-	}
-	e := attributesOf(info)
+func (s *source) addEntry(file, name string, info fs.FileInfo) (err error) {
+	var e entry
 	switch kind := info.Mode().Type(); {
-	case kind.IsDir():
-		e.Content = directory
+	case kind.IsDir(), kind.IsRegular():
+		e, err = readLocalEntry(file, info)
 	case kind == fs.ModeSymlink:
 		e.Content, err = os.Readlink(file)
 		e.Content = linkPrefix + e.Content
-	case kind.IsRegular():
-		e.Content, e.Size, err = hashFile(file)
 	case name == ".":
 		return errors.New("it is neither a file nor a directory")
 	default:
@@ -60,25 +80,63 @@ func (s *source) addEntry(file string, info fs.FileInfo) error {
 	if !utf8.ValidString(name + e.Content) {
 		return fmt.Errorf("the name or the target of %q is not UTF-8: rename it", name)
 	}
-	s.entries[name] = e
+	s.entries[name] = e.withAttributes(info)
+	if e.Size > 0 && !strings.HasPrefix(info.Name(), ".git") {
+		s.changedAt[name] = filemeta.ChangeTime(info)
+	}
 	return err
 }
 
-func attributesOf(info fs.FileInfo) entry {
-	stat := info.Sys().(*syscall.Stat_t) //nolint:forcetypeassert // on Linux it is nothing else
-	return entry{
-		Mode: info.Mode() &^ fs.ModeType,
-		UID:  int(stat.Uid),
-		GID:  int(stat.Gid),
-		Time: info.ModTime().UTC(),
-	}
-}
-
-func hashFile(path string) (content string, size int64, err error) {
-	f, err := os.Open(path)
+func readLocalEntry(file string, info fs.FileInfo) (e entry, err error) {
+	f, err := os.Open(file)
 	if err != nil {
-		return "", 0, err
+		return e, err
 	}
 	defer f.Close()
-	return hashContent(f)
+	e.Content = directory
+	if !info.IsDir() {
+		if e, err = hashContent(f); err != nil {
+			return e, err
+		}
+		e.Holes = filemeta.HasHoles(info)
+	}
+	e.Attributes, err = filemeta.ReadAttributes(f)
+	return e, err
+}
+
+func (e entry) withAttributes(info fs.FileInfo) entry {
+	e.Mode = info.Mode() &^ fs.ModeType
+	e.UID = int(filemeta.Stat(info).Uid)
+	e.GID = int(filemeta.Stat(info).Gid)
+	e.Time = info.ModTime().UTC()
+	return e
+}
+
+// describe returns what the server remembers of a source. It is zero for one without content.
+func (s *source) describe() (out model.CheckoutPath) {
+	if len(s.changedAt) == 0 {
+		return out
+	}
+	sum := sha256.New()
+	for _, name := range slices.Sorted(maps.Keys(s.changedAt)) {
+		_, _ = fmt.Fprintf(sum, "%q %s\n", name, s.entries[name].Content)
+	}
+	out.Fingerprint = hex.EncodeToString(sum.Sum(nil))
+	out.Identity = filemeta.Identity(s.root)
+	out.ChangedAt = slices.MaxFunc(slices.Collect(maps.Values(s.changedAt)), time.Time.Compare).Format(time.RFC3339Nano)
+	return out
+}
+
+// checkUnchanged refuses a source that was written to since the scan, because its files may not belong together.
+func (s *source) checkUnchanged(names []string) error {
+	for _, name := range names {
+		e := s.entries[name]
+		if !e.isFile() {
+			continue
+		}
+		if info, err := os.Lstat(filepath.Join(s.root, name)); err != nil || !info.ModTime().Equal(e.Time) {
+			return errChanged
+		}
+	}
+	return nil
 }

@@ -31,7 +31,8 @@ type Server interface {
 	OpenUpload(ctx context.Context, id string) (io.ReadCloser, error)
 }
 
-var errLost = errors.New("the server has no intact copy: deploy it again with --mount-file or muster up")
+// ErrLost means that the server does not have a file.
+var ErrLost = errors.New("the server has no intact copy: deploy it again with --mount-file or muster up")
 
 // Fetch returns when dir has an intact file for each mount. While the server is unavailable, it retries until ctx ends.
 // It is safe for concurrent use.
@@ -62,7 +63,7 @@ func Fetch(ctx context.Context, dir string, server Server, mounts []model.FileMo
 func isFinal(err error) bool {
 	_, ofFile := errors.AsType[*fs.PathError](err)
 	_, ofRename := errors.AsType[*os.LinkError](err)
-	return ofFile || ofRename || errors.Is(err, errLost)
+	return ofFile || ofRename || errors.Is(err, ErrLost)
 }
 
 func isIntact(path, id string) bool {
@@ -81,7 +82,7 @@ func downloadFile(ctx context.Context, dir string, server Server, id string) err
 	defer stall.Stop()
 	body, err := server.OpenUpload(ctx, id)
 	if model.CodeOf(err) == model.NotFound {
-		return errLost
+		return ErrLost
 	} else if err != nil {
 		return err
 	}
@@ -96,7 +97,7 @@ func downloadFile(ctx context.Context, dir string, server Server, id string) err
 		return err
 	}
 	if !isIntact(f.Name(), id) {
-		return errLost
+		return ErrLost
 	}
 	return errors.Join(os.Rename(f.Name(), filepath.Join(dir, id)), replace.SyncDir(dir))
 }

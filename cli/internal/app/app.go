@@ -139,6 +139,9 @@ func appRestartCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if d.Release != nil && len(d.Release.Spec.Runtime.StoredMounts()) > 0 {
+				cli.Notify("a restart does not read local files again; muster up or muster deploy sends their changes")
+			}
 			return finishDeployment(c.Context(), cli, api, d, w)
 		},
 	}

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/filecopy"
@@ -114,7 +113,7 @@ func (p *copier) download(ctx context.Context, from, to string) error {
 		into.Dir, into.Name = splitSource(to)
 		into.OnlyDirectory = strings.HasSuffix(to, "/")
 	}
-	return pipe(pack, func(r io.Reader) error { return filecopy.Unpack(r, into, p.noteSkipped) })
+	return filecopy.Pipe(pack, func(r io.Reader) error { return filecopy.Unpack(r, into, p.noteSkipped) })
 }
 
 func (p *copier) upload(ctx context.Context, from, to string) error {
@@ -142,7 +141,7 @@ func (p *copier) upload(ctx context.Context, from, to string) error {
 	case kind != "dir":
 		to, source.Name = splitSource(to)
 	}
-	return pipe(func(w io.Writer) error { return filecopy.Pack(w, source, p.noteSkipped) }, unpack)
+	return filecopy.Pipe(func(w io.Writer) error { return filecopy.Pack(w, source, p.noteSkipped) }, unpack)
 }
 
 func (p *copier) noteSkipped(name string) {
@@ -201,23 +200,6 @@ func (p *copier) runTool(ctx context.Context, user string, streams client.ExecSt
 		reason += "; to change a file of the release, use muster deploy --mount-file"
 	}
 	return fmt.Errorf("the copy has failed in %s: %s", p.target.instance, output.OneLine(reason))
-}
-
-// pipe connects a writer with a reader, and returns the cause of a failure.
-func pipe(write func(io.Writer) error, read func(io.Reader) error) error {
-	r, w := io.Pipe()
-	var writing errgroup.Group
-	writing.Go(func() error {
-		err := write(w)
-		w.CloseWithError(err)
-		return err
-	})
-	readErr := read(r)
-	_ = r.Close()
-	if err := writing.Wait(); err != nil && (readErr == nil || !errors.Is(err, io.ErrClosedPipe)) {
-		return err
-	}
-	return readErr
 }
 
 // firstBytes retains the first KiB that is written to it.

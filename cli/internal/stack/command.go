@@ -33,9 +33,11 @@ type upFlags struct {
 	projectdir.Flags
 	wait                         kit.WaitFlags
 	profiles, hosts, removeHosts []string
+	keepData, replaceData        []string
+	consent                      consent
 	builder                      string
 
-	check, plan, prune, yes, open, pull, noBuild bool
+	check, plan, prune, open, pull, noBuild bool
 }
 
 // UpCommand returns `muster up`.
@@ -55,8 +57,11 @@ func UpCommand(cli *kit.CLI) *cobra.Command {
 	f.BoolVar(&flags.check, "check", false, "only list the keys that are noted or refused")
 	f.BoolVar(&flags.plan, "plan", false, "only show what would change; nothing is built, pulled or copied")
 	f.BoolVar(&flags.prune, "prune", false, "remove the services that are no longer in the file; volumes stay")
-	f.BoolVarP(&flags.yes, "yes", "y", false,
-		"do not ask before taking over or closing a project, a large copy, or a risk to data")
+	flags.consent.declare(f, "do not ask before taking over or closing a project, a large copy, or a change of volumes")
+	f.StringArrayVar(&flags.keepData, "keep-data", nil,
+		"from now on, withhold the changes of this local `PATH` that endanger its live data; may be repeated")
+	f.StringArrayVar(&flags.replaceData, "replace-data", nil,
+		"replace all live data of this local `PATH` by the local copy, and keep the former; may be repeated")
 	f.BoolVar(&flags.open, "open", false, "at the first deployment, let other projects connect to this one")
 	f.BoolVar(&flags.pull, "pull", false, "pull the images again, as with pull_policy: always")
 	f.BoolVar(&flags.noBuild, "no-build", false, "use the images that were built before")

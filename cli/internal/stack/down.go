@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -25,9 +26,10 @@ the live copy of a local path. It also forgets the hosts of muster up --host.`
 
 type down struct {
 	*kit.CLI
-	project            projectdir.Flags
-	wait               kit.WaitFlags
-	volumes, plan, yes bool
+	project       projectdir.Flags
+	wait          kit.WaitFlags
+	consent       consent
+	volumes, plan bool
 }
 
 // DownCommand returns `muster down`.
@@ -46,7 +48,7 @@ func DownCommand(cli *kit.CLI) *cobra.Command {
 	d.project.Declare(f)
 	f.BoolVarP(&d.volumes, "volumes", "v", false, "also delete the project's own volumes, with their data")
 	f.BoolVar(&d.plan, "plan", false, "only show what would be removed")
-	f.BoolVarP(&d.yes, "yes", "y", false, "remove a project that was deployed from another directory, without asking")
+	d.consent.declare(f, "remove a project that was deployed from another directory, without asking")
 	f.BoolVar(&d.wait.Wanted, "wait", true, "wait until the apps are removed")
 	f.DurationVar(&d.wait.Timeout, "wait-timeout", waitTimeout, "maximum time for --wait")
 	return c
@@ -54,7 +56,7 @@ func DownCommand(cli *kit.CLI) *cobra.Command {
 
 func (d *down) run(ctx context.Context) error {
 	name, dir, err := d.project.Identify(d.CLI)
-	if err != nil {
+	if err := cmp.Or(err, d.consent.normalizeCodes()); err != nil {
 		return err
 	}
 	api, err := d.Connect()
@@ -81,9 +83,9 @@ func (d *down) run(ctx context.Context) error {
 		printRemoval(d.Std.Err, r)
 		printLine(d.Std.Err, "")
 	}
-	if dir != "" && dir != applied.Source && !d.yes {
+	if dir != "" && dir != applied.Source {
 		effect := fmt.Sprintf("%s was deployed from another directory, %s", name, applied.Source)
-		if err := confirm(ctx, d.CLI, []string{effect}); err != nil {
+		if err := d.consent.confirm(ctx, d.CLI, []Question{{codeTakeOver, effect}}); err != nil {
 			return err
 		}
 	}

@@ -4,37 +4,13 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"sync"
 
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/internal/compose"
-	"github.com/muster-cloud/muster/internal/volumefill"
 	"github.com/muster-cloud/muster/model"
 )
-
-// largeCopyBytes is the size above which copying a bound directory needs consent.
-const largeCopyBytes = 100_000_000
-
-// prepareFills compares the bound paths with their volumes.
-func (u *up) prepareFills(ctx context.Context) error {
-	u.fills = map[*compose.Bind]*volumefill.Plan{}
-	for _, b := range u.project.Binds {
-		if b.Volume == "" || b.Within != nil {
-			continue
-		}
-		fill, err := volumefill.Prepare(ctx, u.api, b.Volume, b.Local)
-		if from := u.base.Source; model.CodeOf(err) == model.Conflict && from != "" && from != u.input().Source {
-			return fmt.Errorf("%s was deployed from %s (-p chooses another project): %w", u.result.Project, from, err)
-		} else if err != nil {
-			return err
-		}
-		u.fills[b] = fill
-		u.project.Fill(b, fill.Fill, fill.Mount)
-	}
-	return nil
-}
 
 func (u *up) sendFiles(ctx context.Context) error {
 	for _, b := range u.project.Binds {

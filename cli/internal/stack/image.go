@@ -163,5 +163,13 @@ func (u *up) buildImages(ctx context.Context, platform string) error {
 
 func (u *up) planProject(ctx context.Context) (*model.ProjectPlan, error) {
 	plan, err := u.api.PlanProject(ctx, u.input(), model.InspectMissing)
-	return plan, u.project.ExplainError(explainOlderServer(err))
+	if err != nil && u.checkout != nil && unknownCheckout().MatchString(err.Error()) {
+		u.checkout = nil
+		return u.planProject(ctx)
+	} else if err != nil {
+		return nil, u.project.ExplainError(explainOlderServer(err))
+	}
+	u.warnOfUnsetVariables(plan)
+	u.warnOfReplacedPaths(plan)
+	return plan, nil
 }

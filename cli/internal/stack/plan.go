@@ -39,13 +39,13 @@ func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
 		printSection(w, "volumes", append(u.volumeRows(plan), leftVolumeRows(plan)...))
 	}
 	printSection(w, "local paths", u.bindRows(plan.Changed))
-	if u.flags.plan || u.flags.yes {
-		rows = nil
-		for _, question := range u.questions(plan) {
-			rows = append(rows, row{"!", question, ""})
+	rows = nil
+	for _, q := range u.result.Questions {
+		if u.flags.plan || u.flags.consent.answers(q) {
+			rows = append(rows, row{"!", q.Code, q.Message})
 		}
-		printSection(w, "with your consent", rows)
 	}
+	printSection(w, "with your consent", rows)
 }
 
 func printLine(w io.Writer, format string, args ...any) {
@@ -227,50 +227,23 @@ func leftVolumeRows(plan *model.ProjectPlan) (rows []row) {
 	return rows
 }
 
-// bindRows says what each local path becomes. Without changes, it only says where the live copies are.
-func (u *up) bindRows(changed bool) (rows []row) {
-	for _, b := range u.project.Binds {
-		fill, mark := u.fills[b], "="
-		if !b.Remembered {
-			mark = "+"
-		} else if fill != nil && len(fill.Changed) > 0 {
-			mark = "~"
-		}
-		if b.Kind != model.BindFiles {
-			rows = append(rows, row{mark, b.Source, "is no longer the live copy: that is in the volume " + b.Volume})
-		} else if changed {
-			rows = append(rows, row{strings.Replace(mark, "=", " ", 1), b.Source, "read-only, a part of each release"})
-		}
-		if fill == nil {
-			continue
-		}
-		detail := func(text string, paths []string) {
-			if len(paths) > 0 {
-				rows = append(rows, row{" ", "", "  " + text + output.FormatPaths(paths)})
-			}
-		}
-		if fill.Bytes > 0 && (fill.First || b.Kind == model.BindWritableFile) {
-			rows = append(rows, row{" ", "", "  " + output.FormatSize(fill.Bytes) + " to copy"})
-		} else if !fill.First {
-			detail("to copy: ", fill.Changed)
-		}
-		detail("deleted here, and kept there: ", fill.Kept)
-		detail("devices, pipes and sockets are skipped: ", fill.Skipped)
-	}
-	return rows
-}
-
 func (u *up) printWarnings(plan *model.ProjectPlan) {
 	warnings := slices.Clone(plan.Warnings)
+	for k, w := range warnings {
+		if slices.Contains(askedWarnings(), w.Code) {
+			warnings[k].Acknowledge = "confirm it, or give --acknowledge " + w.Code
+		}
+	}
 	for _, a := range plan.Apps {
 		for _, w := range cmp.Or(a.Plan, &model.AppPlan{}).Warnings {
 			if compose.RisksData(a, w) {
-				w.Acknowledge = "confirm it, or give --yes"
+				w.Acknowledge = "confirm it, or give --acknowledge " + w.Code
 			}
 			if !slices.Contains(warnings, w) {
 				warnings = append(warnings, w)
 			}
 		}
 	}
-	volume.PrintWarnings(u.CLI, warnings)
+	acknowledged := func(w model.Warning) bool { return slices.Contains(u.flags.consent.codes, w.Code) }
+	volume.PrintWarnings(u.CLI, slices.DeleteFunc(warnings, acknowledged))
 }

@@ -6,10 +6,8 @@ import (
 	"io"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster/cli/internal/access"
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
@@ -26,22 +24,25 @@ type up struct {
 	*kit.CLI
 	flags upFlags
 
-	api     *client.Client
-	project *compose.Project
-	base    model.AppliedProject // before this run
-	asked   []string
-	fills   map[*compose.Bind]*volumefill.Plan
-	result  Result
+	api      *client.Client
+	project  *compose.Project
+	base     model.AppliedProject // before this run
+	checkout *model.Checkout      // nil for a server that does not know checkouts
+	asked    []Question
+	fills    map[*compose.Bind]*volumefill.Plan
+	result   Result
 
 	bypasses []string // of the restrictions of hosts
 }
 
 // Result is the output of up and down.
 type Result struct {
-	Project  string                `json:"project"`
-	Findings []composefile.Finding `json:"findings,omitzero"`
-	Binds    []model.Bind          `json:"binds,omitzero"`
-	Plan     *model.ProjectPlan    `json:"plan,omitzero"`
+	Project   string                `json:"project"`
+	Findings  []composefile.Finding `json:"findings,omitzero"`
+	Binds     []model.Bind          `json:"binds,omitzero"`
+	Plan      *model.ProjectPlan    `json:"plan,omitzero"`
+	Paths     []LocalPath           `json:"paths,omitzero"`
+	Questions []Question            `json:"questions,omitzero"`
 	// The other fields need --wait.
 	Status    model.ProjectStatus `json:"status,omitzero"`
 	Apps      []*client.App       `json:"apps,omitzero"`
@@ -55,12 +56,16 @@ func Deploy(ctx context.Context, std kit.Std, server *kit.Endpoint, file string)
 	u.Endpoint = server
 	u.Timeout = timeout
 	u.flags.Files = []string{file}
+	u.flags.consent.codes = []string{model.WarnVariableUnset}
 	u.flags.wait = kit.WaitFlags{Wanted: true, Timeout: timeout}
 	err := u.run(ctx)
 	return u.result, err
 }
 
 func (u *up) run(ctx context.Context) error {
+	if err := u.flags.consent.normalizeCodes(); err != nil {
+		return err
+	}
 	if err := u.readProject(ctx); err != nil {
 		return err
 	}
@@ -68,6 +73,7 @@ func (u *up) run(ctx context.Context) error {
 		return u.reportCheck()
 	}
 	u.printFindings(u.Std.Err)
+	u.checkout = u.describeCheckout(ctx)
 	if err := u.prepareFills(ctx); err != nil {
 		return err
 	}
@@ -80,6 +86,7 @@ func (u *up) run(ctx context.Context) error {
 	}
 	u.project.HideChanges(plan)
 	u.result.Plan = plan
+	u.result.Questions = u.questions(plan)
 	if u.flags.plan {
 		defer u.printWarnings(plan)
 		return u.PrintResult(u.result, func(w io.Writer) { u.printPlan(w, plan) })
@@ -173,53 +180,13 @@ func (u *up) reportCheck() error {
 func (u *up) input() model.ApplyProjectInput {
 	in := u.project.Input()
 	in.Source = projectdir.Canonical(in.Source)
+	in.Checkout = u.checkout
 	in.Prune = u.flags.prune
 	in.BaseVersion = &u.base.Version
 	if u.flags.open {
 		in.Close = new(false)
 	}
 	return in
-}
-
-// questions returns the effects that need consent.
-func (u *up) questions(plan *model.ProjectPlan) (all []string) {
-	if plan.TakesOver != "" {
-		all = append(all, plan.TakesOver+" (-p chooses another project)")
-	}
-	if plan.Closes != "" && !u.flags.open {
-		all = append(all, plan.Closes+" (--open avoids that)")
-	}
-	for _, b := range u.project.Binds {
-		if fill := u.fills[b]; fill != nil && fill.Bytes > largeCopyBytes {
-			all = append(all, output.FormatSize(fill.Bytes)+" of "+b.Source+" would be copied to the cluster")
-		}
-	}
-	return append(all, compose.DataRisks(plan)...)
-}
-
-// askConsent asks each question once in a run.
-func (u *up) askConsent(ctx context.Context, plan *model.ProjectPlan) error {
-	open := slices.DeleteFunc(u.questions(plan), func(q string) bool {
-		return u.flags.yes || slices.Contains(u.asked, q)
-	})
-	u.asked = append(u.asked, open...)
-	return confirm(ctx, u.CLI, open)
-}
-
-// confirm returns CONFLICT unless the user consents to all effects.
-func confirm(ctx context.Context, cli *kit.CLI, effects []string) error {
-	for _, effect := range effects {
-		switch yes, err := access.Confirm(ctx, cli, "\n"+output.OneLine(effect)+"\nContinue?"); {
-		case err != nil:
-			return err
-		case !yes && output.IsTerminal(cli.Std.In):
-			return model.Errorf(model.Conflict, "nothing has changed")
-		case !yes:
-			return model.Errorf(model.Conflict, "nothing has changed, because this needs --yes: %s",
-				strings.Join(effects, "; "))
-		}
-	}
-	return nil
 }
 
 // applyPlan also applies a plan without changes, whose uploads replace copies that the server has lost.

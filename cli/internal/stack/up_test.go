@@ -72,12 +72,12 @@ func TestUp_NeedsConsent(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", shop)
 	c.muster(0, "deploy shop/manual -- serve")
-	c.muster(4, "up", "needs --yes", "--open")
+	c.muster(4, "up", "needs --acknowledge CLOSE_PROJECT", "--open")
 	c.muster(0, "up --open")
 	c.muster(0, "project list", "shop open")
 
 	c.enter("shop", shop)
-	c.muster(4, "up", "needs --yes", "-p chooses another")
+	c.muster(4, "up", "needs --acknowledge TAKE_OVER", "-p chooses another")
 	c.muster(4, "down", "another directory")
 	c.muster(0, "up --yes")
 	c.muster(0, "down")
@@ -85,7 +85,7 @@ func TestUp_NeedsConsent(t *testing.T) {
 
 	c.enter("large", "services: {web: {image: stand-in, volumes: ['./data:/data']}}\n-- data/file --")
 	check(t, os.Truncate("data/file", 101_000_000))
-	c.muster(4, "up", "./data is no longer the live copy", "of ./data would be copied")
+	c.muster(4, "up", "./data is not the live data", "of ./data would be copied")
 }
 
 func TestUp_AsksBeforeARiskToData(t *testing.T) {
@@ -97,14 +97,14 @@ func TestUp_AsksBeforeARiskToData(t *testing.T) {
 	c.muster(4, "up --yes", "service db is no longer in the file", "--prune")
 	c.muster(0, "up --prune --plan", "not warning", "not consent")
 	edit("db", "mysql", "data:", "rows:")
-	c.muster(4, "up", "needs --yes", "no longer mounts shop.data")
-	c.muster(4, "up --prune", "needs --yes", "shop.data of a removed service")
+	c.muster(4, "up", "needs --acknowledge VOLUME_LEFT_BEHIND", "no longer mounts shop.data")
+	c.muster(4, "up --prune", "needs --acknowledge VOLUME_LEFT_BEHIND", "shop.data of a removed service")
 	edit("environment: [PASSWORD]", "scale: 2")
-	c.muster(4, "up", "needs --yes", "2 replicas", "not --volume")
+	c.muster(4, "up", "needs --acknowledge VOLUME_SHARED", "2 replicas", "not --volume")
 	edit("{data: }", "{rows: {name: shop.data}}", "data:", "rows:")
 	c.muster(0, "up", "it keeps version 1")
 	edit("data:", "rows:")
-	c.muster(4, "up", "needs --yes", "shop.data is left behind", "not --acknowledge", "not muster deploy")
+	c.muster(4, "up", "needs --acknowledge VOLUME_LEFT_BEHIND", "shop.data is left behind", "not --yes", "not muster deploy")
 	c.muster(0, "up --yes", "version 2")
 
 	c.muster(0, "volume create one")

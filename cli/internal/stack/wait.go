@@ -92,7 +92,7 @@ func (u *up) finish(ctx context.Context) error {
 	if err := u.readApps(ctx, state); err != nil {
 		return err
 	}
-	return errors.Join(u.judge(state), u.PrintResult(r, func(w io.Writer) {
+	return errors.Join(u.judge(state), u.checkFills(ctx), u.PrintResult(r, func(w io.Writer) {
 		app.PrintTable(u.CLI, w, r.Apps)
 		for _, o := range r.Apps {
 			if addresses := r.Addresses[o.Name]; len(addresses) > 0 {

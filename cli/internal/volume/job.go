@@ -85,6 +85,9 @@ func PrintJobOutcome(ctx context.Context, w io.Writer, api *client.Client, j *mo
 		case j.Kind == model.VerifyJob:
 			took := j.EndedAt.Sub(*j.StartedAt)
 			_, _ = fmt.Fprintf(w, "%s: %s\n", o.Name, restorableText(o.DataAt, took, j.AppID != ""))
+		case j.Kind == model.ImportJob:
+			_, _ = fmt.Fprintf(w, "%s: imported on %s\n", o.As, j.Node)
+			printKept(ctx, w, api, o)
 		case j.Kind == model.RestoreJob:
 			_, _ = fmt.Fprintf(w, "%s: restored on %s from backup %s; the data is as of %s, %s ago\n",
 				o.As, j.Node, o.Backup, output.FormatOptionalTime(o.DataAt), phrase.Ago(time.Now(), *o.DataAt))

@@ -27,7 +27,8 @@ func Command(cli *kit.CLI) *cobra.Command {
 	return kit.NewGroup("volume", "Volumes: directories on nodes that outlive instances",
 		volumeListCommand(cli), volumeRemoveCommand(cli), volumeBackupCommand(cli), volumeRestoreCommand(cli),
 		volumeListBackupsCommand(cli), volumeVerifyCommand(cli), volumeJobsCommand(cli), volumeCancelCommand(cli),
-		volumeAcceptCommand(cli), volumeCreateCommand(cli), volumeKeyCommand(cli), volumeTargetCommand(cli))
+		volumeAcceptCommand(cli), volumeCreateCommand(cli), volumeKeyCommand(cli), volumeTargetCommand(cli),
+		volumeImportCommand(cli), volumeExportCommand(cli))
 }
 
 func volumeListCommand(cli *kit.CLI) *cobra.Command {

@@ -61,7 +61,9 @@ func (p *project) fillPlan(ctx context.Context, out *model.ComposePlan) error {
 		return p.ExplainError(err)
 	}
 	p.HideChanges(out.Plan)
-	out.Risks = compose.DataRisks(out.Plan)
+	for _, w := range compose.DataRisks(out.Plan) {
+		out.Risks = append(out.Risks, w.Message)
+	}
 	out.MissingImages = p.missingImages
 	out.StaleImages = slices.Sorted(maps.Keys(p.staleImages))
 	return nil

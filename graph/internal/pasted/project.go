@@ -124,7 +124,8 @@ func (p *project) complete(ctx context.Context) error {
 		if b.Within != nil {
 			continue
 		}
-		fill, err := volumefill.PrepareEmpty(ctx, p.registry, b.Volume)
+		fill, err := volumefill.Prepare(ctx, p.registry, b.Volume, "",
+			volumefill.Options{RollingOut: p.base.Status == model.ProjectDeploying})
 		if err != nil {
 			return err
 		}

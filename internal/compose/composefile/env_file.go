@@ -31,7 +31,13 @@ func (f *Files) addEnvFiles(into types.Mapping, files []File, lookup func(string
 		if text, err := f.readText(file); err != nil {
 			f.refuseFile(file.Name, 0, err.Error())
 		} else {
+			before := maps.Clone(into)
 			f.parseEnv(File{file.Name, text}, into, lookup)
+			for name, value := range into {
+				if before[name] != value {
+					f.read.origins[name] = file.Name
+				}
+			}
 		}
 	}
 }
@@ -47,6 +53,9 @@ func (f *Files) parseEnv(file File, into types.Mapping, lookup func(string) (str
 		return dotenv.ParseWithFormat(bytes.NewReader(file.Content), "", into, func(name string) (string, bool) {
 			value, ok := firstOf(lookup, into.Resolve)(name)
 			missing[name] = missing[name] || !ok
+			if _, own := into[name]; !own && name == strings.ToUpper(name) { // others may be the rest of a password
+				f.noteVariable(name, lookup)
+			}
 			if f.expanded += len(value); f.expanded > maxExpandedBytes {
 				return "", true
 			}
@@ -111,10 +120,17 @@ func parseRawEnv(text []byte, into types.Mapping, lookup func(string) (string, b
 // readServiceFiles merges env_file and label_file into the variables and labels of a service.
 func (f *Files) readServiceFiles(s *types.ServiceConfig) {
 	at := Path{"services", s.Name}
+	for name, value := range s.Environment {
+		if passed, set := f.env[name]; value == nil || set && *value == passed { // compose-go may have resolved it
+			f.noteVariable(name, f.env.Resolve)
+		}
+	}
 	own := s.Environment.Resolve(f.env.Resolve)
 	env := types.Mapping{}
 	for _, file := range s.EnvFiles {
+		before := maps.Clone(env)
 		f.readServiceFile(at.To("env_file", file.Path), file, env, firstOf(f.env.Resolve, own.ToMapping().Resolve))
+		f.noteEnvFile(file.Path, before, env)
 	}
 	s.Environment = env.ToMappingWithEquals().OverrideBy(own)
 	labels := types.Mapping{}

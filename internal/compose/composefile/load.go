@@ -58,6 +58,7 @@ type Files struct {
 	files     int         // number of Compose files read
 	expanded  int         // bytes that substitution has produced
 	findings  []Finding
+	read      readings
 }
 
 // Load reads and merges the files. Each problem is a finding.
@@ -112,7 +113,7 @@ func newFiles(source Source) *Files {
 	if source.LookupEnv == nil {
 		source.LookupEnv = func(string) (string, bool) { return "", false }
 	}
-	return &Files{source: source, keys: newKeyTree(), env: types.Mapping{}}
+	return &Files{source: source, keys: newKeyTree(), env: types.Mapping{}, read: newReadings()}
 }
 
 // readSource reads the variables, the documents and the name of the project.

@@ -100,7 +100,10 @@ func (f *Files) checkVariables(d *document) {
 }
 
 func (f *Files) checkText(p place) {
-	result, _, err := p.in.substitute(p.node.Value)
+	result, used, err := p.in.substitute(p.node.Value)
+	for name := range used {
+		f.noteVariable(name, p.in.lookup)
+	}
 	if f.expanded += len(result); f.expanded > maxExpandedBytes {
 		err = errExpansion
 	}
@@ -159,8 +162,7 @@ func (p place) variables() map[string]string {
 	return all
 }
 
-// Variables returns the variables with a value that are substituted at or below a key.
-func (f *Files) Variables(at Path) map[string]string {
+func (f *Files) substitutedAt(at Path) map[string]string {
 	all := map[string]string{}
 	depth := max(f.locate(at).depth, min(len(at), 3))
 	for _, p := range f.candidates(at) {
@@ -168,6 +170,12 @@ func (f *Files) Variables(at Path) map[string]string {
 			maps.Copy(all, p.variables())
 		}
 	}
+	return all
+}
+
+// Variables returns the variables with a value that are substituted at or below a key.
+func (f *Files) Variables(at Path) map[string]string {
+	all := f.substitutedAt(at)
 	maps.DeleteFunc(all, func(name, value string) bool { return value == "" || name == "COMPOSE_PROJECT_NAME" })
 	return all
 }

@@ -79,7 +79,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/internal/ingress", []string{"model", "agent/internal/companion", "agent/internal/proxy", "internal/applog", "internal/directory", "internal/replace", "internal/routing", "registry/auth"}, "it outlives the agent, and knows no instance"},
 	{"agent/internal/proxy", []string{"internal/directory", "internal/routing"}, "it forwards requests by the tables that it is given"},
 	{"agent/...", []string{"model", "agent/driver"}, "leaves never import each other: the agent connects them"},
-	{"agent", []string{"model", "internal/mesh", "internal/directory", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog", "internal/mailbox", "internal/routing", "internal/volumefill"}, "a node needs the API and its driver, nothing of the control plane"},
+	{"agent", []string{"model", "internal/mesh", "internal/directory", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog", "internal/mailbox", "internal/routing", "internal/volumefill", "internal/volumetar"}, "a node needs the API and its driver, nothing of the control plane"},
 	{"cli/render", []string{"model", "client", "internal/replace", "internal/textfile", "cli/internal/yamlfile"}, "an output that reads the API"},
 	{"cli/render/tooltest", nil, "only a test"},
 	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
@@ -122,7 +122,8 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/notify/sender", []string{"internal/notify"}, "it delivers one message, and stores nothing"},
 	{"internal/schedule", []string{"model", "internal/units"}, "it computes times, and runs nothing"},
 	{"internal/mailbox", []string{"model"}, "server and agents share it"},
-	{"internal/volumefill", []string{"model", "internal/upload"}, "commands and agents share it"},
+	{"internal/volumefill", []string{"model", "internal/upload", "internal/filemeta", "internal/replace", "internal/volumedir"}, "commands, server and agents share it"},
+	{"internal/volumetar", []string{"internal/filemeta"}, "it knows tar streams, and not where they go"},
 	{"server/internal/acmeclient", []string{"internal/hostcert", "internal/routing"}, "it orders certificates, and stores nothing"},
 	{"internal/...", nil, "tools of the repository"},
 })
@@ -130,7 +131,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 // areaLayers returns the rows of the registry's areas: each may import only the areas before it.
 func areaLayers() (rows []layer) {
 	below := []string{
-		"internal/mesh",
+		"internal/mesh", "internal/volumefill",
 		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
 		"internal/notify", "internal/hostcert", "internal/mailbox", "internal/routing",
 		"registry/watch", "registry/scheduler", "registry/liveness", "internal/schedule", "internal/phrase", "registry/auth",
@@ -153,6 +154,7 @@ func commandLayers() (rows []layer) {
 		"internal/backup", "internal/naming", "internal/phrase", "internal/textfile", "internal/units", "internal/upload",
 		"internal/imageref", "internal/distro", "internal/mesh", "internal/agentport", "internal/applog",
 		"internal/schedule", "internal/compose", "internal/compose/composefile", "internal/routing", "internal/volumefill",
+		"internal/filemeta", "internal/volumetar",
 	}
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help projectdir spec access image discovery volume host inspect
 		session instance service app job project secret stack alert node cluster daemon`) {

@@ -43,7 +43,7 @@ func TestMounts_OfComposeServices(t *testing.T) {
 		t.Helper()
 		check(t, os.WriteFile(local+"/conf", []byte(text+"\n"), 0o600))
 		check(t, os.Chown(local+"/conf", 70, 71))
-		p, err := volumefill.Prepare(t.Context(), s.api, "shop.data", local)
+		p, err := volumefill.Prepare(t.Context(), s.api, "shop.data", local, volumefill.Options{})
 		check(t, err)
 		check(t, p.Upload(t.Context(), s.api))
 		deploy("shop", "db", model.Runtime{
@@ -75,7 +75,7 @@ func TestMounts_OfComposeServices(t *testing.T) {
 	sees("shop/db", "cat /data/* /sockets/* /run/secrets/*", "two mine mine swordfish-two")
 	s.mustCLI("app", "rollback", "shop/db", "--wait")
 	sees("shop/db", "cat /data/* /run/secrets/*; echo edited >/data/conf", "one mine swordfish-one")
-	if _, err := volumefill.Prepare(t.Context(), s.api, "shop.data", local); model.CodeOf(err) != model.Conflict {
+	if _, err := volumefill.Prepare(t.Context(), s.api, "shop.data", local, volumefill.Options{}); model.CodeOf(err) != model.Conflict {
 		t.Errorf("a file that has changed on both sides: %v", err)
 	}
 	search := exec.Command("grep", "-rlE", "swordfish|c3dvcmRmaXNo", s.light[0].state, filepath.Join(s.dir, "server/uploads"), s.log.Name())

@@ -89,12 +89,20 @@ func (r *Area) openSession(
 	if err != nil {
 		return "", err
 	}
-	id = i.ID
-	request.Machine, request.Env = i.Machine, core.OrEmpty(request.Env)
+	request.Machine = i.Machine
+	request.Transfer = nil
+	return r.inviteAgent(ctx, i.NodeUID, string(i.ID), request, audited)
+}
+
+// inviteAgent is openSession for the object with an id on a node.
+func (r *Area) inviteAgent(
+	ctx context.Context, node model.NodeUID, id string, request model.ExecRequest, audited string,
+) (model.NodeUID, error) {
+	request.Env = core.OrEmpty(request.Env)
 	p := model.PrincipalOf(ctx)
-	_, err = r.Commits.Submit(ctx, p.Actor(), r.WithKeyCheck(p, func(_ View, w *Writes) error {
+	_, err := r.Commits.Submit(ctx, p.Actor(), r.WithKeyCheck(p, func(_ View, w *Writes) error {
 		e := r.NewAuditEntry(p)
-		e.Target, e.Outcome, e.Reason = string(id), model.AuditDone,
+		e.Target, e.Outcome, e.Reason = id, model.AuditDone,
 			model.Printable(model.Redacted(audited), model.MaxReasonBytes)
 		w.Audit(e)
 		return nil
@@ -104,7 +112,7 @@ func (r *Area) openSession(
 	}
 	timed, cancel := context.WithTimeout(ctx, AnswerTime)
 	defer cancel()
-	answer, err := r.Requests.Ask(timed, i.NodeUID, model.AgentRequest{Exec: &request})
+	answer, err := r.Requests.Ask(timed, node, model.AgentRequest{Exec: &request})
 	switch {
 	case errors.Is(err, context.DeadlineExceeded): // or the caller's deadline: the agent answered within neither
 		return "", model.Errorf(model.Unavailable,
@@ -121,5 +129,5 @@ func (r *Area) openSession(
 	case answer.Code != nil:
 		return "", model.Errorf(*answer.Code, "the node of %s did not run the command: %s", id, answer.Message)
 	}
-	return i.NodeUID, nil
+	return node, nil
 }

@@ -45,7 +45,7 @@ func (r *Area) DeployApp(ctx context.Context, in model.DeployAppInput) (*Deploym
 	}
 	noFile := r.identifyMountedFiles(ctx, &in)
 	if noFile == nil {
-		noFile = r.catalog.RetainMountedFiles(in.Runtime.StoredMounts())
+		noFile = r.catalog.RetainMountedFiles(in.Runtime.LastingMounts())
 	}
 	d, err := r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
 		if noFile != nil { // only here, because a repeated requestId needs no file

@@ -27,13 +27,13 @@ func (r *Area) PrepareMember(ctx context.Context, in *model.DeployAppInput) erro
 
 // ProvideMember pulls the image of a prepared input if the cluster lacks it, and retains its files.
 func (r *Area) ProvideMember(ctx context.Context, in *model.DeployAppInput) error {
-	return cmp.Or(r.catalog.RetainMountedFiles(in.Runtime.StoredMounts()), r.provideFiles(ctx, in))
+	return cmp.Or(r.catalog.RetainMountedFiles(in.Runtime.LastingMounts()), r.provideFiles(ctx, in))
 }
 
 // RetainRelease protects the files of an earlier release while it is restored. It fails if they or its image are gone.
 func (r *Area) RetainRelease(release *model.Release) error {
 	return cmp.Or(imageGone(r.View(), release), r.catalog.RetainUpload(release.Spec.DeployURL),
-		r.catalog.RetainMountedFiles(release.Spec.Runtime.StoredMounts()))
+		r.catalog.RetainMountedFiles(release.Spec.Runtime.LastingMounts()))
 }
 
 // DeployMember writes an app of a project's version. restores, unless nil, has the settings that the input lacks. The

@@ -74,6 +74,7 @@ func (r *Area) observeApp(v View, a *model.App) *observedApp {
 		}
 		if a.Member != nil {
 			observeMember(v, o, l)
+			o.stopForData(v)
 		}
 		o.due = l.Next
 	})

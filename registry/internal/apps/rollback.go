@@ -23,7 +23,12 @@ const (
 // RollbackApp rolls an earlier release out again, without its beforeDeploy. During a rollout it returns to the current
 // release by default, otherwise to the previous one.
 func (r *Area) RollbackApp(ctx context.Context, in model.RollbackAppInput) (*Deployment, error) {
-	return r.redeploy(ctx, in.ID, in.RequestID, []any{rollbackTag, in}, r.prepareRollback(ctx, in))
+	warnings := r.warnOfFills(ctx, in)
+	d, err := r.redeploy(ctx, in.ID, in.RequestID, []any{rollbackTag, in}, r.prepareRollback(ctx, in))
+	if err == nil && len(d.Changes) > 0 {
+		d.Warnings = append(d.Warnings, warnings...)
+	}
+	return d, err
 }
 
 // PlanRollback returns what RollbackApp would do, which it runs on a copy of the state.
@@ -50,6 +55,7 @@ func (r *Area) PlanRollback(ctx context.Context, in model.RollbackAppInput) (*mo
 	if err != nil {
 		return nil, err
 	}
+	plan.Warnings = append(plan.Warnings, r.warnOfFills(ctx, in)...)
 	return plan, nil
 }
 
@@ -59,7 +65,7 @@ func (r *Area) prepareRollback(ctx context.Context, in model.RollbackAppInput) r
 	if a := r.App(state.ScopeOf(ctx), in.ID); a != nil {
 		if release := r.View().Release(a.ID, rollbackTarget(a, in.Release)); release != nil {
 			noUpload = cmp.Or(r.catalog.RetainUpload(release.Spec.DeployURL),
-				r.catalog.RetainMountedFiles(release.Spec.Runtime.StoredMounts()))
+				r.catalog.RetainMountedFiles(release.Spec.Runtime.LastingMounts()))
 		}
 	}
 	return func(v View, w *Writes, a *model.App) (*model.Release, error) {

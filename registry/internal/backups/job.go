@@ -139,6 +139,8 @@ func (r *Area) startJob(v View, w *Writes, j *model.VolumeJob) {
 		j.Task, j.StatusReason, j.Service = model.BackupTask, "backing up", hookService(v, j)
 	case model.ScanJob:
 		j.Task, j.StatusReason = model.ListTask, "reading the list of backups"
+	case model.ImportJob:
+		j.Task, j.StatusReason = model.ImportTask, "receiving the files"
 	case model.SendJob:
 		j.Task, j.StatusReason = model.SendTask, "sending the volumes of a project that moves"
 	case model.ReceiveJob:
@@ -234,12 +236,12 @@ func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesIn
 				r.endJob(v, w, j, result.Failure)
 			case j.Kind == model.VerifyJob:
 				r.startChecks(v, w, j)
-			case j.Kind == model.RestoreJob && j.Task == model.FetchTask:
+			case j.Kind == model.RestoreJob && j.Task == model.FetchTask, j.Task == model.ImportTask:
 				r.install(v, w, j)
 			case j.Kind == model.ReceiveJob && j.Task != model.RenameTask:
 				j.Task, j.StatusReason = "", "it waits for the next step of its move"
 				w.VolumeJob(j, j.StatusReason)
-			case j.Kind == model.RestoreJob, j.Kind == model.ReceiveJob:
+			case j.Kind == model.RestoreJob, j.Kind == model.ImportJob, j.Kind == model.ReceiveJob:
 				r.endJob(v, w, j, adoptRestored(v, w, j))
 			default:
 				r.endJob(v, w, j, "")

@@ -78,6 +78,10 @@ func checkNotMoving(v View, name string) error {
 
 // checkUnused refuses a volume that instances use, unless they are being removed from silent nodes.
 func checkUnused(v View, name string) error {
+	return checkUnusedOr(v, name, "restore under another name with --as")
+}
+
+func checkUnusedOr(v View, name, alternative string) error {
 	for n := range volumes.NodesWithVolumes(v) {
 		for i := range volumes.UsersOf(v, n.UID, name) {
 			s := core.ReplicaIn(v, i)
@@ -85,11 +89,10 @@ func checkUnused(v View, name string) error {
 			case ending && n.Status != model.Healthy, volumes.IsSetAside(v, n.UID, name):
 			case s != nil && !ending:
 				return model.Errorf(model.Conflict, "the volume %s is used by %s: run muster app stop %s --wait "+
-					"first, or restore under another name with --as", name, s.Name,
-					core.AppPath(v.App(s.Replica.AppID)))
+					"first, or %s", name, s.Name, core.AppPath(v.App(s.Replica.AppID)), alternative)
 			default:
 				return model.Errorf(model.Conflict, "the volume %s is used by instance %s: wait until that is "+
-					"TERMINATED, or restore under another name with --as", name, i.ID)
+					"TERMINATED, or %s", name, i.ID, alternative)
 			}
 		}
 	}

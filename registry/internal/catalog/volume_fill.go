@@ -23,7 +23,7 @@ func (r *Area) IdentifyStoredMounts(ctx context.Context, app *model.App, setting
 		} else if err != nil {
 			return err
 		}
-		f = model.VolumeFill{Volume: f.Volume}
+		f.Checksums, f.IDs = nil, nil
 		for _, part := range parts {
 			f.IDs = append(f.IDs, part.ID)
 		}
@@ -35,6 +35,13 @@ func (r *Area) IdentifyStoredMounts(ctx context.Context, app *model.App, setting
 // FillManifest returns the manifest of the newest fill of a volume among the targets of apps. It is empty if there
 // is none or a part is lost, so that the caller sends everything.
 func (r *Area) FillManifest(ctx context.Context, volume string) ([]byte, error) {
+	return r.ManifestWith(ctx, volume, model.VolumeFill.Parts)
+}
+
+// ManifestWith is FillManifest for a caller that needs only some of the parts.
+func (r *Area) ManifestWith(
+	ctx context.Context, volume string, needed func(model.VolumeFill) []model.FileMount,
+) ([]byte, error) {
 	if err := cmp.Or(core.RequireWholeCluster(ctx), model.CheckName("volume", volume)); err != nil {
 		return nil, err
 	}
@@ -42,7 +49,7 @@ func (r *Area) FillManifest(ctx context.Context, volume string) ([]byte, error) 
 	if f == nil || r.MountedFiles == nil {
 		return []byte{}, nil
 	}
-	if err := r.RetainMountedFiles(f.Parts()); model.CodeOf(err) == model.NotFound {
+	if err := r.RetainMountedFiles(needed(*f)); model.CodeOf(err) == model.NotFound {
 		return []byte{}, nil
 	} else if err != nil {
 		return nil, err

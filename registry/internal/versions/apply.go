@@ -72,6 +72,9 @@ func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, fi
 			return nil, m.qualify(err)
 		}
 	}
+	if err := r.compareCheckout(ctx, t); err != nil {
+		return nil, err
+	}
 	return t, t.prepareHosts(r.core.View())
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/agentcalls"
 	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/controller"
@@ -30,11 +31,12 @@ type Area struct {
 
 // Areas are the other areas that this one calls.
 type Areas struct {
-	Volumes *volumes.Area
-	Catalog *catalog.Area
-	Fleet   *fleet.Area
-	Apps    *apps.Area
-	Jobs    *jobs.Area
+	Volumes    *volumes.Area
+	Catalog    *catalog.Area
+	Fleet      *fleet.Area
+	Apps       *apps.Area
+	Jobs       *jobs.Area
+	AgentCalls *agentcalls.Area
 }
 
 // New returns the area. It starts nothing.

@@ -49,6 +49,7 @@ func (c *change) write(v View, w *Writes) error {
 		return err
 	}
 	c.head = v.Head().Revision
+	c.plan.Warnings = append(c.plan.Warnings, c.warnings...)
 	c.plan.Apps = make([]model.PlannedApp, len(c.members))
 	if err := c.pruneApps(v, w); err != nil {
 		return err

@@ -54,9 +54,9 @@ func (c *change) checkConsent(v View) error {
 
 func (c *change) describeTakeOver(v View) string {
 	var effects, names []string
-	if applied := appliedOf(v, c.Name); applied.Version > 0 && applied.Source != c.Source {
+	if applied := appliedOf(v, c.Name); applied.Version > 0 && c.isOtherSource(applied) {
 		effects = append(effects, fmt.Sprintf("project %s was deployed from %s, and its apps and volumes would be "+
-			"taken over", c.Name, cmp.Or(applied.Source, "another source")))
+			"taken over", c.Name, cmp.Or(checkoutOf(applied).Repository, applied.Source, "another source")))
 	}
 	for _, m := range c.members {
 		if a := c.app(v, m); a != nil && a.Member == nil {

@@ -21,7 +21,8 @@ type target struct {
 	rollbackOf    int
 	runsOneShots  bool
 	needsConsent  bool
-	assumedImages []*model.Image // of a plan
+	assumedImages []*model.Image  // of a plan
+	warnings      []model.Warning // that are found before the commit
 }
 
 // member is an app of a target.
@@ -149,6 +150,7 @@ func checkInput(in *model.ApplyProjectInput) error {
 		checkRequest(in.Name, in.RequestID),
 		model.CheckText("source", in.Source, model.MaxMapValueBytes),
 		model.CheckMap("notes", in.Notes),
+		checkCheckout(in.Checkout),
 		checkCount("apps", len(in.Apps), model.MaxProjectApps),
 		checkCount("keep", len(in.Keep), model.MaxProjectApps),
 		checkCount("binds", len(in.Binds), model.MaxProjectBinds),

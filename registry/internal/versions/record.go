@@ -2,6 +2,7 @@ package versions
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -39,14 +40,23 @@ func (c *change) recordVersion(v View, w *Writes) error {
 	if sameJSON(before, p) {
 		return nil
 	}
-	c.plan.Changed = true
+	c.plan.Changed = c.plan.Changed || c.plan.TakesOver != "" || !sameJSON(withoutOrigin(*before), withoutOrigin(p))
 	reason := fmt.Sprintf("version %d was applied", applied.Version)
 	return core.Projects.Put(w, p.Name, &p, c.remembered.encode(), reason)
 }
 
+// withoutOrigin returns a project without what differs between two checkouts of one description.
+func withoutOrigin(p model.Project) model.Project {
+	if p.Applied != nil {
+		p.Applied = new(*p.Applied)
+		p.Applied.Source = ""
+		p.Applied.Checkout = nil
+	}
+	return p
+}
+
 // rememberInput stores what the next request and the removal of the project need to know.
 func (c *change) rememberInput(v View, applied *model.AppliedProject) error {
-	applied.Source = c.Source
 	if c.Notes != nil || applied.Notes == nil {
 		applied.Notes = model.Map{}
 		maps.Copy(applied.Notes, c.Notes)
@@ -54,6 +64,8 @@ func (c *change) rememberInput(v View, applied *model.AppliedProject) error {
 	binds := append(append([]model.Bind{}, c.Binds...), applied.Binds...)
 	slices.SortStableFunc(binds, func(a, b model.Bind) int { return strings.Compare(a.Source, b.Source) })
 	applied.Binds = slices.CompactFunc(binds, func(a, b model.Bind) bool { return a.Source == b.Source })
+	applied.Checkout = c.nextCheckout(*applied)
+	applied.Source = c.Source
 	rememberNodes(applied, c.removed)
 	for _, m := range c.members {
 		delete(applied.Nodes, m.App.Name)
@@ -81,6 +93,7 @@ func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) er
 		RollbackOf: c.rollbackOf,
 		Actor:      c.actor,
 		CreatedAt:  state.Stamp(c.core.Opts.Now()),
+		Variables:  cmp.Or(c.Checkout, &model.Checkout{}).Variables,
 	}
 	sealed, err := encodeSealed(v, version, c.file)
 	if err != nil {

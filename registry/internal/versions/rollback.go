@@ -72,6 +72,13 @@ func (r *Area) formerTarget(ctx context.Context, in model.RollbackProjectInput) 
 		t.members = append(t.members, m)
 	}
 	t.sortMembers()
+	if applied.Checkout != nil {
+		t.Checkout = new(*applied.Checkout)
+		if version.Variables != nil {
+			t.Checkout.Variables = version.Variables
+		}
+	}
+	r.warnOfFills(ctx, v, t)
 	return t, t.restoreSealed(v, version)
 }
 

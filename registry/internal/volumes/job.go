@@ -59,11 +59,12 @@ func JobUsing(v View, uid model.NodeUID, name string) *model.VolumeJob {
 	return nil
 }
 
-// RestoreOf returns the job that restores a volume under this name, or puts its moved copy in place, or nil.
+// RestoreOf returns the job that restores or imports a volume, or puts its moved copy in place, or nil.
 func RestoreOf(v View, name string) *model.VolumeJob {
 	for j := range v.OpenVolumeJobs() {
 		as := func(o model.JobVolume) bool { return o.As == name }
-		installs := j.Kind == model.RestoreJob || j.Kind == model.ReceiveJob && j.Task == model.RenameTask
+		installs := j.Kind == model.RestoreJob || j.Kind == model.ImportJob ||
+			j.Kind == model.ReceiveJob && j.Task == model.RenameTask
 		if installs && slices.ContainsFunc(j.Volumes, as) {
 			return j
 		}

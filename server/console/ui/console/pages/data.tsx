@@ -278,6 +278,7 @@ const severities: Record<api.VolumeJobStatus, api.Severity> = {
 const kinds: Record<api.VolumeJobKind, string> = {
   BACKUP: 'Backup',
   RESTORE: 'Restore',
+  IMPORT: 'Import',
   VERIFY: 'Restore test',
   SCAN: 'Search for backups',
   SET_ASIDE: 'Renaming of an old copy',

@@ -1,0 +1,86 @@
+package stack_test
+
+import (
+	"os/exec"
+	"testing"
+)
+
+const wait = " --wait --wait-timeout 1m"
+
+const repository = `services:
+  db:
+    image: minimal
+    command: serve
+    environment: {KEY: "${KEY:-development}", PASSED: }
+    env_file: [tracked.env, {path: extra.env, required: false}]
+    volumes: ["./db.conf:/db.conf:ro", "./conf.d:/conf.d"]
+    x-muster: {stable_for: 0s, drain_for: 0s}
+-- db.conf --
+a
+-- conf.d/a.conf --
+a
+-- tracked.env --
+LEVEL=1
+-- .gitignore --
+.env
+extra.env
+-- .env --
+KEY=hush-hush
+PASSED=1
+-- extra.env --
+EXTRA=1
+`
+
+func (c *cluster) sh(script string) {
+	c.t.Helper()
+	if out, err := exec.Command("sh", "-ec", script).CombinedOutput(); err != nil {
+		c.t.Fatalf("%s: %v: %s", script, err, out)
+	}
+}
+
+func TestUp_FromASecondCheckout(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", repository)
+	c.sh(`git init; git add .; git -c user.name=u -c user.email=u@shop.test commit -m one
+		umask 077; git clone . ../ci/shop; [ $(id -u) != 0 ] || chown -R 70 ../ci`)
+	c.muster(0, "up"+wait)
+	t.Chdir("../ci/shop")
+	c.muster(4, "up --yes", "needs --acknowledge VARIABLE_UNSET:", "EXTRA, KEY, PASSED")
+	c.write("extra.env", "EXTRA=1")
+	c.write(".env", "KEY=\nPASSED=2")
+	c.muster(4, "up --yes", "VARIABLE_UNSET,VARIABLE_CHANGED", "none here: KEY;", "development: PASSED")
+	c.sh("cp ../../shop/.env .")
+	c.muster(0, "up", "no changes")
+	c.muster(0, "up", "no changes")
+
+	c.sh("chmod 640 db.conf; echo LEVEL=2 >tracked.env")
+	c.muster(0, "up"+wait, "~ mounted files", "~ env.LEVEL")
+	c.env["PASSED"] = "from the environment"
+	c.muster(0, "up"+wait, "~ env.PASSED")
+	c.sh("rm .env")
+	c.muster(2, "up --acknowledge ALL", "VARIABLE_UNSET")
+	c.muster(0, "up --acknowledge variable-unset"+wait, "~ env.KEY")
+	c.muster(0, "up", "no changes")
+	c.muster(0, "project rollback shop"+wait)
+	c.muster(4, "up", "none here: KEY")
+	c.muster(0, "app restart shop/db", "muster up")
+
+	c.sh("mkdir shop; cp -r compose.yaml *.env db.conf conf.d shop")
+	t.Chdir("shop")
+	c.muster(4, "up", "TAKE_OVER")
+}
+
+func TestUp_NamesPathsThatAreNotShared(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("fetch", `services:
+  writer: {image: stand-in, volumes: ["./certs:/certs"]}
+  proxy: {image: stand-in, volumes: ["./certs/site.pem:/site.pem:ro", "./certs/link.pem:/link.pem:ro"]}
+-- certs/site.pem --
+a
+`)
+	c.sh("ln -s site.pem certs/link.pem")
+	c.muster(0, "up", "./certs/site.pem is a part of ./certs", "link.pem is a separate copy", "volume export")
+	c.muster(0, "up -p play --plan", "project fetch has its own copy of ./certs")
+	c.muster(2, "up --keep-data other", "the project has ./certs")
+	c.muster(2, "up --keep-data certs/ --replace-data ./certs", "choose one")
+}

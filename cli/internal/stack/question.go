@@ -1,0 +1,125 @@
+package stack
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/muster-cloud/muster/cli/internal/access"
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/internal/compose"
+	"github.com/muster-cloud/muster/model"
+)
+
+// The codes of the questions that are no warnings of the server.
+const (
+	codeTakeOver    = "TAKE_OVER"
+	codeClose       = "CLOSE_PROJECT"
+	codeLargeCopy   = "LARGE_COPY"
+	codeIgnoredFile = "IGNORED_FILE"
+)
+
+// Question is an effect that needs the consent of the user.
+type Question struct {
+	Code    string `json:"code"`
+	Message string `json:"message"`
+}
+
+// codesOfYes returns the questions that --yes answers. Scripts give it, so it must not come to answer others.
+func codesOfYes() []string {
+	return []string{
+		codeTakeOver, codeClose, codeLargeCopy,
+		model.WarnVolumeHidden, model.WarnVolumeLeftBehind, model.WarnVolumeShared,
+	}
+}
+
+// askedWarnings returns the codes of the warnings of a project that are questions.
+func askedWarnings() []string {
+	return []string{model.WarnVariableUnset, model.WarnVariableChanged, model.WarnDirectoryRenamed}
+}
+
+// consent has the answers that were given as flags.
+type consent struct {
+	yes   bool
+	codes []string
+}
+
+func (c *consent) declare(f *pflag.FlagSet, yesUsage string) {
+	f.BoolVarP(&c.yes, "yes", "y", false, yesUsage)
+	f.StringSliceVar(&c.codes, "acknowledge", nil, "answer the questions with this `CODE` with yes; may be repeated")
+}
+
+// normalizeCodes accepts lower case and hyphens, and refuses unknown codes.
+func (c *consent) normalizeCodes() error {
+	known := slices.Concat(codesOfYes(), askedWarnings(), []string{codeIgnoredFile})
+	for k, code := range c.codes {
+		c.codes[k] = strings.ToUpper(strings.ReplaceAll(strings.TrimSpace(code), "-", "_"))
+		if !slices.Contains(known, c.codes[k]) {
+			return exit.UsageError("--acknowledge: %s is not the code of a question; use %s", output.Quote(code),
+				output.JoinWords(known, "or"))
+		}
+	}
+	return nil
+}
+
+func (c *consent) answers(q Question) bool {
+	return slices.Contains(c.codes, q.Code) || c.yes && slices.Contains(codesOfYes(), q.Code)
+}
+
+// confirm returns CONFLICT unless the flags or the user answer all questions with yes.
+func (c *consent) confirm(ctx context.Context, cli *kit.CLI, questions []Question) error {
+	open := slices.DeleteFunc(slices.Clone(questions), c.answers)
+	for _, q := range open {
+		switch yes, err := access.Confirm(ctx, cli, "\n"+output.OneLine(q.Message)+"\nContinue?"); {
+		case err != nil:
+			return err
+		case !yes && output.IsTerminal(cli.Std.In):
+			return model.Errorf(model.Conflict, "nothing has changed")
+		case !yes:
+			return refuseUnanswered(open)
+		}
+	}
+	return nil
+}
+
+func refuseUnanswered(open []Question) error {
+	var codes, messages []string
+	for _, q := range open {
+		messages = append(messages, q.Message)
+		if !slices.Contains(codes, q.Code) {
+			codes = append(codes, q.Code)
+		}
+	}
+	return model.Errorf(model.Conflict, "nothing has changed, because this needs --acknowledge %s: %s",
+		strings.Join(codes, ","), strings.Join(messages, "; "))
+}
+
+// questions returns the effects of a plan that need consent.
+func (u *up) questions(plan *model.ProjectPlan) (all []Question) {
+	if plan.TakesOver != "" {
+		all = append(all, Question{codeTakeOver, plan.TakesOver + " (-p chooses another project)"})
+	}
+	if plan.Closes != "" && !u.flags.open {
+		all = append(all, Question{codeClose, plan.Closes + " (--open avoids that)"})
+	}
+	for _, w := range plan.Warnings {
+		if slices.Contains(askedWarnings(), w.Code) {
+			all = append(all, Question{w.Code, w.Message})
+		}
+	}
+	for _, w := range compose.DataRisks(plan) {
+		all = append(all, Question{w.Code, w.Message})
+	}
+	return append(all, u.pathQuestions()...)
+}
+
+// askConsent asks each question once in a run.
+func (u *up) askConsent(ctx context.Context, plan *model.ProjectPlan) error {
+	open := slices.DeleteFunc(u.questions(plan), func(q Question) bool { return slices.Contains(u.asked, q) })
+	u.asked = append(u.asked, open...)
+	return u.flags.consent.confirm(ctx, u.CLI, open)
+}

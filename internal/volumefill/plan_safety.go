@@ -1,0 +1,99 @@
+package volumefill
+
+import (
+	"context"
+	"crypto/rand"
+	"path"
+	"slices"
+
+	"github.com/muster-cloud/muster/internal/lazy"
+	"github.com/muster-cloud/muster/model"
+)
+
+var configurationName = lazy.Regexp(`(?i)\.(conf|cnf|cfg|ini|ya?ml|toml|env|properties|hcl)$`)
+
+// judgeChanges refuses or withholds what the node would not apply.
+func (p *Plan) judgeChanges(ctx context.Context) error {
+	live, err := p.remote.readLive(ctx, p.state.Record.changesOf(p.manifest))
+	if err != nil {
+		return err
+	}
+	v := judge(&p.state, p.manifest, live)
+	if len(v.unsafe) > 0 && !p.options.KeepData {
+		return model.Errorf(model.Conflict, "%w", &Conflict{v.unsafe})
+	}
+	if p.options.MayBeData != nil && len(v.besideData) > 0 {
+		p.Doubtful = p.options.MayBeData(v.besideData)
+	}
+	if p.options.KeepData {
+		p.withholdData(v, live)
+		v = judge(&p.state, p.manifest, live)
+	}
+	p.SetAside = slices.DeleteFunc(v.safe, func(name string) bool { return live[name].Content == "" })
+	if v.exclusive {
+		p.manifest.DataID = rand.Text()
+	}
+	return nil
+}
+
+// withholdData takes the unsafe changes out of the manifest and out of live, with all that may belong to them.
+func (p *Plan) withholdData(v verdict, live map[string]entry) {
+	withheld, needed, withData := map[string]bool{}, directorySet{}, map[string]bool{}
+	for _, name := range slices.Concat(v.unsafe, p.Doubtful) {
+		withheld[name] = true
+	}
+	hasDatabase := slices.ContainsFunc(v.unsafe, func(name string) bool { return p.manifest.Entries[name].isBinary() })
+	for name, now := range live {
+		if hasDatabase && (now.isBinary() || p.manifest.Entries[name].isBinary()) {
+			withheld[name] = now.Content != p.manifest.Entries[name].Content
+			withData[path.Dir(name)] = true
+		}
+	}
+	for _, name := range slices.Backward(v.safe) {
+		switch e := p.manifest.Entries[name]; {
+		case e.Content == directory:
+			withheld[name] = hasDatabase && !needed[name]
+		case withData[path.Dir(name)] && (e.Content == "" || live[name].Content == ""):
+			withheld[name] = withheld[name] || !configurationName().MatchString(name)
+		}
+		if !withheld[name] {
+			needed.add(path.Dir(name))
+		}
+	}
+	p.Changed = slices.DeleteFunc(p.Changed, func(name string) bool { return withheld[name] })
+	for _, name := range sortedPaths(live) {
+		if !withheld[name] {
+			continue
+		}
+		p.Withheld = append(p.Withheld, name)
+		delete(live, name)
+		delete(p.manifest.Entries, name)
+		if last, known := p.state.Record.Entries[name]; known {
+			p.manifest.Entries[name] = last
+		}
+	}
+}
+
+// judgeUnseen is judgeChanges for a volume that its node does not describe. One of version 0.3 merges file by file, so
+// it gets only text.
+func (p *Plan) judgeUnseen(ctx context.Context, server Server, obstacle string) error {
+	var files []model.FillFile
+	for _, name := range p.Changed {
+		e := p.manifest.Entries[name]
+		if !p.outdated || p.options.ReplaceData || e.isBinary() {
+			return p.remote.unavailable(obstacle)
+		}
+		files = append(files, model.FillFile{Path: name, Content: e.Content})
+	}
+	for batch := range slices.Chunk(files, model.MaxFillCheckFiles/2) {
+		found, err := server.FillConflicts(ctx, model.FillCheck{Volume: p.remote.volume, Files: batch})
+		if err != nil {
+			return err
+		}
+		if len(found) > 0 {
+			return model.Errorf(model.Conflict, "%q has changed both here and in the volume %s: undo the local change. "+
+				"There is no other way, because %s", found[0], p.remote.volume, obstacle)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,193 @@
+package volumetar
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/filemeta"
+)
+
+// SingleName is the name in the archive of a top entry that is no directory.
+const SingleName = "file"
+
+const attributePrefix = "SCHILY.xattr."
+
+// Summary describes what a copy has left out or may have got wrong.
+type Summary struct {
+	Skipped        int      // devices and sockets
+	LostOwners     int      // entries whose owner only root could set
+	LostAttributes int      // extended attributes that could not be set
+	Changed        string   // an entry that has changed while Pack ran; empty for none
+	Created        []string // the entries that Unpack has made at the top
+}
+
+// Notes returns a sentence for each thing that was left out.
+func (s Summary) Notes() (notes []string) {
+	add := func(count int, text string) {
+		if count > 0 {
+			notes = append(notes, fmt.Sprintf(text, count))
+		}
+	}
+	add(s.Skipped, "sockets and devices were left out (%d)")
+	add(s.LostOwners, "files of other users now belong to you (%d); to keep owners, use a tar file or be root")
+	add(s.LostAttributes, "extended attributes could not be set (%d)")
+	return notes
+}
+
+type packer struct {
+	Summary
+	root  *os.Root
+	top   string
+	to    *tar.Writer
+	links map[filemeta.Inode]string
+}
+
+// Pack writes the entry top of root, with all below it, and leaves it to the caller to close the writer. A file that
+// changes meanwhile is no error, but sets Summary.Changed.
+func Pack(ctx context.Context, to *tar.Writer, root *os.Root, top string) (Summary, error) {
+	p := &packer{root: root, top: top, to: to, links: map[filemeta.Inode]string{}}
+	before := map[string]time.Time{}
+	err := p.walk(ctx, top, func(name string, info fs.FileInfo) error {
+		before[name] = filemeta.ChangeTime(info)
+		return p.addEntry(name, info)
+	})
+	if err != nil {
+		return p.Summary, err
+	}
+	err = p.walk(ctx, top, func(name string, info fs.FileInfo) error {
+		if !before[name].Equal(filemeta.ChangeTime(info)) {
+			p.Changed = p.archiveName(name)
+		}
+		return nil
+	})
+	return p.Summary, err
+}
+
+func (p *packer) archiveName(name string) string {
+	relative, _ := filepath.Rel(p.top, name) // both are relative to the root
+	return relative
+}
+
+// walk visits a tree in the order of names. fs.WalkDir would refuse those that are not UTF-8.
+func (p *packer) walk(ctx context.Context, name string, visit func(string, fs.FileInfo) error) error {
+	info, err := p.root.Lstat(name)
+	if err == nil {
+		err = cmp.Or(ctx.Err(), visit(name, info))
+	}
+	var children []string
+	if err == nil && info.IsDir() {
+		children, err = p.readNames(name)
+	}
+	if errors.Is(err, fs.ErrNotExist) && name != p.top {
+		p.Changed = p.archiveName(name)
+		return nil
+	}
+	for _, child := range children {
+		if err == nil {
+			err = p.walk(ctx, path.Join(name, child), visit)
+		}
+	}
+	return err
+}
+
+func (p *packer) readNames(name string) ([]string, error) {
+	dir, err := openEntry(p.root, name)
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	names, err := dir.Readdirnames(-1)
+	slices.Sort(names)
+	return names, err
+}
+
+// openEntry does not block on a pipe.
+func openEntry(root *os.Root, name string) (*os.File, error) {
+	return root.OpenFile(name, os.O_RDONLY|unix.O_NONBLOCK, 0)
+}
+
+func (p *packer) addEntry(name string, info fs.FileInfo) (err error) {
+	stat := filemeta.Stat(info)
+	h := &tar.Header{
+		Name:    p.archiveName(name),
+		Mode:    int64(stat.Mode & 0o7777),
+		Uid:     int(stat.Uid),
+		Gid:     int(stat.Gid),
+		ModTime: info.ModTime(),
+		Format:  tar.FormatPAX,
+	}
+	if name == p.top && !info.IsDir() {
+		h.Name = SingleName
+	}
+	switch kind, first := info.Mode().Type(), p.links[filemeta.InodeOf(info)]; {
+	case kind.IsDir():
+		h.Typeflag = tar.TypeDir
+		h.Name += "/"
+		return p.addContent(name, h)
+	case first != "":
+		h.Typeflag = tar.TypeLink
+		h.Linkname = first
+	case kind.IsRegular():
+		h.Typeflag = tar.TypeReg
+		h.Size = info.Size()
+		if err = p.addContent(name, h); err == nil && stat.Nlink > 1 {
+			p.links[filemeta.InodeOf(info)] = h.Name
+		}
+		return err
+	case kind == fs.ModeSymlink:
+		h.Typeflag = tar.TypeSymlink
+		if h.Linkname, err = p.root.Readlink(name); err != nil {
+			return err
+		}
+	case kind == fs.ModeNamedPipe:
+		h.Typeflag = tar.TypeFifo
+	default:
+		p.Skipped++
+		return nil
+	}
+	return p.to.WriteHeader(h)
+}
+
+func (p *packer) addContent(name string, h *tar.Header) error {
+	f, err := openEntry(p.root, name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	attributes, err := filemeta.ReadAttributes(f)
+	if err != nil {
+		return err
+	}
+	h.PAXRecords = map[string]string{}
+	for key, value := range attributes {
+		h.PAXRecords[attributePrefix+key] = string(value)
+	}
+	if err := p.to.WriteHeader(h); err != nil {
+		return err
+	}
+	n, err := io.CopyN(p.to, f, h.Size)
+	if errors.Is(err, io.EOF) {
+		p.Changed = h.Name
+		_, err = io.CopyN(p.to, zeros{}, h.Size-n)
+	}
+	return err
+}
+
+type zeros struct{}
+
+func (zeros) Read(p []byte) (int, error) {
+	clear(p)
+	return len(p), nil
+}

@@ -1,0 +1,184 @@
+package volumetar
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/filemeta"
+)
+
+type unpacker struct {
+	Summary
+	root *os.Root
+	from *tar.Reader
+	dirs []*tar.Header // get their attributes last, because new entries change times and inherit ACLs
+}
+
+// Unpack extracts a tar file, plain or compressed by gzip or zstd, into an empty directory, and makes it durable. After
+// an error, the files that were extracted remain.
+func Unpack(ctx context.Context, dir string, from io.Reader) (Summary, error) {
+	plain, err := decompress(from)
+	if err != nil {
+		return Summary{}, err
+	}
+	defer plain.Close()
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return Summary{}, err
+	}
+	defer root.Close()
+	u := &unpacker{root: root, from: tar.NewReader(&guardedReader{from: plain, dir: dir})}
+	if err := u.createEntries(ctx); err != nil {
+		return u.Summary, err
+	}
+	if _, err := io.Copy(padding{}, plain); err != nil { // also verifies the checksum of the compression
+		return u.Summary, fmt.Errorf("the end of the input is damaged: %w", err)
+	}
+	top, err := root.Open(".")
+	if err != nil {
+		return u.Summary, err
+	}
+	defer top.Close()
+	for _, h := range slices.Backward(u.dirs) {
+		if err := u.applyAttributes(h); err != nil {
+			return u.Summary, err
+		}
+	}
+	return u.Summary, unix.Syncfs(int(top.Fd()))
+}
+
+// padding accepts only zeros.
+type padding struct{}
+
+func (padding) Write(p []byte) (int, error) {
+	if bytes.Count(p, []byte{0}) != len(p) {
+		return 0, errors.New("more data follows the tar file")
+	}
+	return len(p), nil
+}
+
+func (u *unpacker) createEntries(ctx context.Context) error {
+	for count := 0; ctx.Err() == nil; count++ {
+		h, err := u.from.Next()
+		switch {
+		case errors.Is(err, io.EOF) && count == 0: // GNU tar writes this for a source that it cannot find
+			return errors.New("the tar file has no entries: check the program that writes it")
+		case errors.Is(err, io.EOF):
+			return nil
+		case errors.Is(err, tar.ErrHeader), errors.Is(err, errIncomplete) && count == 0:
+			return errors.New("the input is damaged, or not a tar file; docker run needs to be without -t")
+		case err != nil:
+			return err
+		case h.Typeflag == tar.TypeXGlobalHeader:
+			continue
+		case !filepath.IsLocal(h.Name):
+			return fmt.Errorf("the entry %.200q is outside of the directory: pack relative paths", h.Name)
+		}
+		h.Name = path.Clean(h.Name)
+		u.noteTop(h.Name)
+		if err := u.createEntry(h); err != nil {
+			return fmt.Errorf("unpack %.200q: %w", h.Name, err)
+		}
+	}
+	return ctx.Err()
+}
+
+func (u *unpacker) noteTop(name string) {
+	top, _, _ := strings.Cut(name, "/")
+	if _, err := u.root.Lstat(top); errors.Is(err, fs.ErrNotExist) {
+		u.Created = append(u.Created, top)
+	}
+}
+
+func (u *unpacker) createEntry(h *tar.Header) (err error) {
+	if h.Typeflag == tar.TypeDir {
+		u.dirs = append(u.dirs, h)
+		return u.root.MkdirAll(h.Name, 0o755)
+	}
+	if err := u.root.MkdirAll(path.Dir(h.Name), 0o755); err != nil {
+		return err
+	}
+	switch h.Typeflag {
+	case tar.TypeLink:
+		return u.root.Link(h.Linkname, h.Name)
+	case tar.TypeSymlink:
+		return cmp.Or(u.root.Symlink(h.Linkname, h.Name), u.applyOwner(h))
+	case tar.TypeChar, tar.TypeBlock:
+		u.Skipped++
+		return nil
+	case tar.TypeFifo:
+		err = u.createPipe(h.Name)
+	case tar.TypeReg, tar.TypeGNUSparse:
+		err = u.createFile(h)
+	default:
+		err = fmt.Errorf("its type %q is not supported", h.Typeflag)
+	}
+	if err != nil {
+		return err
+	}
+	return u.applyAttributes(h)
+}
+
+func (u *unpacker) createPipe(name string) error {
+	dir, err := openEntry(u.root, path.Dir(name))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return unix.Mkfifoat(int(dir.Fd()), path.Base(name), 0o600)
+}
+
+func (u *unpacker) createFile(h *tar.Header) error {
+	f, err := u.root.OpenFile(h.Name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	if err = f.Truncate(h.Size); err == nil { // refuses an impossible size before its holes are read
+		err = filemeta.CopySparse(f, u.from, h.Size)
+	}
+	return errors.Join(err, f.Close())
+}
+
+func (u *unpacker) applyOwner(h *tar.Header) error {
+	err := u.root.Lchown(h.Name, h.Uid, h.Gid)
+	if err != nil && os.Geteuid() != 0 {
+		u.LostOwners++
+		h.Mode &^= unix.S_ISUID | unix.S_ISGID
+		return nil
+	}
+	return err
+}
+
+// applyAttributes sets the owner first, because chown clears capabilities and set-user-id bits.
+func (u *unpacker) applyAttributes(h *tar.Header) error {
+	f, err := openEntry(u.root, h.Name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := u.applyOwner(h); err != nil {
+		return err
+	}
+	attributes := map[string][]byte{}
+	for key, value := range h.PAXRecords {
+		if name, ok := strings.CutPrefix(key, attributePrefix); ok {
+			attributes[name] = []byte(value)
+		}
+	}
+	skipped, err := filemeta.WriteAttributes(f, attributes)
+	u.LostAttributes += skipped
+	return cmp.Or(err, u.root.Chtimes(h.Name, h.ModTime, h.ModTime), f.Chmod(h.FileInfo().Mode()))
+}

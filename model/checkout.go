@@ -1,0 +1,73 @@
+package model
+
+// MaxCheckoutEntries limits each list of a Checkout.
+const MaxCheckoutEntries = 4096
+
+// Checkout describes the directory from which a client deploys a project. The server compares it with the last one,
+// and stores its checksums only in a keyed form, which confirms no guess.
+type Checkout struct {
+	// ID identifies the directory. A copy or a new clone has another one, also at the same path.
+	ID string `json:"id"`
+	// Repository names the git repository and the subdirectory; empty outside of one.
+	Repository string             `json:"repository,omitempty"`
+	Variables  []CheckoutVariable `json:"variables,omitempty"`
+	// EnvFiles has the env_file entries of the services that git does not track, including missing ones.
+	EnvFiles []string       `json:"envFiles,omitempty"`
+	Paths    []CheckoutPath `json:"paths,omitempty"`
+	Files    []CheckoutFile `json:"files,omitempty"`
+}
+
+// CheckoutVariable is a variable that the files of a project read.
+type CheckoutVariable struct {
+	Name    string `json:"name"`
+	EnvFile string `json:"envFile,omitempty"` // one of Checkout.EnvFiles; empty for a substitution
+	// Checksum is the SHA-256 of its name and value. It is empty if the variable is unset or Empty.
+	Checksum string `json:"checksum,omitempty"`
+	Empty    bool   `json:"empty,omitempty"`
+	// Untracked reports that the value comes from a file that git does not track.
+	Untracked bool `json:"untracked,omitempty"`
+	// SetBy is the checkout that has last changed the value. The server sets it.
+	SetBy string `json:"setBy,omitempty"`
+}
+
+// CheckoutPath is the source of a local path that has a volume.
+type CheckoutPath struct {
+	Source   string `json:"source"`             // as in Bind
+	Location string `json:"location,omitempty"` // MACHINE:PATH
+	// Identity stays the same when the source is renamed or edited.
+	Identity string `json:"identity,omitempty"`
+	// Fingerprint is a SHA-256 of its names and contents. It is empty for an empty source.
+	Fingerprint string `json:"fingerprint,omitempty"`
+	// ChangedAt is the time of its last change by the client's clock, in RFC 3339.
+	ChangedAt string `json:"changedAt,omitempty"`
+	// KeepsData reports that the user has chosen the live data over local changes that are not safe.
+	KeepsData bool `json:"keepsData,omitempty"`
+}
+
+// CheckoutFile is a local file or directory that is mounted as a part of a release.
+type CheckoutFile struct {
+	Source   string `json:"source"`
+	Checksum string `json:"checksum"` // as in FileMount.SHA256
+	// Content is a SHA-256 without owners, and without the modes that depend on the umask.
+	Content string `json:"content"`
+	// Mounted is the id of the file that the releases have for it. The server sets it.
+	Mounted string `json:"mounted,omitempty"`
+}
+
+// The codes of the warnings of a ProjectPlan about checkouts and local paths.
+const (
+	// WarnVariableUnset: a variable has a value in the live version, and none now.
+	WarnVariableUnset = "VARIABLE_UNSET"
+	// WarnVariableChanged: an untracked file has another value than the one that another checkout has deployed.
+	WarnVariableChanged = "VARIABLE_CHANGED"
+	// WarnDirectoryRenamed: a new volume has the source of another project's volume, to which services have written.
+	WarnDirectoryRenamed = "DIRECTORY_RENAMED"
+	// WarnPathNotShared: two projects each have their own copy of a local path.
+	WarnPathNotShared = "PATH_NOT_SHARED"
+	// WarnDirectoryReplaced: a local path was replaced after the removal of its project, and the live data stays.
+	WarnDirectoryReplaced = "DIRECTORY_REPLACED"
+	// WarnFilesSetAside: a rollback replaces or removes files in the volume of a local path.
+	WarnFilesSetAside = "FILES_SET_ASIDE"
+	// WarnFilesStay: a rollback leaves files in the volume of a local path as they are.
+	WarnFilesStay = "FILES_STAY"
+)

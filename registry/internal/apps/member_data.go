@@ -1,0 +1,53 @@
+package apps
+
+import (
+	"context"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// stopForData ends the replicas that can write to files which the target replaces, without waiting for dependencies.
+// A node replaces such files only while nothing has them open, and a dependency may be the one that waits for that.
+func (o *observedApp) stopForData(v View) {
+	a := o.app
+	if o.target == nil || a.Paused || !a.RollsOut() {
+		return
+	}
+	for k := range o.state.Have {
+		r := &o.state.Have[k]
+		if r.Number > 0 && !r.Unreachable && replacesData(v.Release(a.ID, r.Release), o.target) {
+			r.Dead = true
+		}
+	}
+	if (o.state.Paused || !o.state.Prepared) && replacesData(v.Release(a.ID, a.CurrentRelease), o.target) {
+		for number := 1; number <= a.Replicas; number++ {
+			o.state.NoRoom[number] = true
+		}
+	}
+}
+
+// replacesData reports whether a release replaces binary files to which another, which may be nil, can write.
+func replacesData(before, after *model.Release) bool {
+	return before != nil && slices.ContainsFunc(before.Spec.Runtime.VolumeFills, func(old model.VolumeFill) bool {
+		writes := func(m model.VolumeMount) bool { return m.Name == old.Volume && !m.ReadOnly }
+		replaces := func(f model.VolumeFill) bool { return f.Volume == old.Volume && f.DataID != old.DataID }
+		return slices.ContainsFunc(before.Spec.Volumes, writes) &&
+			slices.ContainsFunc(after.Spec.Runtime.VolumeFills, replaces)
+	})
+}
+
+// warnOfFills names the files that the rollback of an app sets aside or leaves.
+func (r *Area) warnOfFills(ctx context.Context, in model.RollbackAppInput) []model.Warning {
+	a := r.App(state.ScopeOf(ctx), in.ID)
+	if a == nil {
+		return nil
+	}
+	v := r.View()
+	from, to := v.Release(a.ID, a.TargetRelease), v.Release(a.ID, rollbackTarget(a, in.Release))
+	if from == nil || to == nil {
+		return nil
+	}
+	return r.agentcalls.WarnOfFills(ctx, from.Spec.Runtime.VolumeFills, to.Spec.Runtime.VolumeFills)
+}

@@ -1,0 +1,142 @@
+package versions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+func checkCheckout(c *model.Checkout) error {
+	if c == nil {
+		return nil
+	}
+	most := max(len(c.Variables), len(c.EnvFiles), len(c.Paths), len(c.Files))
+	err := checkCount("checkout", most, model.MaxCheckoutEntries)
+	texts := append([]string{c.ID, c.Repository}, c.EnvFiles...)
+	for _, o := range c.Variables {
+		texts = append(texts, o.Name, o.EnvFile)
+	}
+	for _, p := range c.Paths {
+		texts = append(texts, p.Source, p.Location, p.Identity, p.ChangedAt)
+	}
+	for _, f := range c.Files {
+		texts = append(texts, f.Source)
+	}
+	for _, text := range texts {
+		err = cmp.Or(err, model.CheckText("checkout", text, model.MaxMapValueBytes))
+	}
+	return cmp.Or(err, model.CheckText("checkout.id", c.ID, model.MaxNameBytes))
+}
+
+// checkoutOf returns the last checkout of a project, or the zero value.
+func checkoutOf(applied model.AppliedProject) model.Checkout {
+	return *cmp.Or(applied.Checkout, &model.Checkout{})
+}
+
+// isOtherSource reports whether a target comes from another description than the last version of its project.
+func (t *target) isOtherSource(applied model.AppliedProject) bool {
+	last := checkoutOf(applied)
+	if t.Checkout == nil || t.Checkout.Repository == "" || last.Repository == "" {
+		return applied.Source != t.Source
+	}
+	return t.Checkout.Repository != last.Repository && t.Checkout.ID != last.ID
+}
+
+// compareCheckout replaces the checkout of a target by the form to store, and warns of its differences from the last.
+func (r *Area) compareCheckout(ctx context.Context, t *target) error {
+	if t.Checkout == nil || r.core.MountedFiles == nil {
+		t.Checkout = nil
+		return nil
+	}
+	keyed, err := r.withKeyedChecksums(ctx, *t.Checkout)
+	if err != nil {
+		return err
+	}
+	t.Checkout = &keyed
+	applied := appliedOf(r.core.View(), t.Name)
+	t.compareVariables(checkoutOf(applied))
+	r.reuseMountedFiles(t, applied)
+	r.comparePaths(ctx, t)
+	return nil
+}
+
+// withKeyedChecksums returns a copy whose checksums confirm no guess of a password, like the ids of mounted files.
+func (r *Area) withKeyedChecksums(ctx context.Context, c model.Checkout) (_ model.Checkout, err error) {
+	const short, whole = 16, 64
+	key := func(checksum *string, length int) {
+		if *checksum != "" && err == nil {
+			*checksum, err = r.core.MountedFiles.ID(ctx, *checksum)
+			*checksum = fmt.Sprintf("%.*s", length, *checksum)
+		}
+	}
+	c.Variables = slices.Clone(c.Variables)
+	for k := range c.Variables {
+		key(&c.Variables[k].Checksum, short)
+	}
+	c.Paths = slices.Clone(c.Paths)
+	for k := range c.Paths {
+		key(&c.Paths[k].Fingerprint, short)
+	}
+	c.Files = slices.Clone(c.Files)
+	for k := range c.Files {
+		key(&c.Files[k].Checksum, whole)
+		key(&c.Files[k].Content, short)
+	}
+	return c, err
+}
+
+// reuseMountedFiles keeps the files of the last version if they differ only as those of two checkouts do. A chmod or
+// chown within one checkout is a change.
+func (r *Area) reuseMountedFiles(t *target, applied model.AppliedProject) {
+	last, former, reused := checkoutOf(applied), map[string]model.CheckoutFile{}, map[string]string{}
+	for _, f := range last.Files {
+		former[f.Source] = f
+	}
+	for k := range t.Checkout.Files {
+		f := &t.Checkout.Files[k]
+		f.Mounted = f.Checksum
+		old := former[f.Source]
+		same := old.Content == f.Content && (last.ID != t.Checkout.ID || old.Checksum == f.Checksum)
+		if same && old.Mounted != "" && r.core.MountedFiles.Retain(old.Mounted) == nil {
+			f.Mounted = old.Mounted
+			reused[f.Checksum] = old.Mounted
+		}
+	}
+	for _, m := range t.members {
+		mounts := slices.Clone(m.App.Runtime.MountFiles)
+		for k := range mounts {
+			mounts[k].ID = cmp.Or(reused[mounts[k].ID], mounts[k].ID)
+		}
+		m.App.Runtime.MountFiles = mounts
+	}
+}
+
+// nextCheckout returns the checkout to store. It keeps what is known of the paths that this one lacks.
+func (t *target) nextCheckout(applied model.AppliedProject) *model.Checkout {
+	last := checkoutOf(applied)
+	if t.Checkout == nil {
+		if applied.Checkout == nil || applied.Source == t.Source {
+			return applied.Checkout
+		}
+		return &model.Checkout{Variables: last.Variables, Paths: last.Paths}
+	}
+	paths := map[string]model.CheckoutPath{}
+	for _, p := range slices.Concat(last.Paths, t.Checkout.Paths) {
+		if old := paths[p.Source]; p.Fingerprint == "" && old.Fingerprint != "" {
+			old.KeepsData = p.KeepsData
+			p = old
+		}
+		paths[p.Source] = p
+	}
+	next := *t.Checkout
+	next.Paths = nil
+	for _, b := range applied.Binds {
+		if p, known := paths[b.Source]; known {
+			next.Paths = append(next.Paths, p)
+		}
+	}
+	return &next
+}

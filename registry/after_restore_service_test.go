@@ -44,6 +44,7 @@ func (a *agentOf) assigned(t *testing.T, w *world, name string) *model.ServiceAs
 // TestRestore_ServicesOfInstancesThatChange restores a database while a node runs services of the lost history. Before
 // the node reports them, an operator restarts one of their instances and terminates the other.
 func TestRestore_ServicesOfInstancesThatChange(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a := &agentOf{node: w.join(t, "a", 4, 4096)}
@@ -96,6 +97,7 @@ func TestRestore_ServicesOfInstancesThatChange(t *testing.T) {
 // After the backup, an operator starts one service, removes another and deploys a third. The restore undoes none of
 // that, and a new service does not get the node port of the third.
 func TestRestore_LeavesServicesAsTheyRun(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a := &agentOf{node: w.join(t, "a", 4, 4096)}
@@ -150,6 +152,7 @@ func TestRestore_LeavesServicesAsTheyRun(t *testing.T) {
 
 // An agent that has restarted knows its services only from their records.
 func TestRestore_LeavesServicesAsTheirRecordsSay(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a := &agentOf{node: w.join(t, "a", 4, 4096)}

@@ -74,6 +74,7 @@ func (a *agentOf) reports(t *testing.T, w *world) (remove []string) {
 // TestRestore_IsNoticedByWhatNodesReport puts the whole machine of the server back, so that only
 // the nodes know.
 func TestRestore_IsNoticedByWhatNodesReport(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a, b := &agentOf{node: w.join(t, "a", 4, 4096)}, &agentOf{node: w.join(t, "b", 4, 4096)}

@@ -20,6 +20,7 @@ import (
 )
 
 func TestAlerts_AReceiverThatIsAwayLosesNone(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(t *testing.T, a *alerted) {
 		a.addTarget(model.AddAlertTargetInput{Name: "mail", URL: a.mail.URL})
 		a.hook.Refuse(func(inbox.Item) int { return http.StatusBadGateway })
@@ -56,6 +57,7 @@ func TestAlerts_AReceiverThatIsAwayLosesNone(t *testing.T) {
 }
 
 func TestAlerts_ARejectedMessageBlocksNoOther(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(_ *testing.T, a *alerted) {
 		a.hook.Refuse(func(item inbox.Item) int {
 			if strings.Contains(item.Body, "app/a0") {
@@ -73,6 +75,7 @@ func TestAlerts_ARejectedMessageBlocksNoOther(t *testing.T) {
 }
 
 func TestAlerts_HeartbeatsAndTheirFailure(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(t *testing.T, a *alerted) {
 		a.addTarget(model.AddAlertTargetInput{Name: "monitor", URL: a.other.URL, HeartbeatEvery: new(time.Minute)})
 		before := a.View().Head()
@@ -105,6 +108,7 @@ func (s fullDisk) CheckDisk(context.Context) (model.Disk, error) {
 }
 
 func TestAlerts_TheFailureOfTheDatabaseIsSent(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(_ *testing.T, a *alerted) {
 		var full atomic.Bool
 		a.reopen(setup{
@@ -128,6 +132,7 @@ func TestAlerts_TheFailureOfTheDatabaseIsSent(t *testing.T) {
 }
 
 func TestAlerts_WithoutTargetsNothingIsStored(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(t *testing.T, a *alerted) {
 		a.hook.Refuse(func(inbox.Item) int { return http.StatusBadGateway })
 		a.startApps(1, nil)

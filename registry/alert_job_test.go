@@ -17,6 +17,7 @@ func (a *alerted) mentions(got any, want string) {
 }
 
 func TestAlerts_AFailedJobReachesHookAndMail(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(t *testing.T, a *alerted) {
 		a.addTarget(model.AddAlertTargetInput{Name: "mail", URL: a.mail.URL})
 		a.up(shopFile("web"))
@@ -33,6 +34,7 @@ func TestAlerts_AFailedJobReachesHookAndMail(t *testing.T) {
 }
 
 func TestAlerts_ADeadMachineStandsForMissedRuns(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(_ *testing.T, a *alerted) {
 		a.up(shopFile("web"))
 		a.setJob(tidyJob("1-4 0 * * *"))

@@ -45,6 +45,7 @@ func (r *roster) loseServer(name, host string) {
 }
 
 func TestAlerts_AServerOnTheMachineOfANode(t *testing.T) {
+	t.Parallel()
 	const node, servers = "problem node/n4", "problem cluster/SERVERS_AT_RISK"
 	for name, test := range map[string]func(*alerted, *roster, *model.Node){
 		"both die and return": func(a *alerted, r *roster, n *model.Node) {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestAlerts_TenProblemsGiveTenMessagesAndAllClears(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(t *testing.T, a *alerted) {
 		a.addTarget(model.AddAlertTargetInput{Name: "mail", URL: a.mail.URL})
 		a.startApps(9, func(_ int, in *model.DeployAppInput) { in.NodeID = new("n1") })
@@ -41,6 +42,7 @@ func TestAlerts_TenProblemsGiveTenMessagesAndAllClears(t *testing.T) {
 }
 
 func TestAlerts_ADeadMachineIsOneMessage(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(t *testing.T, a *alerted) {
 		a.add(256 << 10)
 		// Only n4 has room for these. They are pinned, have a volume, or wait for room elsewhere.
@@ -65,6 +67,7 @@ func TestAlerts_ADeadMachineIsOneMessage(t *testing.T) {
 }
 
 func TestAlerts_TheBrakeStandsForItsNodes(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(_ *testing.T, a *alerted) {
 		a.startApps(3, nil)
 		a.silent[a.nodes[0].UID] = true
@@ -76,6 +79,7 @@ func TestAlerts_TheBrakeStandsForItsNodes(t *testing.T) {
 }
 
 func TestAlerts_ADependencyStandsForItsDependents(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(t *testing.T, a *alerted) {
 		_, _, err := a.Versions().Apply(ctx, shopFile("db", "web db:STARTED"))
 		wantCode(t, err, "")
@@ -90,6 +94,7 @@ func TestAlerts_ADependencyStandsForItsDependents(t *testing.T) {
 }
 
 func TestAlerts_RolloutsAndDrainsSendNothing(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(t *testing.T, a *alerted) {
 		a.runs(webApp(3))
 		healthyAt := time.Now().Add(time.Minute)
@@ -113,6 +118,7 @@ func TestAlerts_RolloutsAndDrainsSendNothing(t *testing.T) {
 }
 
 func TestAlerts_AWarningThatTurnsCriticalIsSentAgain(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(t *testing.T, a *alerted) {
 		a.runs(webApp(1))
 		a.acts["bad"] = "crash"
@@ -124,6 +130,7 @@ func TestAlerts_AWarningThatTurnsCriticalIsSentAgain(t *testing.T) {
 }
 
 func TestAlerts_AFlappingAppIsSentOnceInTenMinutes(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(t *testing.T, a *alerted) {
 		a.startApps(1, nil)
 		for range 12 {
@@ -141,6 +148,7 @@ func TestAlerts_AFlappingAppIsSentOnceInTenMinutes(t *testing.T) {
 }
 
 func TestAlerts_SilencesAndSettingsOfApps(t *testing.T) {
+	t.Parallel()
 	withAlerts(t, func(t *testing.T, a *alerted) {
 		a.startApps(5, func(k int, in *model.DeployAppInput) {
 			in.AlertSettings = [5]model.AlertSettings{{Alerts: new(false)}, {AlertAfter: new(3 * time.Minute)}}[k]

@@ -55,6 +55,7 @@ func (f *farm) readAppLog(in model.AppLogsInput) (texts, notes []string, pieces 
 }
 
 func TestAppLogs_MergesNodesAndResumes(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096, 4096}, func(t *testing.T, f *farm) {
 		f.runs(webApp(1)) // the other node has only the lines of a former replica
 		stores := []*applog.Store{{Dir: t.TempDir()}, {Dir: t.TempDir()}}
@@ -82,6 +83,7 @@ func TestAppLogs_MergesNodesAndResumes(t *testing.T) {
 }
 
 func TestAppLogs_FollowsAcrossAnAbsentNode(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096, 4096, 4096}, func(t *testing.T, f *farm) {
 		f.runs(webApp(3))
 		first, second := &applog.Store{Dir: t.TempDir()}, &applog.Store{Dir: t.TempDir()}

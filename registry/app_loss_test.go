@@ -59,6 +59,7 @@ func (f *farm) runs(in model.DeployAppInput) {
 }
 
 func TestLoss_AReplicaMovesAfterAMinute(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096, 4096, 4096}, func(t *testing.T, f *farm) {
 		f.runs(webApp(2))
 		before := f.places()
@@ -74,6 +75,7 @@ func TestLoss_AReplicaMovesAfterAMinute(t *testing.T) {
 }
 
 func TestLoss_WithoutRoomTheReplicaWaitsForItsNode(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{256, 256, 256}, func(t *testing.T, f *farm) {
 		f.runs(webApp(3))
 		old := f.first()
@@ -88,6 +90,7 @@ func TestLoss_WithoutRoomTheReplicaWaitsForItsNode(t *testing.T) {
 }
 
 func TestLoss_TheTimeCountsFromTheEndOfTheBrake(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096, 4096, 4096}, func(t *testing.T, f *farm) {
 		f.runs(webApp(3))
 		before := f.places()
@@ -104,6 +107,7 @@ func TestLoss_TheTimeCountsFromTheEndOfTheBrake(t *testing.T) {
 }
 
 func TestLoss_OnePerNode(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096, 4096}, func(t *testing.T, f *farm) {
 		in := webApp(2)
 		in.OnePerNode = new(true)
@@ -121,6 +125,7 @@ func TestLoss_OnePerNode(t *testing.T) {
 }
 
 func TestLoss_AnExclusiveReplicaOfARemovedNodeKeepsItsLease(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096, 4096}, func(t *testing.T, f *farm) {
 		in := webApp(1)
 		in.Exclusive = new(true)
@@ -139,6 +144,7 @@ func TestLoss_AnExclusiveReplicaOfARemovedNodeKeepsItsLease(t *testing.T) {
 }
 
 func TestLoss_ALeaseOutlastsAJumpOfTheClock(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096, 4096}, func(t *testing.T, f *farm) {
 		in := webApp(1)
 		in.Exclusive = new(true)
@@ -158,6 +164,7 @@ func TestLoss_ALeaseOutlastsAJumpOfTheClock(t *testing.T) {
 }
 
 func TestDrain_PlanAndRemoval(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		f.runs(webApp(2))
 		f.add(256)

@@ -9,6 +9,7 @@ import (
 )
 
 func TestRestartApp_WithoutRoomGivesAdviceThatWorks(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 256)
 	f.deployApp(webApp(1))
 	f.become(model.AppRunning, "")

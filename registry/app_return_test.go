@@ -29,6 +29,7 @@ func publishedApp(replicas int) model.DeployAppInput {
 }
 
 func TestFailedStart_TriesAnotherNode(t *testing.T) {
+	t.Parallel()
 	for name, steps := range map[string][]model.DeployAppInput{
 		"a deployment": {webApp(2)},
 		"scaling":      {webApp(1), webApp(2)},
@@ -47,6 +48,7 @@ func TestFailedStart_TriesAnotherNode(t *testing.T) {
 }
 
 func TestFailedStart_ThreeNodesFailARelease(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096, 4096, 4096, 4096}, func(t *testing.T, f *farm) {
 		failed := f.failLaunches("n1", "n2", "n3", "n4")
 		f.deployApp(webApp(1))
@@ -57,6 +59,7 @@ func TestFailedStart_ThreeNodesFailARelease(t *testing.T) {
 }
 
 func TestFailedStart_AnUpdateClosesNoFixedPort(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096, 4096}, func(t *testing.T, f *farm) {
 		f.runs(publishedApp(1))
 		f.failLaunches("n1")
@@ -67,6 +70,7 @@ func TestFailedStart_AnUpdateClosesNoFixedPort(t *testing.T) {
 }
 
 func TestRestartApp_SpreadsAFixedPort(t *testing.T) {
+	t.Parallel()
 	for _, surge := range []int{0, 1, 3} {
 		inFarm(t, []int{2048}, func(t *testing.T, f *farm) {
 			in := publishedApp(3)
@@ -84,6 +88,7 @@ func TestRestartApp_SpreadsAFixedPort(t *testing.T) {
 }
 
 func TestAssignments_WhatStartsOffline(t *testing.T) {
+	t.Parallel()
 	data := []model.VolumeMount{{Name: "data", Path: "/data"}}
 	for name, settings := range map[string]model.AppSettings{
 		"plain":                     {Volumes: data},

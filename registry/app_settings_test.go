@@ -9,6 +9,7 @@ import (
 )
 
 func TestAppSettings_HaveTheFormOfTheInputAndNoValues(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		in := sized(model.AppSettings{Checks: []model.Check{}, Runtime: model.Runtime{StopGrace: new(time.Minute)}})
 		in.Alerts = new(false)
@@ -25,6 +26,7 @@ func TestAppSettings_HaveTheFormOfTheInputAndNoValues(t *testing.T) {
 }
 
 func TestAppSettings_AnOldVersionIsRefused(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		first := sized(model.AppSettings{})
 		first.IfVersion = model.NoSettingsVersion
@@ -53,6 +55,7 @@ func TestAppSettings_AnOldVersionIsRefused(t *testing.T) {
 }
 
 func TestAppSettings_ARollbackDoesWhatItsPlanSays(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		back := model.RollbackAppInput{ID: "web"}
 		f.runs(sized(model.AppSettings{}))

@@ -15,6 +15,7 @@ func sized(s model.AppSettings) model.DeployAppInput {
 }
 
 func TestSizes_FortyDefaultAppsRunAndUpdate(t *testing.T) {
+	t.Parallel()
 	inFarm(t, nil, func(t *testing.T, f *farm) {
 		node := nodeInput("small", 2, 7000)
 		node.Features = model.Features()
@@ -38,6 +39,7 @@ func TestSizes_FortyDefaultAppsRunAndUpdate(t *testing.T) {
 }
 
 func TestSizes_LimitsAndReservations(t *testing.T) {
+	t.Parallel()
 	none := new(model.NoLimit)
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		for want, settings := range map[string]model.AppSettings{
@@ -66,6 +68,7 @@ func TestSizes_LimitsAndReservations(t *testing.T) {
 }
 
 func TestSizes_AnOlderAppReservesItsLimits(t *testing.T) {
+	t.Parallel()
 	r, err := model.NewRelease(&model.App{Name: "web"}, sized(model.AppSettings{}).AppSettings, nil, nil)
 	same(t, "the error", nil, err)
 	same(t, "the stored reservations", []int{0, 0}, []int{r.CPUReservation, r.MemReservationMB})
@@ -73,6 +76,7 @@ func TestSizes_AnOlderAppReservesItsLimits(t *testing.T) {
 }
 
 func TestSizes_RecentlyUsedMemoryCounts(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{600}, func(t *testing.T, f *farm) {
 		f.runs(sized(model.AppSettings{}))
 		n, machine := f.nodes[0], f.Instance(f.first().InstanceID).Machine
@@ -103,6 +107,7 @@ func TestSizes_RecentlyUsedMemoryCounts(t *testing.T) {
 }
 
 func TestSizes_OutOfMemoryNamesTheRemedy(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		f.runs(webApp(1))
 		for reason, want := range map[string]string{
@@ -121,6 +126,7 @@ func TestSizes_OutOfMemoryNamesTheRemedy(t *testing.T) {
 }
 
 func TestSizes_AFoundReplicaKeepsItsReservation(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		node := nodeInput("n1", 2, 4096)
 		f.alter = func(_ *model.Node, m *model.InstanceReportInput) {

@@ -151,6 +151,7 @@ func same[T any](t *testing.T, what string, want, got T) {
 }
 
 func TestDeployApp_KeepsWhatIsNotGiven(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	first := f.deployApp(webApp(2)).Release.Spec
 	same(t, "the default check", model.TCPCheck, first.Checks[0].Kind)
@@ -179,6 +180,7 @@ func TestDeployApp_KeepsWhatIsNotGiven(t *testing.T) {
 }
 
 func TestDeployApp_OncePerRequestID(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	in := webApp(1)
 	in.RequestID = "r"
@@ -192,6 +194,7 @@ func TestDeployApp_OncePerRequestID(t *testing.T) {
 }
 
 func TestPlanApp_PlacesAsTheRolloutDoes(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096, 512, 256)
 	planned := f.planned(webApp(4))
 	f.deployApp(webApp(4))
@@ -208,6 +211,7 @@ func TestPlanApp_PlacesAsTheRolloutDoes(t *testing.T) {
 }
 
 func TestApp_ReplicasWithoutRoomWait(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 256, 256)
 	f.deployApp(webApp(4))
 	a := f.become(model.AppDegraded, "2 replicas wait for room: n1: ")
@@ -219,6 +223,7 @@ func TestApp_ReplicasWithoutRoomWait(t *testing.T) {
 }
 
 func TestApp_AFixedPortKeepsItsNode(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 256)
 	in := webApp(1)
 	in.Publish = &model.Published{Port: 80, Protocol: model.TCP}
@@ -238,6 +243,7 @@ func TestApp_AFixedPortKeepsItsNode(t *testing.T) {
 }
 
 func TestRollbackApp_NeedsTheImage(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	var digests []string
 	for _, digit := range []string{"1", "2", "3"} {
@@ -267,6 +273,7 @@ func TestRollbackApp_NeedsTheImage(t *testing.T) {
 }
 
 func TestWatchHealth_HasAppsOnRequestOnly(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	f.deployApp(webApp(0))
 	for kinds, want := range map[*model.HealthFilter]bool{nil: false, {Kinds: []model.ChangeKind{model.KindApp}}: true} {
@@ -283,6 +290,7 @@ func TestWatchHealth_HasAppsOnRequestOnly(t *testing.T) {
 }
 
 func TestDeployApp_RefusesBadInput(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 1024)
 	for field, change := range map[string]func(*model.DeployAppInput){
 		"name":        func(in *model.DeployAppInput) { in.Name = "svc" },
@@ -319,6 +327,7 @@ func BenchmarkPlanApp(b *testing.B) {
 }
 
 func TestApp_StopsNoReplicaForOneThatWouldNotFit(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	in := webApp(1)
 	in.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}
@@ -340,6 +349,7 @@ func TestApp_StopsNoReplicaForOneThatWouldNotFit(t *testing.T) {
 
 // The nodes of a farm never let a job end.
 func TestApp_AJobRunsAloneAndToItsEnd(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	f.deployApp(webApp(1))
 	f.become(model.AppRunning, "")
@@ -356,12 +366,14 @@ func TestApp_AJobRunsAloneAndToItsEnd(t *testing.T) {
 }
 
 func TestApp_NoReleaseCompletesWithoutReplicas(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	f.deployApp(webApp(0))
 	same(t, "the current release", 0, f.become(model.AppRunning, "rolled out when the app has replicas").CurrentRelease)
 }
 
 func TestHideValues(t *testing.T) {
+	t.Parallel()
 	env := model.Map{"TOKEN": "sk_live_ABCDEFGHIJKLMNOPQRSTUVWXYZ", "PIN": "4711", "N": "1", "KEY": "line one\nline two"}
 	for text, want := range map[string]string{
 		"token=sk_live_ABCDEFGHIJKLMNOPQRSTUVWXYZ, pin 4711, 1 try": "token=$TOKEN, pin $PIN, 1 try",

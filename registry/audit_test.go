@@ -50,6 +50,7 @@ func (w *world) audit(t *testing.T, f *model.AuditFilter) []string {
 }
 
 func TestAudit_WhatWasDone(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 4, 4096) // what agents say is not for the audit
 	for range 2 {
@@ -96,6 +97,7 @@ func tooManyLabels() model.Map {
 
 // What was done and its entry are one commit: neither is there without the other.
 func TestAudit_ComesWithTheCommitOrNotAtAll(t *testing.T) {
+	t.Parallel()
 	for at, done := range map[store.Point]bool{
 		store.BeforeWrite: false, store.BeforeCommit: false, store.DuringCommit: false, store.AfterCommit: true,
 	} {
@@ -122,6 +124,7 @@ func TestAudit_ComesWithTheCommitOrNotAtAll(t *testing.T) {
 }
 
 func TestAudit_Refusals(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, l *ledger) {
 		p := model.PrincipalOf(doing("stopInstance", "i-1"))
 		no := model.Errorf(model.Forbidden, "no")
@@ -159,6 +162,7 @@ func TestAudit_Refusals(t *testing.T) {
 }
 
 func TestAudit_AFloodOfManyKindsIsBounded(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		const kinds, all = 1024, 50_000
 		for k := range all {
@@ -177,6 +181,7 @@ func TestAudit_AFloodOfManyKindsIsBounded(t *testing.T) {
 }
 
 func TestAudit_RefusalsAreThereAfterAStop(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	w.AuditRefused(model.PrincipalOf(doing("stopInstance", "i-1")), model.Errorf(model.Forbidden, "no"))
@@ -188,6 +193,7 @@ func TestAudit_RefusalsAreThereAfterAStop(t *testing.T) {
 
 // People paste keys where ids belong; what is kept for years must not have them.
 func TestAudit_HoldsNoKeyThatWasPasted(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	_, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer})
 	token := auth.JoinToken{ID: "t-1", Secret: auth.NewSecret(), Pin: auth.Pin{1}}.Text()
@@ -207,6 +213,7 @@ func TestAudit_HoldsNoKeyThatWasPasted(t *testing.T) {
 }
 
 func TestAudit_FiltersAndPages(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		w.join(t, "n1", 4, 4096)
 		began := time.Now()
@@ -268,6 +275,7 @@ func TestAudit_FiltersAndPages(t *testing.T) {
 }
 
 func TestAudit_IsKeptByAge(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		w := open(t, setup{dir: dir, opts: forDays(registry.Options{KeepAudit: 24 * time.Hour})})
@@ -285,6 +293,7 @@ func TestAudit_IsKeptByAge(t *testing.T) {
 
 // Nothing that a key did comes after its revocation, however close they are.
 func TestRevocation_IsTheLastOfAKey(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	w.join(t, "n1", 64, 65536)
 	k, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Operator})
@@ -319,6 +328,7 @@ func TestRevocation_IsTheLastOfAKey(t *testing.T) {
 }
 
 func TestAudit_FindsEachObjectOfAnEntry(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		w.join(t, "n1", 4, 4096)
 		in := model.DeployServiceInput{Name: "web", Type: new(model.Nano), Image: "minimal", Command: []string{"x"}}

@@ -49,6 +49,7 @@ func write(t testing.TB, w *world, callers, n int) float64 {
 }
 
 func TestCommit_ManyCallersShareATransaction(t *testing.T) {
+	t.Parallel()
 	if got := write(t, open(t, setup{}), 64, 6400); got < 20 {
 		t.Errorf("%.1f writes a database transaction from 64 callers, want at least 20", got)
 	}

@@ -105,6 +105,7 @@ func (w *weather) wantBrake(when string, state model.ConditionStatus) *model.Con
 }
 
 func TestBrake(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		nodes, silent int
 		holds         bool
@@ -142,6 +143,7 @@ func TestBrake(t *testing.T) {
 }
 
 func TestBrake_EndsWhenTheyReturn(t *testing.T) {
+	t.Parallel()
 	inWeather(t, 5, func(w *weather) {
 		before := w.ServerInfo().Revision
 		w.silence(true, 0, 1, 2)
@@ -167,6 +169,7 @@ func TestBrake_EndsWhenTheyReturn(t *testing.T) {
 }
 
 func TestBrake_ARealLossIsPrunedWithinItsBound(t *testing.T) {
+	t.Parallel()
 	inWeather(t, 5, func(w *weather) {
 		w.silence(true, 0, 1, 2)
 		w.pass(30 * time.Minute)
@@ -184,6 +187,7 @@ func TestBrake_ARealLossIsPrunedWithinItsBound(t *testing.T) {
 }
 
 func TestBrake_Release(t *testing.T) {
+	t.Parallel()
 	inWeather(t, 5, func(w *weather) {
 		_, _, err := w.ReleaseBrake(ctx, "")
 		wantCode(t, err, model.Conflict)
@@ -203,6 +207,7 @@ func TestBrake_Release(t *testing.T) {
 }
 
 func TestBrake_HoldsOverARestart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		w := open(t, setup{dir: dir})
@@ -231,6 +236,7 @@ func TestBrake_HoldsOverARestart(t *testing.T) {
 }
 
 func TestLiveness_WhatIsNotSilence(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		happens   func(w *weather)
 		postponed bool
@@ -271,6 +277,7 @@ func TestLiveness_WhatIsNotSilence(t *testing.T) {
 }
 
 func TestLiveness_BeatsAsOftenAsSweeps(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		w := open(t, setup{dir: dir, opts: registry.Options{
@@ -288,6 +295,7 @@ func TestLiveness_BeatsAsOftenAsSweeps(t *testing.T) {
 }
 
 func TestLiveness_Evidence(t *testing.T) {
+	t.Parallel()
 	inWeather(t, 3, func(w *weather) {
 		n := w.nodes[0]
 		sent := time.Now().Add(3 * time.Second)
@@ -319,6 +327,7 @@ func TestLiveness_Evidence(t *testing.T) {
 }
 
 func TestNode_TombstoneAndForget(t *testing.T) {
+	t.Parallel()
 	bubbleWith(t, forDays(registry.Options{}), func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 4, 4096)
 		if _, _, err := w.CordonNode(ctx, "n1", "disk swap"); err != nil {

@@ -7,6 +7,7 @@ import (
 )
 
 func TestService_ChecksAndReasonsHideValues(t *testing.T) {
+	t.Parallel()
 	const url = "postgres://shop:hunter2@db/shop"
 	h := newHost(t, setup{})
 	s := h.deploy(t, func(in *model.DeployServiceInput) { in.Env = model.Map{"URL": url, "N": "1"} })
@@ -29,6 +30,7 @@ func TestService_ChecksAndReasonsHideValues(t *testing.T) {
 
 // A quick node confirms a removal before the caller's answer is written, which still has the results of the checks.
 func TestCheckOutput_OutlastsTheRemoval(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	a := &agentOf{node: w.join(t, "a", 4, 4096)}
 	s, _, err := w.DeployService(ctx, model.DeployServiceInput{

@@ -54,6 +54,7 @@ func (p *poisoned) Commit(ctx context.Context, b *model.Batch) error {
 }
 
 func TestCommit_APoisonRequestHarmsOnlyItself(t *testing.T) {
+	t.Parallel()
 	w, release := hold(t)
 	var wait sync.WaitGroup
 	results := make([]error, 20)
@@ -120,6 +121,7 @@ func requireSameOnDisk(t *testing.T, w *world) {
 }
 
 func TestCommit_FaultAtEachPoint(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		point    store.Point
 		verify   error // what reading the counter afterwards meets
@@ -205,6 +207,7 @@ func follow(t *testing.T, w *world) func() string {
 }
 
 func TestCommit_ACallerThatLeavesRollsNothingBack(t *testing.T) {
+	t.Parallel()
 	w, release := hold(t)
 	impatient, cancel := context.WithCancel(ctx)
 	left := make(chan error, 1)
@@ -220,6 +223,7 @@ func TestCommit_ACallerThatLeavesRollsNothingBack(t *testing.T) {
 }
 
 func TestCommit_NothingIsTakenAfterTheEnd(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	w.stop()
 	_, err := w.RegisterNode(ctx, nodeInput("n1", 2, 1024))

@@ -9,6 +9,7 @@ import (
 )
 
 func TestClusterHealth_NamesWhatMakesItDegraded(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 8, 8192)
 		statuses := map[model.InstanceID]model.InstanceStatus{}

@@ -59,6 +59,7 @@ func orders() map[string]func(h *host) error {
 }
 
 func TestInstance_DrainsAsLongAsTheLastOfItsServices(t *testing.T) {
+	t.Parallel()
 	reasons := map[string]string{
 		"stop": "its instance is STOPPING", "restart": "its instance is PROVISIONING",
 		"terminate": "its instance is TERMINATING", "drain of the node": "its instance is STOPPING",
@@ -108,6 +109,7 @@ func TestInstance_DrainsAsLongAsTheLastOfItsServices(t *testing.T) {
 }
 
 func TestInstance_EndsAtOnceWhatNobodyLooksUp(t *testing.T) {
+	t.Parallel()
 	for name, order := range orders() {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -132,6 +134,7 @@ func TestInstance_EndsAtOnceWhatNobodyLooksUp(t *testing.T) {
 }
 
 func TestService_IsDrainedOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{})
 		quick, slow := h.deployTwo(t)
@@ -168,6 +171,7 @@ func TestService_IsDrainedOnce(t *testing.T) {
 
 // TestInstance_TellsItsFormerStartFromItsPresentOne has both machines of an instance in a report, while one drains.
 func TestInstance_TellsItsFormerStartFromItsPresentOne(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	s := registered(t, h, nil)
 	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
@@ -212,6 +216,7 @@ func TestInstance_TellsItsFormerStartFromItsPresentOne(t *testing.T) {
 
 // TestService_DrainsOnlyIfItWasPublished ends a service that runs without entries, after a restart of the server.
 func TestService_DrainsOnlyIfItWasPublished(t *testing.T) {
+	t.Parallel()
 	for name, order := range map[string]func(*host) error{
 		"stop":                 func(h *host) error { _, _, err := h.StopService(ctx, "svc-1"); return err },
 		"restart":              func(h *host) error { _, _, err := h.RestartService(ctx, "svc-1"); return err },

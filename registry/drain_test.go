@@ -9,6 +9,7 @@ import (
 )
 
 func TestDrainNode(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 8, 8192)
 		defer beating(t, w, n)()
@@ -51,6 +52,7 @@ func TestDrainNode(t *testing.T) {
 }
 
 func TestDrainNode_CancelledByUncordon(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 8, 8192)
 		defer beating(t, w, n)()
@@ -90,6 +92,7 @@ func beating(t *testing.T, w *world, n *model.Node) (stop func()) {
 }
 
 func TestLabels(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	in := nodeInput("n1", 4, 4096)
 	in.Labels = model.Map{"zone": "a", "disk": "ssd"}

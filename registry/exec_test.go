@@ -27,6 +27,7 @@ func (o overdue) Err() error {
 }
 
 func TestExec_AnAgentThatHangs(t *testing.T) {
+	t.Parallel()
 	w, n, i, _ := logged(t, registry.Options{})
 	there, leave := context.WithCancel(ctx)
 	gone := make(chan struct{})
@@ -57,6 +58,7 @@ func TestExec_AnAgentThatHangs(t *testing.T) {
 }
 
 func TestExec_WhereNothingRuns(t *testing.T) {
+	t.Parallel()
 	for _, status := range []model.InstanceStatus{model.Stopped, model.Failed} {
 		w, n, i, _ := logged(t, registry.Options{})
 		w.report(t, n, 2, map[model.InstanceID]model.InstanceStatus{i.ID: status})

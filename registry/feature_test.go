@@ -14,6 +14,7 @@ func restartingOnCheck(in *model.DeployServiceInput) {
 }
 
 func TestDeploy_WaitsForAnAgentWithTheFeature(t *testing.T) {
+	t.Parallel()
 	for feature, use := range map[string]func(*model.DeployServiceInput){
 		model.FeatureRestartOnCheck: restartingOnCheck,
 		model.FeatureServiceVolumes: func(in *model.DeployServiceInput) {
@@ -48,6 +49,7 @@ func TestDeploy_WaitsForAnAgentWithTheFeature(t *testing.T) {
 }
 
 func TestDeploy_IntoAnInstanceNeedsTheFeatureOfItsPresentAgent(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 4, 4096)
 	in := web(w.launch(t, launch(model.Nano)).ID)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestGate_HoldsAFlappingServiceBack(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := &feed{}
 		h := newHost(t, setup{feed: f})

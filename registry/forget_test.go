@@ -12,6 +12,7 @@ import (
 // After a restart the server does not say of a node that it beats before it has heard it. It forgets the node once a living
 // one would have been heard.
 func TestForget_AfterARestart(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		lives bool
 		after time.Duration // since the server's start

@@ -20,6 +20,7 @@ func foundOn(t *testing.T, w *world, machine string) *model.Instance {
 
 // TestRestore_KeepsNames restores a backup that is older than three instances.
 func TestRestore_KeepsNames(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a := &agentOf{node: w.join(t, "a", 4, 4096)}
@@ -69,6 +70,7 @@ func TestRestore_KeepsNames(t *testing.T) {
 
 // TestReportInstances_IgnoresANameThatCannotBe has a node report names that no launch accepts.
 func TestReportInstances_IgnoresANameThatCannotBe(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	a := w.join(t, "a", 4, 4096)
 	for k, name := range []string{"two words", "-", "a\nb"} {

@@ -46,6 +46,7 @@ func (w *weather) registered(when string, sure, stale int) {
 }
 
 func TestGate_TheBrakeHoldsEntries(t *testing.T) {
+	t.Parallel()
 	inWeather(t, 5, func(w *weather) {
 		for k := range w.nodes {
 			w.serve(k)

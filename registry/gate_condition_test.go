@@ -10,6 +10,7 @@ import (
 
 // Whatever an entry of a service needs, it is gone when that is missing, and all else is well, and there again with it.
 func TestGate_NeedsEachCondition(t *testing.T) {
+	t.Parallel()
 	ok := []model.CheckResult{{Name: "one", Status: model.CheckOK}, {Name: "two", Status: model.CheckOK}}
 	for _, c := range []struct {
 		name  string
@@ -68,6 +69,7 @@ func TestGate_NeedsEachCondition(t *testing.T) {
 
 // A server that starts believes what it reads of a service, and publishes nothing new of it before its node was heard of.
 func TestGate_OpensOnceANodeIsHeardOf(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		again := setup{dir: t.TempDir(), feed: &feed{}}
 		h := newHost(t, again)
@@ -87,6 +89,7 @@ func TestGate_OpensOnceANodeIsHeardOf(t *testing.T) {
 
 // A port may be closed to other hosts on purpose: that ends the entries of those services alone that ask for it.
 func TestGate_NeedsAReachablePortWhereThatIsAskedFor(t *testing.T) {
+	t.Parallel()
 	for asked, left := range map[bool]int{true: 0, false: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			h := newHost(t, setup{feed: &feed{}})
@@ -111,6 +114,7 @@ func TestGate_NeedsAReachablePortWhereThatIsAskedFor(t *testing.T) {
 
 // The API cannot return a zero time, and answered INTERNAL.
 func TestRegistrations_BeforeTheFeedWasReached(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{feed: &feed{}})
 	found, err := w.Registrations(model.RegistrationFilter{}, false)
 	if err != nil || found.Complete || found.AsOf.IsZero() {

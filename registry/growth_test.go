@@ -170,6 +170,7 @@ func BenchmarkGrowth(b *testing.B) {
 }
 
 func TestGrowth_AHeartbeatDoesNotVisitInstances(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var rows atomic.Int64
 		w := open(t, setup{opened: func(r *registry.Registry) { registry.CountRows(r, &rows) }})

@@ -10,6 +10,7 @@ import (
 )
 
 func TestHostCertificates_AreRenewedAndOutliveTheirApp(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		f.giveHost("web", "shop.example")
 		f.giveHost("wiki", "wiki.internal")
@@ -48,6 +49,7 @@ func TestHostCertificates_AreRenewedAndOutliveTheirApp(t *testing.T) {
 }
 
 func TestHostCertificates_AtMostFourFailedOrdersAnHour(t *testing.T) {
+	t.Parallel()
 	for name, refusal := range map[string]error{"refused": errors.New("refused"), "interrupted": errHangs} {
 		t.Run(name, func(t *testing.T) {
 			withIngress(t, func(t *testing.T, f *ingressFarm) {
@@ -74,6 +76,7 @@ func TestHostCertificates_AtMostFourFailedOrdersAnHour(t *testing.T) {
 }
 
 func TestHostCertificates_ANameThatLeadsElsewhere(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		f.probe.Problem = "it leads elsewhere"
 		f.refusal = errors.New("refused")
@@ -92,6 +95,7 @@ func TestHostCertificates_ANameThatLeadsElsewhere(t *testing.T) {
 }
 
 func TestHostCertificates_WaitAsTheAuthorityAsks(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		f.refusal = &hostcert.HoldError{Err: errors.New("too many"), Until: f.now().Add(36 * time.Hour)}
 		f.giveHost("web", "shop.example")
@@ -107,6 +111,7 @@ func TestHostCertificates_WaitAsTheAuthorityAsks(t *testing.T) {
 }
 
 func TestHostCertificates_OfTheUser(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		f.giveHost("web", "*.shop.example")
 		f.wantWhy("https://any.shop.example", "wildcard add a certificate of your own")

@@ -10,6 +10,7 @@ import (
 )
 
 func TestHosts_WhyProbesThePort(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		const url = "https://shop.localhost"
 		in := webApp(2)
@@ -34,6 +35,7 @@ func TestHosts_WhyProbesThePort(t *testing.T) {
 }
 
 func TestHostCertificates_RemovalNamesTheOneInUse(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		f.giveHost("web", "www.bolt.example")
 		ordered := f.table.Site("www.bolt.example").Chain
@@ -54,6 +56,7 @@ func TestHostCertificates_RemovalNamesTheOneInUse(t *testing.T) {
 }
 
 func TestHosts_StatusNamesTheWaitForRequests(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		f.giveHost("web", "shop.localhost")
 		f.deployApp(webApp(2))
@@ -67,6 +70,7 @@ func TestHosts_StatusNamesTheWaitForRequests(t *testing.T) {
 }
 
 func TestHosts_PagesContinueAfterPathsAndWildcards(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		for _, host := range []string{"*.a.internal", "a.internal/api", "b.internal"} {
 			f.giveHost("web", host)

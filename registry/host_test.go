@@ -11,6 +11,7 @@ import (
 )
 
 func TestHosts_Refusals(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		f.giveHost("web", "bücher.internal")
 		_, err := f.tryHosts("other", model.HostInput{Host: "XN--bcher-kva.internal./"})
@@ -41,6 +42,7 @@ func TestHosts_Refusals(t *testing.T) {
 }
 
 func TestHosts_KeepTheirProtectionAndTheirSecrets(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		locked := model.HostInput{Host: "a.example", Logins: []string{"ann:hunter2"}, AllowFrom: []string{"10.1.2.3/8"}}
 		_, err := f.tryHosts("web", locked, model.HostInput{Host: "b.internal", Pinned: new(true)})
@@ -83,6 +85,7 @@ func (f *ingressFarm) runReplicas() {
 }
 
 func TestHosts_SharePort80WithNobody(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		proxy := webApp(1)
 		proxy.Publish = &model.Published{Port: 80, Protocol: model.TCP}
@@ -114,6 +117,7 @@ func TestHosts_SharePort80WithNobody(t *testing.T) {
 }
 
 func TestHosts_WhyAndRequests(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		const url = "https://shop.example/api/cart"
 		f.wantWhy(url, "ROUTE BROKEN no app has the host")
@@ -160,6 +164,7 @@ func TestHosts_WhyAndRequests(t *testing.T) {
 }
 
 func TestHosts_OfTheConsole(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		set := func(name string, allowed ...string) error {
 			defer f.wait(time.Second)

@@ -18,6 +18,7 @@ import (
 )
 
 func TestCanonicalInput(t *testing.T) {
+	t.Parallel()
 	zero, drain := time.Duration(0), model.DefaultDrainFor
 	for name, c := range map[string]struct {
 		input any
@@ -42,6 +43,7 @@ func TestCanonicalInput(t *testing.T) {
 // TestCanonicalInput_Defaults fills in what the API does for absent fields: none of it
 // may be in the canonical input, or the next field with a default breaks retries.
 func TestCanonicalInput_Defaults(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile("../schema.graphqls")
 	if err != nil {
 		t.Fatal(err)
@@ -145,6 +147,7 @@ func set(t *testing.T, field reflect.Value, text string) {
 }
 
 func TestRequestID_AnEmptyListIsNotAnAbsentOne(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	f.deployApp(webApp(0))
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[model.DeployAppInput]()) {
@@ -169,6 +172,7 @@ func TestRequestID_AnEmptyListIsNotAnAbsentOne(t *testing.T) {
 
 // Release e1b7151 has stored the hashes of these texts. A retry after the upgrade gets the earlier result.
 func TestRequestID_HashesOfTheSecondReleaseMatch(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	first := f.deployApp(webApp(0))
 	for text, retry := range map[string]func() (*registry.Deployment, error){

@@ -27,6 +27,7 @@ func (w *world) joinAs(t *testing.T, id string, features ...string) {
 }
 
 func TestLaunch_OfAnOCIImageNeedsItsArchitecture(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	w.joinAs(t, "old")
 	w.joinAs(t, "arm", model.FeatureOCIImages, "arch-arm64")
@@ -51,6 +52,7 @@ func TestLaunch_OfAnOCIImageNeedsItsArchitecture(t *testing.T) {
 }
 
 func TestLaunch_ANameWinsOverAReference(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	w.joinAs(t, "pc", model.FeatureOCIImages, "arch-amd64")
 	w.putOCI(t, "minimal:latest", "1", "amd64")
@@ -69,6 +71,7 @@ func TestLaunch_ANameWinsOverAReference(t *testing.T) {
 }
 
 func TestLaunch_NeverSharesTheVolumeOfAnImage(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	w.joinAs(t, "pc", model.FeatureOCIImages, "arch-amd64")
 	w.putOCI(t, "db", "1", "amd64")

@@ -25,6 +25,7 @@ func (w *world) putPulled(t *testing.T, tag int) string {
 }
 
 func TestPruneImages_KeepsWhatCanStillRun(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		f.put(t, "imported", digest("a"))
 		for tag := 1; tag <= model.KeptReleases+2; tag++ {
@@ -57,6 +58,7 @@ func TestPruneImages_KeepsWhatCanStillRun(t *testing.T) {
 }
 
 func TestImages_ExpireOnlyWithARetention(t *testing.T) {
+	t.Parallel()
 	for _, keep := range []time.Duration{0, 3 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
 			w := open(t, setup{opts: registry.Options{KeepImages: keep}})

@@ -21,6 +21,7 @@ func (w *world) put(t testing.TB, name, digest string) *model.Image {
 }
 
 func TestImages_AreKept(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	first := w.put(t, "web", digest("a"))
@@ -61,6 +62,7 @@ func TestImages_AreKept(t *testing.T) {
 }
 
 func TestImages_OfOneNameAtOnce(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	var group sync.WaitGroup
 	for k := range 16 {
@@ -78,6 +80,7 @@ func TestImages_OfOneNameAtOnce(t *testing.T) {
 }
 
 func TestImages_AnInstanceKeepsItsVersion(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 8, 8192)
 	in := launch(model.Nano)
@@ -122,6 +125,7 @@ func TestImages_AnInstanceKeepsItsVersion(t *testing.T) {
 }
 
 func TestImages_AnImportPlacesThoseThatWaitForIt(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	w.join(t, "n1", 8, 8192)
 	in := launch(model.Nano)
@@ -137,6 +141,7 @@ func TestImages_AnImportPlacesThoseThatWaitForIt(t *testing.T) {
 }
 
 func TestImages_TheReasonOfProvisioningIsShown(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 8, 8192)
 	w.put(t, "web", digest("a"))
@@ -171,6 +176,7 @@ func TestImages_TheReasonOfProvisioningIsShown(t *testing.T) {
 
 // A machine that another history launched keeps what its disk stands on.
 func TestImages_AnAdoptedInstanceKeepsItsImage(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 8, 8192)
 	_, _, err := w.ReportInstances(ctx, model.ReportInstancesInput{

@@ -12,6 +12,7 @@ import (
 )
 
 func TestLaunchInstance_PlacesAndReserves(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
 	in := launch(model.Small)
@@ -51,6 +52,7 @@ func TestLaunchInstance_PlacesAndReserves(t *testing.T) {
 }
 
 func TestLaunchInstance_RequestID(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	w.join(t, "n1", 4, 4096)
@@ -84,6 +86,7 @@ func TestLaunchInstance_RequestID(t *testing.T) {
 }
 
 func TestLaunchInstance_NoCapacity(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	_, _, err := w.LaunchInstance(ctx, launch(model.Nano))
 	wantCode(t, err, model.NoCapacity)
@@ -117,6 +120,7 @@ func TestLaunchInstance_NoCapacity(t *testing.T) {
 }
 
 func TestLaunchInstance_QueueInOrder(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{opts: registry.Options{MaxPending: 2}})
 	n := w.join(t, "n1", 8, 1024)
 	tooLarge := launch(model.Large)
@@ -161,6 +165,7 @@ func TestLaunchInstance_QueueInOrder(t *testing.T) {
 }
 
 func TestLaunchInstance_QueueDeadline(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{opts: registry.Options{SweepInterval: time.Millisecond}})
 	w.join(t, "n1", 8, 128)
 	w.launch(t, launch(model.Nano))
@@ -178,6 +183,7 @@ func TestLaunchInstance_QueueDeadline(t *testing.T) {
 }
 
 func TestInstance_LifeCycle(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 600)
 	i := w.launch(t, launch(model.Small))
@@ -224,6 +230,7 @@ func TestInstance_LifeCycle(t *testing.T) {
 }
 
 func TestInstance_TerminatedIsForgottenAfterItsTime(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{opts: registry.Options{SweepInterval: time.Millisecond, TerminatedTTL: 10 * time.Millisecond}})
 	n := w.join(t, "n1", 2, 600)
 	i := w.launch(t, launch(model.Nano))

@@ -81,6 +81,7 @@ func (s *shop) stepClock(d time.Duration) {
 }
 
 func TestJob_RunsLikeItsApp(t *testing.T) {
+	t.Parallel()
 	in := tidyJob("@daily")
 	in.Env, in.MemLimitMB = model.Map{"OWN": "private"}, 300
 	withJob(t, in, func(t *testing.T, s *shop) {
@@ -111,6 +112,7 @@ func TestJob_RunsLikeItsApp(t *testing.T) {
 }
 
 func TestJob_RetriesAndTimeLimit(t *testing.T) {
+	t.Parallel()
 	in := tidyJob("")
 	in.Retries, in.TimeLimit = 1, 20*time.Second
 	withJob(t, in, func(t *testing.T, s *shop) {
@@ -132,6 +134,7 @@ func TestJob_RetriesAndTimeLimit(t *testing.T) {
 }
 
 func TestJob_Overlap(t *testing.T) {
+	t.Parallel()
 	in := tidyJob("* * * * *")
 	withJob(t, in, func(t *testing.T, s *shop) {
 		for range 3 {
@@ -152,6 +155,7 @@ func TestJob_Overlap(t *testing.T) {
 }
 
 func TestJob_ClockSteps(t *testing.T) {
+	t.Parallel()
 	withJob(t, tidyJob("@daily"), func(t *testing.T, s *shop) {
 		s.acts["tidy"] = "exit 0"
 		s.stepClock(72 * time.Hour)
@@ -174,6 +178,7 @@ func TestJob_ClockSteps(t *testing.T) {
 }
 
 func TestJob_DrainsAndLostNodes(t *testing.T) {
+	t.Parallel()
 	in := tidyJob("")
 	in.Retries = 2
 	withJob(t, in, func(t *testing.T, s *shop) {
@@ -195,6 +200,7 @@ func TestJob_DrainsAndLostNodes(t *testing.T) {
 }
 
 func TestJob_WithAnImage(t *testing.T) {
+	t.Parallel()
 	withJob(t, tidyJob(""), func(t *testing.T, s *shop) {
 		s.putOCI(t, "tools", "1", runtime.GOARCH)
 		in := tidyJob("")
@@ -216,6 +222,7 @@ func TestJob_WithAnImage(t *testing.T) {
 }
 
 func TestJob_OfAServiceWithoutReplicas(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		file := shopFile("web", "tidy")
 		file.Apps[1].App.Replicas = new(0)
@@ -232,6 +239,7 @@ func TestJob_OfAServiceWithoutReplicas(t *testing.T) {
 }
 
 func TestJob_BadInput(t *testing.T) {
+	t.Parallel()
 	withJob(t, tidyJob(""), func(t *testing.T, s *shop) {
 		for text, change := range map[string]func(*model.JobInput){
 			"--replace":          func(in *model.JobInput) { in.Retries = 1 },

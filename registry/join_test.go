@@ -95,6 +95,7 @@ func (c *certificates) Authorities() []*model.CertificateAuthority {
 func (c *certificates) Rotate(string) error { return c.failing }
 
 func TestJoin_GivesAUIDAKeyAndACertificate(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{certs: &certificates{}})
 	token, text := w.token(t, model.CreateJoinTokenInput{Role: model.ServiceRole, Labels: model.Map{"zone": "a", "rack": "7"}})
 	if parsed, err := auth.ParseJoinToken(text); err != nil || parsed.Pin != (auth.Pin{1}) {
@@ -128,6 +129,7 @@ func TestJoin_GivesAUIDAKeyAndACertificate(t *testing.T) {
 }
 
 func TestJoin_OnceAndByOneAtATime(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	_, text := w.token(t, model.CreateJoinTokenInput{})
 	const machines = 8
@@ -159,6 +161,7 @@ func TestJoin_OnceAndByOneAtATime(t *testing.T) {
 }
 
 func TestJoin_TheSameMachineAgain(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	token, text := w.token(t, model.CreateJoinTokenInput{Uses: new(2)})
 	m := newMachine(t)
@@ -189,6 +192,7 @@ func TestJoin_TheSameMachineAgain(t *testing.T) {
 }
 
 func TestJoin_AnswerLostWithTheCommitOrTheCertificate(t *testing.T) {
+	t.Parallel()
 	var point store.Point
 	certs := &certificates{}
 	w := open(t, setup{certs: certs, fault: func(p store.Point) error {
@@ -221,6 +225,7 @@ func TestJoin_AnswerLostWithTheCommitOrTheCertificate(t *testing.T) {
 }
 
 func TestJoin_TokensThatEnded(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		_, short := w.token(t, model.CreateJoinTokenInput{TTL: new(time.Minute)})
 		revoked, text := w.token(t, model.CreateJoinTokenInput{})
@@ -250,6 +255,7 @@ func TestJoin_TokensThatEnded(t *testing.T) {
 }
 
 func TestJoin_RefusesInputs(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	token, text := w.token(t, model.CreateJoinTokenInput{})
 	rsaKey, err := rsa.GenerateKey(rand.Reader, 2048)
@@ -303,6 +309,7 @@ func tampered(t *testing.T, csr string) string {
 // The name of every machine that could come back is taken, and the refusal says whose it
 // is and what to run.
 func TestJoin_NamesThatAreTaken(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		prepare func(t *testing.T, w *world) // somebody has the name n1
 		says    []string
@@ -349,6 +356,7 @@ func TestJoin_NamesThatAreTaken(t *testing.T) {
 }
 
 func TestForget_ClearsEveryTrace(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		_, text := w.token(t, model.CreateJoinTokenInput{Uses: new(2)})
 		old := w.joined(t, text, newMachine(t), "n1")
@@ -396,6 +404,7 @@ func TestForget_ClearsEveryTrace(t *testing.T) {
 
 // A machine that is silent can be forgotten before it is pruned, with whatever it ran.
 func TestForget_ASilentNodeWithInstances(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 4, 4096)
 		running, provisioning := w.launch(t, launch(model.Nano)), w.launch(t, launch(model.Nano))
@@ -416,6 +425,7 @@ func TestForget_ASilentNodeWithInstances(t *testing.T) {
 // A node whose record was buried long ago still has its key: it comes back as itself, and
 // forgetting its name ends that.
 func TestForget_AlsoANodeThatWasBuried(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		w := open(t, setup{dir: dir, opts: registry.Options{Tombstone: time.Hour}})
@@ -441,6 +451,7 @@ func TestForget_AlsoANodeThatWasBuried(t *testing.T) {
 }
 
 func TestRenewCertificate(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{certs: &certificates{}})
 	_, text := w.token(t, model.CreateJoinTokenInput{})
 	j := w.joined(t, text, newMachine(t), "n1")

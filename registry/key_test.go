@@ -33,6 +33,7 @@ func opens(w *world, text string) error {
 }
 
 func TestKey_CreatedAndPresented(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	scope := &model.KeyScope{Nodes: []string{"web-*"}}
 	k, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Operator, Scope: scope})
@@ -67,6 +68,7 @@ func TestKey_CreatedAndPresented(t *testing.T) {
 }
 
 func TestKey_RefusesInputs(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	soon := time.Now().Add(time.Hour)
 	for name, c := range map[string]struct {
@@ -102,6 +104,7 @@ func TestKey_RefusesInputs(t *testing.T) {
 }
 
 func TestKey_RequestID(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	in := model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer, RequestID: "r1"}
 	first, text := w.made(t, in)
@@ -118,6 +121,7 @@ func TestKey_RequestID(t *testing.T) {
 }
 
 func TestKey_Revoked(t *testing.T) {
+	t.Parallel()
 	told := 0
 	w := open(t, setup{keysChanged: func() { told++ }})
 	k, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Operator})
@@ -163,6 +167,7 @@ func TestKey_Revoked(t *testing.T) {
 }
 
 func TestKey_TheLastAdminStays(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	first, _ := w.made(t, model.CreateAccessKeyInput{Name: "a", Role: model.Admin})
 	soon, _ := w.made(t, model.CreateAccessKeyInput{Name: "b", Role: model.Admin, ExpiresAt: new(time.Now().Add(time.Hour))})
@@ -180,6 +185,7 @@ func TestKey_TheLastAdminStays(t *testing.T) {
 }
 
 func TestKey_Rotated(t *testing.T) {
+	t.Parallel()
 	const overlap = time.Hour
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		k, first := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer})
@@ -227,6 +233,7 @@ func TestKey_Rotated(t *testing.T) {
 
 // A revocation whose commit's answer got lost puts everybody out all the same.
 func TestKey_TellsOfARevocationThatWasFoundOutLater(t *testing.T) {
+	t.Parallel()
 	var told atomic.Int64
 	armed := false
 	w := open(t, setup{keysChanged: func() { told.Add(1) }, fault: func(p store.Point) error {
@@ -248,6 +255,7 @@ func TestKey_TellsOfARevocationThatWasFoundOutLater(t *testing.T) {
 // Whoever has a stream open with a former secret is put out when the overlap ends,
 // which is no mutation of anybody's.
 func TestKey_TellsThatAnOverlapHasEnded(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		var told atomic.Int32
@@ -272,6 +280,7 @@ func TestKey_TellsThatAnOverlapHasEnded(t *testing.T) {
 }
 
 func TestKey_Expires(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		end := time.Now().Add(time.Hour)
 		k, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer, ExpiresAt: &end})
@@ -296,6 +305,7 @@ func TestKey_Expires(t *testing.T) {
 
 // An agent's key is checked once, when its socket opens.
 func TestKey_AHeartbeatIsAUse(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		k, text := w.made(t, model.CreateAccessKeyInput{Name: "agents", Role: model.Admin})
 		agent := w.holder(t, text)
@@ -311,6 +321,7 @@ func TestKey_AHeartbeatIsAUse(t *testing.T) {
 }
 
 func TestKey_LastUsedToTheHour(t *testing.T) {
+	t.Parallel()
 	bubbleWith(t, forDays(registry.Options{}), func(t *testing.T, w *world, l *ledger) {
 		k, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer})
 		if w.LastUsed(k) != nil {
@@ -340,6 +351,7 @@ func TestKey_LastUsedToTheHour(t *testing.T) {
 }
 
 func TestKey_OutlivesARestart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	scope := &model.KeyScope{Nodes: []string{"a*", "b"}}
@@ -401,6 +413,7 @@ func value(at *time.Time) string {
 }
 
 func TestKey_EndedOnesAreForgottenWithTheAudit(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		w := open(t, setup{dir: dir, opts: forDays(registry.Options{KeepAudit: 24 * time.Hour})})
@@ -434,6 +447,7 @@ func TestKey_EndedOnesAreForgottenWithTheAudit(t *testing.T) {
 }
 
 func TestEnsureAdminKey(t *testing.T) {
+	t.Parallel()
 	admin := model.CreateAccessKeyInput{Name: "ops", Role: model.Admin}
 	for name, c := range map[string]struct {
 		before func(t *testing.T, w *world) (former string)
@@ -482,6 +496,7 @@ func TestEnsureAdminKey(t *testing.T) {
 }
 
 func TestKeys_InPages(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	for k := range 12 {
 		w.made(t, model.CreateAccessKeyInput{Name: fmt.Sprintf("key-%d", k), Role: model.Viewer})

@@ -10,6 +10,7 @@ import (
 )
 
 func TestDeployApp_ANameMayBeginWithADigit(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	in := webApp(1)
 	in.Project, in.Name = "3d", "2fauth"
@@ -30,12 +31,14 @@ func TestDeployApp_ANameMayBeginWithADigit(t *testing.T) {
 }
 
 func TestDeployApp_TheDeadlineCoversTheStartPeriod(t *testing.T) {
+	t.Parallel()
 	in := webApp(1)
 	in.Checks = []model.Check{{Name: "slow", Kind: model.TCPCheck, InitialDelay: time.Minute, StartPeriod: 10 * time.Minute}}
 	same(t, "the deadline", model.DefaultDeadline+11*time.Minute, newFarm(t, 4096).deployApp(in).App.Rollout.Deadline)
 }
 
 func TestDeployApp_RefusesWhatIsBeyondALimit(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	entries := func(count, size int) model.Map {
 		m := model.Map{}

@@ -72,6 +72,7 @@ func (w *world) beat(t testing.TB, n *model.Node) {
 }
 
 func TestLiveness_SilenceAndReturn(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 2, 1024)
 		i := w.launch(t, launch(model.Nano))
@@ -113,6 +114,7 @@ func TestLiveness_SilenceAndReturn(t *testing.T) {
 }
 
 func TestLiveness_StartupGrace(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		w := open(t, setup{dir: dir})
@@ -135,6 +137,7 @@ func TestLiveness_StartupGrace(t *testing.T) {
 }
 
 func TestLiveness_FailedExpiryIsTriedAgain(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		var broken atomic.Bool
@@ -162,6 +165,7 @@ func TestLiveness_FailedExpiryIsTriedAgain(t *testing.T) {
 }
 
 func TestLiveness_ANodeIsNeverSeenWithoutItsRegistrationsBeat(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		stalled := make(chan struct{})
@@ -187,6 +191,7 @@ func TestLiveness_ANodeIsNeverSeenWithoutItsRegistrationsBeat(t *testing.T) {
 }
 
 func TestLiveness_IdleHourChangesNothing(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		l := &ledger{}
@@ -231,6 +236,7 @@ func rowsChanged(t *testing.T, w *world) int64 {
 }
 
 func TestLiveness_SilenceIsNoticedAtTheThreshold(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		const apart, late = 137 * time.Millisecond, 25 * time.Millisecond
 		time.Sleep(time.Minute)

@@ -117,6 +117,7 @@ func logged(t *testing.T, opts registry.Options) (*world, *model.Node, *model.In
 }
 
 func TestInstanceLogs_ReadsWhatThereIs(t *testing.T) {
+	t.Parallel()
 	long := "x" + strings.Repeat("é", 50_000) // the limit of an answer falls into a character
 	after := "1-7"
 	for name, c := range map[string]struct {
@@ -156,6 +157,7 @@ func TestInstanceLogs_ReadsWhatThereIs(t *testing.T) {
 }
 
 func TestInstanceLogs_FollowsOverARestartToTheEnd(t *testing.T) {
+	t.Parallel()
 	w, n, i, agent := logged(t, registry.Options{})
 	agent.write(i.Machine, "one\n")
 	leave := agent.come(t, w, n)
@@ -197,6 +199,7 @@ func TestInstanceLogs_FollowsOverARestartToTheEnd(t *testing.T) {
 }
 
 func TestInstanceLogs_SaysThatRunsAreMissing(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		after string
 		ended bool // the node still has the first run, which has ended
@@ -235,6 +238,7 @@ func TestInstanceLogs_SaysThatRunsAreMissing(t *testing.T) {
 }
 
 func TestInstanceLogs_Refuses(t *testing.T) {
+	t.Parallel()
 	w, n, i, agent := logged(t, registry.Options{LogReadersPerNode: 1})
 	no, bad, later := -1, "x", "2-0"
 	for name, c := range map[string]struct {
@@ -261,6 +265,7 @@ func TestInstanceLogs_Refuses(t *testing.T) {
 }
 
 func TestAgentRequests_OneAgentANode(t *testing.T) {
+	t.Parallel()
 	w, n, _, agent := logged(t, registry.Options{})
 	wantCode(t, w.AgentRequests(ctx, "n-0", 1, nil), model.UnknownNode)
 	wantCode(t, w.AgentRequests(ctx, n.UID, n.Incarnation-1, nil), model.Superseded)

@@ -67,6 +67,7 @@ func TestRegistrations_CostWhatTheyFind(t *testing.T) {
 
 // What is not stable is withheld, with its health, and never beside what is in the feed.
 func TestWithheld_IsWhatIsNotStable(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{})
 		s := registered(t, h, nil)

@@ -8,6 +8,7 @@ import (
 
 // An agent starts with an older copy of its state directory, which lacks an instance that ran.
 func TestRegister_FailsAnInstanceThatTheNodeHasLost(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name        string
 		incarnation int64

@@ -230,6 +230,7 @@ func (f *fleet) report(t *rapid.T, n *model.Node) {
 }
 
 func TestRegistry_Model(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		w := open(t, setup{opts: registry.Options{MaxPending: 3, AddressRest: 1}})
 		defer w.stop()
@@ -255,6 +256,7 @@ func TestRegistry_Model(t *testing.T) {
 }
 
 func TestLaunchInstance_ConcurrentLaunchesNeverOvercommit(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		w := open(t, setup{})
 		defer w.stop()

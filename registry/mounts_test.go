@@ -29,6 +29,7 @@ func appWithMounts(text string) model.DeployAppInput {
 func fileID(n int) string { return fmt.Sprintf("%064x", n) }
 
 func TestPlanApp_WithSubpathsAndFiles(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ before, next, want string }{
 		"two paths":            {"db plain v:/a", "db plain v:/a v:/b", "v:/a KEPT, v:/b KEPT"},
 		"two paths, 1 warning": {"db plain v:/a v:/b", "db plain v:/a v:/b x2", "v:/a SHARED, v:/b SHARED, VOLUME_SHARED"},
@@ -60,6 +61,7 @@ func TestPlanApp_WithSubpathsAndFiles(t *testing.T) {
 }
 
 func TestMountedFiles_AreKeptAsLongAsTheirRelease(t *testing.T) {
+	t.Parallel()
 	withImages(t, func(t *testing.T, f *farm) {
 		var kept []string
 		for n := range model.KeptReleases + 1 {
@@ -76,6 +78,7 @@ func TestMountedFiles_AreKeptAsLongAsTheirRelease(t *testing.T) {
 }
 
 func TestExtendedMounts_NeedANewerAgent(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{dir: t.TempDir()})
 	node := nodeInput("a", 4, 4096)
 	node.Features = slices.DeleteFunc(model.Features(), func(f string) bool { return f == model.FeatureExtendedMounts })

@@ -28,6 +28,7 @@ func (w *world) deployInto(t *testing.T, instance model.InstanceID, requestID st
 }
 
 func TestNames_AnIDWins(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	w.join(t, "n1", 8, 8192)
 	w.launchNamed(t, "i-2")
@@ -38,6 +39,7 @@ func TestNames_AnIDWins(t *testing.T) {
 }
 
 func TestNames_ARemovingServiceDoesNotBlockItsName(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	w.join(t, "n1", 8, 8192)
 	w.launchNamed(t, "box")
@@ -54,6 +56,7 @@ func TestNames_ARemovingServiceDoesNotBlockItsName(t *testing.T) {
 }
 
 func TestNames_ARepeatedRequestFindsItsFirstResult(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	w.join(t, "n1", 8, 8192)
@@ -77,6 +80,7 @@ func TestNames_ARepeatedRequestFindsItsFirstResult(t *testing.T) {
 }
 
 func TestNames_CostDoesNotGrowWithTheCluster(t *testing.T) {
+	t.Parallel()
 	read := func(size int) (n int64) {
 		dir := t.TempDir()
 		crowd(t, dir, size, size)

@@ -46,6 +46,7 @@ func (f *farm) getsPassword(t *testing.T, want string) {
 }
 
 func TestNamedSecrets_RollOutAndNeverReturn(t *testing.T) {
+	t.Parallel()
 	withPassword(t, func(t *testing.T, f *farm) {
 		same(t, "with the same value", []string{}, setSecret(t, f.Registry, "pw", "swordfish1").Apps)
 		same(t, "in another project", []string{}, setSecret(t, f.Registry, "other/pw", "third").Apps)
@@ -78,6 +79,7 @@ func TestNamedSecrets_RollOutAndNeverReturn(t *testing.T) {
 }
 
 func TestNamedSecrets_AFailedValueIsNotQuoted(t *testing.T) {
+	t.Parallel()
 	withPassword(t, func(t *testing.T, f *farm) {
 		old := f.first().InstanceID
 		f.alter = func(_ *model.Node, m *model.InstanceReportInput) {
@@ -104,6 +106,7 @@ func TestNamedSecrets_AFailedValueIsNotQuoted(t *testing.T) {
 }
 
 func TestNamedSecrets_StartNoStoppedApp(t *testing.T) {
+	t.Parallel()
 	withPassword(t, func(t *testing.T, f *farm) {
 		_, _, err := f.StopApp(ctx, "web")
 		wantCode(t, err, "")
@@ -118,6 +121,7 @@ func TestNamedSecrets_StartNoStoppedApp(t *testing.T) {
 }
 
 func TestNamedSecrets_RefuseBadInput(t *testing.T) {
+	t.Parallel()
 	withPassword(t, func(t *testing.T, f *farm) {
 		for _, in := range []model.SetSecretInput{
 			{Name: "empty"},
@@ -139,6 +143,7 @@ func TestNamedSecrets_RefuseBadInput(t *testing.T) {
 }
 
 func TestHosts_SendTheirKeysOnlyToNodes(t *testing.T) {
+	t.Parallel()
 	withIngress(t, func(t *testing.T, f *ingressFarm) {
 		f.giveHost("web", "web.internal")
 		f.wait(time.Second)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestNodeConditions_FollowTheHeartbeats(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 2, 1024)
 		beat := func(conditions ...model.NodeConditionInput) {
@@ -61,6 +62,7 @@ func TestNodeConditions_FollowTheHeartbeats(t *testing.T) {
 
 // TestNodeConditions_OutliveTheServer: until the agent has been heard of, what is stored counts.
 func TestNodeConditions_OutliveTheServer(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	n := w.join(t, "n1", 2, 1024)
@@ -83,6 +85,7 @@ func TestNodeConditions_OutliveTheServer(t *testing.T) {
 
 // TestNodeConditions_FullDisk: a node without room gets no new instances until it has room again.
 func TestNodeConditions_FullDisk(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
 	beat := func(conditions ...model.NodeConditionInput) {

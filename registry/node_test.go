@@ -9,6 +9,7 @@ import (
 )
 
 func TestRegisterNode_Identity(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	first := w.join(t, "n1", 2, 1024)
 	again := nodeInput("n1", 2, 1024)
@@ -98,6 +99,7 @@ func TestRegisterNode_Identity(t *testing.T) {
 }
 
 func TestRegisterNode_RefusesBadInput(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	for name, c := range map[string]struct {
 		change func(*model.RegisterNodeInput)
@@ -131,6 +133,7 @@ func TestRegisterNode_RefusesBadInput(t *testing.T) {
 }
 
 func TestRemoveNode_LosesItsInstancesAndRefusesIt(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 4, 4096)
 	kept, going := w.launch(t, launch(model.Nano)), w.launch(t, launch(model.Nano))
@@ -163,6 +166,7 @@ func TestRemoveNode_LosesItsInstancesAndRefusesIt(t *testing.T) {
 }
 
 func TestRegisterNode_SubnetsRunOut(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{opts: optionsWithNetwork("10.9.0.0/23")})
 	w.join(t, "a", 1, 1024)
 	w.join(t, "b", 1, 1024)
@@ -171,6 +175,7 @@ func TestRegisterNode_SubnetsRunOut(t *testing.T) {
 }
 
 func TestNodes_Pages(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	for _, id := range []string{"c", "a", "e", "b", "d"} {
 		w.join(t, id, 1, 1024)
@@ -207,6 +212,7 @@ func TestNodes_Pages(t *testing.T) {
 
 // What is gone can still be asked for by its name.
 func TestChanges_OfARemovedNodeByItsName(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "a", 1, 300)
 	if _, _, err := w.RemoveNode(ctx, "a"); err != nil {
@@ -219,6 +225,7 @@ func TestChanges_OfARemovedNodeByItsName(t *testing.T) {
 }
 
 func TestRegisterNode_MovesAnIdleNodeToAnotherNetwork(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir, opts: optionsWithNetwork("10.9.0.0/16")})
 	busy := w.join(t, "busy", 1, 1024)

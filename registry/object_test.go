@@ -19,6 +19,7 @@ const (
 
 // A kind that is only declared has storage, a change log and a past.
 func TestKind_NeedsOnlyItsDeclaration(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	registry.Commit(t, w.Registry, func(_ registry.View, w *registry.Writes) error {

@@ -21,6 +21,7 @@ func (w *world) condition(code string) *model.NodeCondition {
 }
 
 func TestNodeConditions_InstancesThatCannotEnd(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 2, 1024)
 		ends, stops := w.launch(t, launch(model.Nano)), w.launch(t, launch(model.Nano))
@@ -54,6 +55,7 @@ func TestNodeConditions_InstancesThatCannotEnd(t *testing.T) {
 }
 
 func TestNodeConditions_LessCapacityThanReserved(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 2, 1024)
 		i := w.launch(t, launch(model.Small))
@@ -81,6 +83,7 @@ func TestNodeConditions_LessCapacityThanReserved(t *testing.T) {
 
 // The health of a cluster lists services that failed, and stays HEALTHY: scripts rely on that.
 func TestNodeConditions_ServicesThatFailed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{})
 		s := registered(t, h, nil)

@@ -33,6 +33,7 @@ func (f *farm) acceptRequests(n *model.Node) (stop func()) {
 }
 
 func TestOneOff_LastsAsLongAsItsCommand(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		defer f.acceptRequests(f.nodes[0])()
 		f.deployApp(webApp(1))
@@ -59,6 +60,7 @@ func TestOneOff_LastsAsLongAsItsCommand(t *testing.T) {
 }
 
 func TestOneOff_NeedsRoom(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 300)
 	f.deployApp(webApp(0))
 	f.launchOneOff()
@@ -67,12 +69,14 @@ func TestOneOff_NeedsRoom(t *testing.T) {
 }
 
 func TestForward_NeedsANewAgent(t *testing.T) {
+	t.Parallel()
 	w, _, i, _ := logged(t, registry.Options{})
 	_, err := w.Forward(ctx, i.ID, "s", 80)
 	wantText(t, err, "lacks the feature app-sessions")
 }
 
 func TestNames_AProjectSelectsAmongReplicas(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		in := webApp(1)
 		in.Name = strings.Repeat("w", model.MaxAppNameBytes)

@@ -61,6 +61,7 @@ func agentCalls() map[string]func(w *world, a agent) error {
 }
 
 func TestNodeKey_SpeaksForItsOwnNodeAlone(t *testing.T) {
+	t.Parallel()
 	for call, do := range agentCalls() {
 		t.Run(call, func(t *testing.T) {
 			w := open(t, setup{})
@@ -107,6 +108,7 @@ func TestNodeKey_SpeaksForItsOwnNodeAlone(t *testing.T) {
 }
 
 func TestNodeKey_CannotBecomeAnotherNodeByRegistering(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	_, text := w.token(t, model.CreateJoinTokenInput{})
 	j := w.joined(t, text, newMachine(t), "mine")
@@ -127,6 +129,7 @@ func TestNodeKey_CannotBecomeAnotherNodeByRegistering(t *testing.T) {
 
 // What a node reports of another's instances is counted and has no effect.
 func TestNodeKey_ReportsOfOthersInstancesAreIgnored(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	theirs := w.join(t, "theirs", 4, 4096)
 	i := w.launch(t, launch(model.Nano))

@@ -78,6 +78,7 @@ func (f *farm) live(t *testing.T) (states []remembered) {
 }
 
 func TestStateAt_IsWhatWasAndHasNoSecret(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096, 4096, 4096}, func(t *testing.T, f *farm) {
 		states := f.live(t)
 		if len(states) < 10 {
@@ -118,6 +119,7 @@ func TestStateAt_IsWhatWasAndHasNoSecret(t *testing.T) {
 }
 
 func TestDifference_ListsWhatDiffers(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096, 4096, 4096}, func(t *testing.T, f *farm) {
 		states := f.live(t)
 		from, to := states[len(states)/4], states[len(states)-1]
@@ -163,6 +165,7 @@ func TestDifference_ListsWhatDiffers(t *testing.T) {
 }
 
 func TestTimeline_MergesChangesAndAudit(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		for k := range 7 {
 			by := model.Local()
@@ -203,6 +206,7 @@ func TestTimeline_MergesChangesAndAudit(t *testing.T) {
 
 // A subscriber that leaves and resumes ends with the summaries of a new one, and has each change once.
 func TestOverview_MirrorsTheCluster(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096, 4096, 4096}, func(t *testing.T, f *farm) {
 		type mirror struct {
 			lines     map[string]model.Summary
@@ -255,6 +259,7 @@ func TestOverview_MirrorsTheCluster(t *testing.T) {
 }
 
 func TestUsageHistory_SumsReplicasAndChangesNothing(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		f.runs(webApp(2))
 		n, head := f.nodes[0], f.View().Head()

@@ -11,6 +11,7 @@ import (
 
 // TestPeerChanges_AddUp has agents follow the peers by differences while nodes join, move, leave and return.
 func TestPeerChanges_AddUp(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(5) {
 		dice := rand.New(rand.NewPCG(seed, 0))
 		w := open(t, setup{})
@@ -73,6 +74,7 @@ func TestPeerChanges_AddUp(t *testing.T) {
 }
 
 func TestPeerChanges_OfAnUnknownTagAreAllPeers(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "a", 2, 1024)
 	w.join(t, "b", 2, 1024)

@@ -19,6 +19,7 @@ func (w *world) peersTag(t *testing.T, n *model.Node) string {
 }
 
 func TestPeers_TagMovesWithThePeersOnly(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a := w.join(t, "a", 4, 4096)
@@ -67,6 +68,7 @@ func TestPeers_TagMovesWithThePeersOnly(t *testing.T) {
 }
 
 func TestPeers_RefusesOtherAgents(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	a := w.join(t, "a", 4, 4096)
 	for name, c := range map[string]struct {

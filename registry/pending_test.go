@@ -10,6 +10,7 @@ import (
 )
 
 func TestPendingBecause(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{opts: registry.Options{PublishFrom: 30000, PublishTo: 30001}})
 	w.join(t, "a", 8, 1024)
 	w.join(t, "b", 8, 8192)
@@ -67,6 +68,7 @@ func TestPendingBecause(t *testing.T) {
 
 // A key for a part of the nodes learns nothing of the others.
 func TestPendingBecause_IsOfNodesThatAreSeen(t *testing.T) {
+	t.Parallel()
 	w := newTown(t, model.Viewer)
 	in := launch(model.Nano)
 	in.Queue, in.NodeSelector, in.NodeID = true, model.Map{"none": "has it"}, new("a1")

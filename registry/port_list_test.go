@@ -25,6 +25,7 @@ func serviceWithPorts(name string, ports mappings) model.DeployServiceInput {
 }
 
 func TestPortList_IsAssignedAndRests(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	deploy := func(name, want string, ports mappings) *model.Service {
 		t.Helper()
@@ -68,6 +69,7 @@ func TestPortList_IsAssignedAndRests(t *testing.T) {
 }
 
 func TestPortList_ReplicasShareOnlyFixedPorts(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	dns := model.PortMapping{Port: 53, Target: 53, Protocol: model.UDP}
 	in := webApp(2)
@@ -90,6 +92,7 @@ func TestPortList_ReplicasShareOnlyFixedPorts(t *testing.T) {
 }
 
 func TestPortList_AndPublishAreOneSetting(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	f.deployApp(webApp(0))
 	single := model.DeployAppInput{}
@@ -118,6 +121,7 @@ func TestPortList_AndPublishAreOneSetting(t *testing.T) {
 }
 
 func TestPortTarget_IsWarnedOf(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	config := model.ImageConfig{
 		Command: []string{"serve"},
@@ -141,6 +145,7 @@ func TestPortTarget_IsWarnedOf(t *testing.T) {
 
 // TestPortList_AfterARestore finds a service of which one port has been given to another meanwhile.
 func TestPortList_AfterARestore(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	node := nodeInput("a", 4, 4096)

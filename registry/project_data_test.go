@@ -97,6 +97,7 @@ func (f *farm) recoverShop(t *testing.T, in model.RecoverProjectInput, want mode
 }
 
 func TestBackUpProject_FollowsTheSettingsOfAllApps(t *testing.T) {
+	t.Parallel()
 	withShopData(t, nil, func(t *testing.T, f *farm) {
 		set := func(app string, s model.BackupSettings) {
 			_, err := f.DeployApp(ctx, model.DeployAppInput{Project: "shop", Name: app, BackupSettings: s})
@@ -115,6 +116,7 @@ func TestBackUpProject_FollowsTheSettingsOfAllApps(t *testing.T) {
 }
 
 func TestRecoverProject_KeepsGroupsTogether(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		memory []int
 		code   model.Code
@@ -138,6 +140,7 @@ func TestRecoverProject_KeepsGroupsTogether(t *testing.T) {
 }
 
 func TestRecoverProject_ChoosesOneMoment(t *testing.T) {
+	t.Parallel()
 	withShopData(t, []int{4096}, func(t *testing.T, f *farm) {
 		f.backUpShop(t)
 		f.backUpShop(t)
@@ -154,6 +157,7 @@ func TestRecoverProject_ChoosesOneMoment(t *testing.T) {
 }
 
 func TestRecoverApp_IncludesItsGroup(t *testing.T) {
+	t.Parallel()
 	withShopData(t, []int{4096}, func(t *testing.T, f *farm) {
 		_, _, err := f.BackUpVolume(ctx, "media")
 		wantCode(t, err, "")
@@ -177,6 +181,7 @@ func TestRecoverApp_IncludesItsGroup(t *testing.T) {
 }
 
 func TestMoveProject_ChecksPortsAndFollowsDependencies(t *testing.T) {
+	t.Parallel()
 	inFarm(t, nil, func(t *testing.T, f *farm) {
 		f.addDataNode(t, 8192)
 		db, web := dataApp("db"), dataApp("web")
@@ -210,6 +215,7 @@ func TestMoveProject_ChecksPortsAndFollowsDependencies(t *testing.T) {
 }
 
 func TestVerifyVolumeBackup_RunsNoOneShot(t *testing.T) {
+	t.Parallel()
 	withShopData(t, nil, func(t *testing.T, f *farm) {
 		f.alter = func(_ *model.Node, m *model.InstanceReportInput) {
 			for k, s := range m.Services {

@@ -8,6 +8,7 @@ import (
 )
 
 func TestApplyProject_PlacesGroupsAsAWhole(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{1000, 700}, func(t *testing.T, s *shop) {
 		// Only n1 can take the group, which c links, and it has no room for the first app then.
 		s.up(shopFile("alone 600M", "a @x 300M", "b @y 300M", "c @x @y a:HEALTHY b:HEALTHY 300M"))
@@ -20,6 +21,7 @@ func TestApplyProject_PlacesGroupsAsAWhole(t *testing.T) {
 }
 
 func TestApplyProject_AFixedPortKeepsItsNode(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{512}, func(t *testing.T, s *shop) {
 		s.up(shopFile("web 8080"))
 		s.add(8192)
@@ -42,6 +44,7 @@ func TestApplyProject_AFixedPortKeepsItsNode(t *testing.T) {
 }
 
 func TestApplyProject_AHostPathTiesItsGroup(t *testing.T) {
+	t.Parallel()
 	inShop(t, nil, func(t *testing.T, s *shop) {
 		for _, name := range []string{"n1", "n2"} {
 			in := nodeInput(name, 64, 4096)
@@ -60,6 +63,7 @@ func TestApplyProject_AHostPathTiesItsGroup(t *testing.T) {
 }
 
 func TestApplyProject_ReplicasOfALostNodeStartTogetherAndInOrder(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096, 4096, 4096}, func(t *testing.T, s *shop) {
 		in := shopFile("migrate", "cache", "web cache:HEALTHY migrate:COMPLETED")
 		in.Apps[1].App.StableFor = new(10 * time.Second)
@@ -83,6 +87,7 @@ func TestApplyProject_ReplicasOfALostNodeStartTogetherAndInOrder(t *testing.T) {
 }
 
 func TestApplyProject_ARenamedAppWaitsForItsVolume(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		s.up(shopFile("db @data"))
 		renamed := shopFile("postgres @data")

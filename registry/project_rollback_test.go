@@ -33,6 +33,7 @@ func (s *shop) down(volumes bool, then model.ProjectStatus) *model.ProjectPlan {
 }
 
 func TestRollbackProject_RestoresAddedAndRemovedApps(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		first := shopFile("db @data", "migrate", "web migrate:COMPLETED", "old @files")
 		first.Apps[3].App.Replicas = new(2)
@@ -69,6 +70,7 @@ func TestRollbackProject_RestoresAddedAndRemovedApps(t *testing.T) {
 }
 
 func TestRollbackProject_OutlastsManyVersionsThatNeverRan(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		s.up(threeTiers("migrate", "web"))
 		s.started("db migrate web")
@@ -84,6 +86,7 @@ func TestRollbackProject_OutlastsManyVersionsThatNeverRan(t *testing.T) {
 }
 
 func TestRollbackProject_RestoresHostsAndDropsNoProtection(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		first := shopFile("web")
 		first.Apps[0].App.Hosts = []model.HostInput{{Host: "shop.internal", Port: new(80)}}
@@ -103,6 +106,7 @@ func TestRollbackProject_RestoresHostsAndDropsNoProtection(t *testing.T) {
 }
 
 func TestRollbackProject_RetainsTheImageOfARemovedApp(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		put := func(digit int, check *model.Check) {
 			_, _, err := s.PutImage(ctx, model.Image{Name: "db", Digest: fmt.Sprintf("sha256:%064d", digit), OCI: &model.OCIImage{
@@ -126,6 +130,7 @@ func TestRollbackProject_RetainsTheImageOfARemovedApp(t *testing.T) {
 }
 
 func TestRemoveProject_TouchesOnlyWhatWasApplied(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		s.runs(shopFile("web @earlier").Apps[0].App)
 		in := shopFile("db @data @bound @shared @earlier", "api db:STARTED", "extra @pruned", "debug")
@@ -165,6 +170,7 @@ func TestRemoveProject_TouchesOnlyWhatWasApplied(t *testing.T) {
 }
 
 func TestRemoveProject_WithItsVolumesLeavesNothing(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		for range 2 {
 			same(t, "the version", 1, s.up(threeTiers("migrate", "web")).Version)

@@ -18,6 +18,7 @@ func (w *world) closeProject(t *testing.T, name string) {
 }
 
 func TestProjects_WhoIsAdmitted(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		d := followAsNode(t, f.world, f.nodes[0], "")
 		db := f.deployAt(t, "Shop/db", 1, model.Runtime{Networks: []string{"back"}}).App
@@ -64,6 +65,7 @@ func TestProjects_WhoIsAdmitted(t *testing.T) {
 }
 
 func TestProjects_AreListedAndWatched(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		f.deployAt(t, "blog/web", 0, model.Runtime{})
 		f.closeProject(t, "shop")
@@ -92,6 +94,7 @@ func TestProjects_AreListedAndWatched(t *testing.T) {
 }
 
 func TestProjects_ANameHasOneMeaning(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		aliases := func(names string) model.Runtime { return model.Runtime{Aliases: strings.Fields(names)} }
 		db := f.deployAt(t, "shop/db", 1, aliases("mysql")).App
@@ -125,6 +128,7 @@ func TestProjects_ANameHasOneMeaning(t *testing.T) {
 }
 
 func TestProjects_AClosedOneAvoidsOldAgents(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	w.join(t, "old", 4, 4096)
 	w.closeProject(t, "main")
@@ -138,6 +142,7 @@ func TestProjects_AClosedOneAvoidsOldAgents(t *testing.T) {
 }
 
 func TestProjects_AFoundReplicaStaysClosed(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		node := nodeInput("n1", 2, 4096)
 		f.alter = func(_ *model.Node, m *model.InstanceReportInput) {

@@ -23,6 +23,7 @@ func warningsOfProject(plan *model.ProjectPlan) (text string) {
 }
 
 func TestApplyProject_ARenamedAppNeedsPruningForItsPort(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096, 4096}, func(t *testing.T, s *shop) {
 		s.up(shopFile("web 8002"))
 		renamed := shopFile("site 8002")
@@ -35,6 +36,7 @@ func TestApplyProject_ARenamedAppNeedsPruningForItsPort(t *testing.T) {
 }
 
 func TestApplyProject_ABrokenUpdateFallsBackEarly(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		s.up(shopFile("db", "web", "proxy web:HEALTHY"))
 		s.pass(22 * time.Second) // db is ready for 30 s only at the last restart
@@ -50,6 +52,7 @@ func TestApplyProject_ABrokenUpdateFallsBackEarly(t *testing.T) {
 }
 
 func TestRemoveProject_RemembersPinnedHostsAndSchedules(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		served := func() []model.HostInput { return hosts.InputsOf(s.View(), s.View().AppAt("shop/web").ID) }
 		hash := "$2a$04$" + strings.Repeat("a", 53)
@@ -80,6 +83,7 @@ func TestRemoveProject_RemembersPinnedHostsAndSchedules(t *testing.T) {
 }
 
 func TestApplyProject_JudgesBackupsAndOwnsRestoredVolumes(t *testing.T) {
+	t.Parallel()
 	inShop(t, nil, func(t *testing.T, s *shop) {
 		s.addDataNode(t, 4096)
 		_, _, err := s.SetVolumeBackupKey(ctx, "", false)
@@ -108,6 +112,7 @@ func TestApplyProject_JudgesBackupsAndOwnsRestoredVolumes(t *testing.T) {
 }
 
 func TestApplyProject_AFailedReleaseKeepsItsCause(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		s.up(shopFile("web"))
 		s.acts["web2"] = "crash"
@@ -121,6 +126,7 @@ func TestApplyProject_AFailedReleaseKeepsItsCause(t *testing.T) {
 }
 
 func TestWhyApp_AdvisesNoRollbackToAnAbandonedRelease(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		lastRemedy := func(sick string) string {
 			s.acts[sick] = "sick"

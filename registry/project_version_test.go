@@ -186,6 +186,7 @@ func (s *shop) restartServer() {
 }
 
 func TestApplyProject_FollowsDependenciesAcrossRestarts(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096, 4096}, func(t *testing.T, s *shop) {
 		s.acts = map[string]string{"db": "sick"}
 		in := threeTiers("migrate", "web")
@@ -225,6 +226,7 @@ func TestApplyProject_FollowsDependenciesAcrossRestarts(t *testing.T) {
 }
 
 func TestApplyProject_OneShotsRunOnlyForChanges(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096, 4096}, func(t *testing.T, s *shop) {
 		file := func(web string) model.ApplyProjectInput {
 			return shopFile("migrate", "web="+web+" migrate:COMPLETED", "proxy web:HEALTHY:restart", "seed")
@@ -248,6 +250,7 @@ func TestApplyProject_OneShotsRunOnlyForChanges(t *testing.T) {
 }
 
 func TestApplyProject_AFailureLeavesDependentsAsTheyAre(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		s.up(threeTiers("migrate", "web"))
 		s.started("db migrate web")
@@ -271,6 +274,7 @@ func TestApplyProject_AFailureLeavesDependentsAsTheyAre(t *testing.T) {
 }
 
 func TestApplyProject_RestartsUntilTheDeadline(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		s.acts = map[string]string{"db": "crash", "db2": "crash"}
 		s.apply(shopFile("db", "web db:HEALTHY"))
@@ -294,6 +298,7 @@ func TestApplyProject_RestartsUntilTheDeadline(t *testing.T) {
 }
 
 func TestApplyProject_HasTheDefaultsOfCompose(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		in := shopFile("one 8080", "two", "db @data", "cron @data")
 		in.Apps[1].App.Replicas = new(2)
@@ -313,6 +318,7 @@ func TestApplyProject_HasTheDefaultsOfCompose(t *testing.T) {
 }
 
 func TestApplyProject_RefusesBeforeAnyChange(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{1024}, func(t *testing.T, s *shop) {
 		s.runs(shopFile("web 8080").Apps[0].App)
 		s.refuses(shopFile(), model.Invalid, "there are none")
@@ -338,6 +344,7 @@ func TestApplyProject_RefusesBeforeAnyChange(t *testing.T) {
 }
 
 func TestApplyProject_OneOfSeveralRequestsWins(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		inputs, codes := make([]model.ApplyProjectInput, 4), make([]model.Code, 4)
 		var all sync.WaitGroup
@@ -364,6 +371,7 @@ func TestApplyProject_OneOfSeveralRequestsWins(t *testing.T) {
 }
 
 func TestApplyProject_NeedsConsentForAnExistingProject(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		in := shopFile("web")
 		single := in.Apps[0].App
@@ -384,6 +392,7 @@ func TestApplyProject_NeedsConsentForAnExistingProject(t *testing.T) {
 }
 
 func TestApplyProject_Takes57ServicesWithAnyNames(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{8192}, func(t *testing.T, s *shop) {
 		services := []string{"a.b", "a-b", "a..b", "_", "x_", "i", "app-1"}
 		for k := len(services); k < 57; k++ {

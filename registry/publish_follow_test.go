@@ -12,6 +12,7 @@ import (
 
 // A commit of the policy that fails is repeated, although nothing else changes.
 func TestPublishPolicy_RepeatsAFailedCommit(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var fails atomic.Bool
 		f := &feed{}
@@ -36,6 +37,7 @@ func TestPublishPolicy_RepeatsAFailedCommit(t *testing.T) {
 // A feed that accepts differences gets all entries only once, and again as a safety measure. Any other gets all of them
 // after each change.
 func TestPublishPolicy_PassesDifferencesToTheFeed(t *testing.T) {
+	t.Parallel()
 	for _, whole := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			f := &feed{}

@@ -114,6 +114,7 @@ func wantEntries(t *testing.T, w *world, service string, want int) []*model.Entr
 }
 
 func TestGate_OpensWhenStableAndClosesAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := &feed{}
 		h := newHost(t, setup{feed: f})
@@ -152,6 +153,7 @@ func TestGate_OpensWhenStableAndClosesAtOnce(t *testing.T) {
 // An entry of a service outlives three beats, so that a server which starts hears of its node in time; one by
 // hand lives as long as it is told.
 func TestGate_TTLs(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{feed: &feed{}})
 		least := 3 * liveness.DefaultInterval
@@ -196,6 +198,7 @@ func wantField(t *testing.T, err error, field string) {
 }
 
 func TestGate_RefreshesOnceANodeIsHeardOf(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		again := setup{dir: t.TempDir(), feed: &feed{}}
 		h := newHost(t, again)
@@ -219,6 +222,7 @@ func TestGate_RefreshesOnceANodeIsHeardOf(t *testing.T) {
 }
 
 func TestGate_OwnersShareAnEntry(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{})
 		port := 443
@@ -244,6 +248,7 @@ func TestGate_OwnersShareAnEntry(t *testing.T) {
 }
 
 func TestGate_ByHand(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := &feed{}
 		dir := t.TempDir()
@@ -274,6 +279,7 @@ func TestGate_ByHand(t *testing.T) {
 
 // What is wrong with a feed that can be reached is a condition for as long as it is.
 func TestClusterHealth_FeedFlawed(t *testing.T) {
+	t.Parallel()
 	f := &feed{}
 	w := open(t, setup{feed: f})
 	for _, flaw := range []string{"", "one of the entries is not taken", ""} {
@@ -291,6 +297,7 @@ func TestClusterHealth_FeedFlawed(t *testing.T) {
 
 // Others write what is ours too: a lookup has it once, as ours, whatever theirs says.
 func TestGate_TheSameEntryOfOthers(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{feed: &feed{}})
 	port := 80
 	in := model.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.5", Port: &port}
@@ -316,6 +323,7 @@ func TestGate_TheSameEntryOfOthers(t *testing.T) {
 }
 
 func TestGate_ForeignEntries(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	port := 80
 	entry := model.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: "2001:db8::5", Port: &port, Priority: 10}
@@ -347,6 +355,7 @@ func TestGate_ForeignEntries(t *testing.T) {
 }
 
 func TestGate_AddressAndAnnotationsFromTemplates(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{})
 		s := h.deploy(t, func(in *model.DeployServiceInput) {

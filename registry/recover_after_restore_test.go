@@ -8,6 +8,7 @@ import (
 )
 
 func TestRecoverApp_AfterTheServerWasRecovered(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		lost  []int
 		empty bool

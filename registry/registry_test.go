@@ -63,7 +63,7 @@ func open(t testing.TB, s setup) *world {
 		s.dir = t.TempDir()
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	st, err := store.Open(ctx, store.Options{Dir: s.dir, Fault: s.fault})
+	st, err := openStore(ctx, store.Options{Dir: s.dir, Fault: s.fault})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -194,6 +194,7 @@ func wantStatus(t testing.TB, w *world, id model.InstanceID, s model.InstanceSta
 }
 
 func TestRegistry_RefusesContradictingOptions(t *testing.T) {
+	t.Parallel()
 	for name, o := range map[string]registry.Options{
 		"a network that is too small": {InstanceNetwork: netip.MustParsePrefix("10.0.0.0/25")},
 		"a network with host bits":    {InstanceNetwork: netip.MustParsePrefix("10.0.0.1/16")},
@@ -204,6 +205,7 @@ func TestRegistry_RefusesContradictingOptions(t *testing.T) {
 }
 
 func TestRegistry_SurvivesARestart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	n := w.join(t, "n1", 4, 4096)
@@ -230,6 +232,7 @@ func TestRegistry_SurvivesARestart(t *testing.T) {
 }
 
 func TestRegistry_ReadsIssueNoSQL(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 8, 8192)
 	i := w.launch(t, launch(model.Nano))
@@ -260,7 +263,7 @@ func eventually(t testing.TB, what string, holds func() bool) {
 	for !holds() {
 		select {
 		case <-deadline:
-			t.Fatalf("not within 10 s: %s", what)
+			t.Fatalf("not within a minute: %s", what)
 		case <-time.After(2 * time.Millisecond):
 		}
 	}

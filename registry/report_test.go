@@ -7,6 +7,7 @@ import (
 )
 
 func TestReportInstances_PayloadThatEnds(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
 	i := w.launch(t, launch(model.Nano))
@@ -33,6 +34,7 @@ func TestReportInstances_PayloadThatEnds(t *testing.T) {
 
 // Who asked for a stop, and why, outlives the node's word that it has stopped.
 func TestReportInstances_WhatWasAskedForStays(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
 	i := w.launch(t, launch(model.Nano))
@@ -61,6 +63,7 @@ func TestReportInstances_WhatWasAskedForStays(t *testing.T) {
 }
 
 func TestReportInstances_AbsenceIsNotEvidence(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
 	i := w.launch(t, launch(model.Nano))
@@ -82,6 +85,7 @@ func TestReportInstances_AbsenceIsNotEvidence(t *testing.T) {
 }
 
 func TestReportInstances_OlderIsIgnored(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
 	i := w.launch(t, launch(model.Nano))
@@ -91,6 +95,7 @@ func TestReportInstances_OlderIsIgnored(t *testing.T) {
 }
 
 func TestHeartbeat_TellsWhichReportWasApplied(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
 	applied := func() int64 {
@@ -120,6 +125,7 @@ func TestHeartbeat_TellsWhichReportWasApplied(t *testing.T) {
 }
 
 func TestReportInstances_ImpossibleIsCountedNotRefused(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
 	bad, good := w.launch(t, launch(model.Nano)), w.launch(t, launch(model.Nano))
@@ -133,6 +139,7 @@ func TestReportInstances_ImpossibleIsCountedNotRefused(t *testing.T) {
 }
 
 func TestReportInstances_WhatEndedDoesNotComeBackByItself(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 128)
 	ended := w.launch(t, launch(model.Nano))
@@ -146,6 +153,7 @@ func TestReportInstances_WhatEndedDoesNotComeBackByItself(t *testing.T) {
 }
 
 func TestReportInstances_TerminatedMachinesAreNamed(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
 	i := w.launch(t, launch(model.Nano))
@@ -159,6 +167,7 @@ func TestReportInstances_TerminatedMachinesAreNamed(t *testing.T) {
 }
 
 func TestReportInstances_StrangersAreKept(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
 	known := w.launch(t, launch(model.Nano))

@@ -10,6 +10,7 @@ import (
 
 // A drain in the backup may have been cancelled since, and its deadline has usually passed.
 func TestRestore_CancelsADrain(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a := &agentOf{node: w.join(t, "a", 4, 4096)}

@@ -13,6 +13,7 @@ import (
 // agent. An agent that was only unreachable launches it. One that has been started anew cannot tell whether a former
 // agent had it after the backup, so the instance is not launched, and its reason does not claim that it ran.
 func TestRestore_OfAnInstanceThatNeverRan(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a, b := &agentOf{node: w.join(t, "a", 4, 4096)}, &agentOf{node: w.join(t, "b", 4, 4096)}

@@ -8,6 +8,7 @@ import (
 )
 
 func TestRestore_OfOneBackupThreeTimesRepeatsNoID(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a := &agentOf{node: w.join(t, "a", 4, 4096)}

@@ -16,6 +16,7 @@ import (
 // A node that was removed and forgotten joins again. What runs on it was written off, and is
 // kept until somebody decides.
 func TestForget_AMachineThatReturnsKeepsWhatItRuns(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	_, text := w.token(t, model.CreateJoinTokenInput{Uses: new(2)})
 	before := w.joined(t, text, newMachine(t), "n1")
@@ -73,6 +74,7 @@ func running(id, addr string) model.RegisterNodeInput {
 }
 
 func TestRegisterNode_GetsTheNetworkOfItsInstances(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	register := func(in model.RegisterNodeInput, subnet string) *model.Node {
 		t.Helper()
@@ -102,6 +104,7 @@ func TestRegisterNode_GetsTheNetworkOfItsInstances(t *testing.T) {
 
 // A node whose network was given to a new node meanwhile brings an instance along.
 func TestNodeConditions_AnAddressOfAnotherNodesNetwork(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		w.join(t, "b", 4, 4096)
 		out, err := w.RegisterNode(ctx, running("a", "10.213.0.2"))
@@ -158,6 +161,7 @@ func (f *full) SaveLastSeen(ctx context.Context, seen map[model.NodeUID]time.Tim
 }
 
 func TestLastSeen_IsStoredLaterWhenTheDiskWasFull(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		f := &full{refused: 1}
@@ -179,6 +183,7 @@ func TestLastSeen_IsStoredLaterWhenTheDiskWasFull(t *testing.T) {
 
 // An agent that stops says so: its node can be forgotten at once, unless it was started again.
 func TestForget_RightAfterTheAgentStopped(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
 	stop := func() {

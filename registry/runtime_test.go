@@ -91,6 +91,7 @@ func eachRuntimeField(t *testing.T, test func(t *testing.T, name string, runtime
 }
 
 func TestRuntime_EachFieldRollsOut(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	f.deployApp(webApp(0))
 	setSecret(t, f.Registry, "example", "swordfish")
@@ -112,6 +113,7 @@ func TestRuntime_EachFieldRollsOut(t *testing.T) {
 }
 
 func TestRuntime_EachFieldReachesTheAgent(t *testing.T) {
+	t.Parallel()
 	eachRuntimeField(t, func(t *testing.T, _ string, runtime model.Runtime) {
 		dir := t.TempDir()
 		w := open(t, setup{dir: dir})
@@ -161,6 +163,7 @@ func TestRuntime_EachFieldReachesTheAgent(t *testing.T) {
 }
 
 func TestRuntime_TheDeadlineCoversTheStopGrace(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	in := webApp(1)
 	in.Runtime.StopGrace = new(20 * time.Minute)
@@ -173,6 +176,7 @@ func TestRuntime_TheDeadlineCoversTheStopGrace(t *testing.T) {
 }
 
 func TestRelease_EachFieldOfItsSpecNeedsARollout(t *testing.T) {
+	t.Parallel()
 	for field := range reflect.TypeFor[model.DeployServiceInput]().Fields() {
 		var changed model.Release
 		fillValue(reflect.ValueOf(&changed.Spec).Elem().FieldByIndex(field.Index))

@@ -145,6 +145,7 @@ func rowsReadForAService(t *testing.T, services int) map[string]int64 {
 }
 
 func TestScale_CostDoesNotGrowWithTheCluster(t *testing.T) {
+	t.Parallel()
 	small, large := rowsRead(t, 100), rowsRead(t, manyNodes())
 	maps.Copy(small, rowsReadForAService(t, 100))
 	maps.Copy(large, rowsReadForAService(t, manyNodes()))
@@ -159,6 +160,7 @@ func TestScale_CostDoesNotGrowWithTheCluster(t *testing.T) {
 
 // A sweep looks at the instances of those nodes only that may have other conditions.
 func TestScale_ASweepReadsNoInstances(t *testing.T) {
+	t.Parallel()
 	const nodes, instances = 100, 5_000
 	dir := t.TempDir()
 	crowd(t, dir, nodes, instances)

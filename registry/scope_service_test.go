@@ -9,6 +9,7 @@ import (
 )
 
 func TestScope_Services(t *testing.T) {
+	t.Parallel()
 	w := newTown(t, model.Operator)
 	ids := map[*model.Instance]model.ServiceID{}
 	for _, i := range []*model.Instance{w.in, w.out} {
@@ -63,6 +64,7 @@ func TestScope_Services(t *testing.T) {
 }
 
 func TestScope_OfARegistrar(t *testing.T) {
+	t.Parallel()
 	w := newTown(t, model.Viewer)
 	var services []*model.Service
 	for _, name := range []string{"web-1", "db"} {

@@ -75,6 +75,7 @@ func instanceIDs(c *model.InstanceConnection, err error) string {
 }
 
 func TestScope_WhatIsRead(t *testing.T) {
+	t.Parallel()
 	for _, role := range []model.Role{model.Viewer, model.Operator} {
 		t.Run(string(role), func(t *testing.T) {
 			w := newTown(t, role)
@@ -140,6 +141,7 @@ func scoped(t *testing.T, w *town, patterns ...string) context.Context {
 }
 
 func TestScope_Changes(t *testing.T) {
+	t.Parallel()
 	w := newTown(t, model.Viewer)
 	for range 20 { // much that is not seen, before a little that is
 		for _, f := range []func() error{
@@ -211,6 +213,7 @@ func brief(e *model.Event) string {
 }
 
 func TestScope_Subscriptions(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		watch func(context.Context, *town) (<-chan *model.Event, error)
 		want  []string
@@ -288,6 +291,7 @@ func (w *town) happen(t *testing.T) {
 }
 
 func TestScope_SubscriptionsByWhatIsOutside(t *testing.T) {
+	t.Parallel()
 	w := newTown(t, model.Viewer)
 	q := watch.Request{}
 	for name, err := range map[string]error{
@@ -307,6 +311,7 @@ func TestScope_SubscriptionsByWhatIsOutside(t *testing.T) {
 func errOf[T any](_ T, err error) error { return err }
 
 func TestScope_ChangesOfWhatIsOutside(t *testing.T) {
+	t.Parallel()
 	w := newTown(t, model.Operator)
 	for name, do := range map[string]func(ctx context.Context, node string, instance model.InstanceID) error{
 		"cordon": func(ctx context.Context, n string, _ model.InstanceID) error {
@@ -401,6 +406,7 @@ func TestScope_ChangesOfWhatIsOutside(t *testing.T) {
 func errOf3[A, B any](_ A, _ B, err error) error { return err }
 
 func TestScope_Forgetting(t *testing.T) {
+	t.Parallel()
 	w := newTown(t, model.Operator)
 	_, text := w.token(t, model.CreateJoinTokenInput{Uses: new(2)})
 	inside, outside := w.joined(t, text, newMachine(t), "a9"), w.joined(t, text, newMachine(t), "b9")
@@ -416,6 +422,7 @@ func TestScope_Forgetting(t *testing.T) {
 }
 
 func TestScope_Launching(t *testing.T) {
+	t.Parallel()
 	w := newTown(t, model.Operator)
 	for range 4 { // b1 is as free as the others, and never chosen
 		i, _, err := w.LaunchInstance(w.holder, launch(model.Nano))

@@ -18,6 +18,7 @@ func appWithSecret(n int) model.DeployAppInput {
 }
 
 func TestSecrets_AreStoredAsLongAsTheirRelease(t *testing.T) {
+	t.Parallel()
 	withImages(t, func(t *testing.T, f *farm) {
 		for n := range model.KeptReleases + 1 {
 			f.deployApp(appWithSecret(n))
@@ -50,6 +51,7 @@ func TestSecrets_AreStoredAsLongAsTheirRelease(t *testing.T) {
 }
 
 func TestSecrets_RefuseBadInput(t *testing.T) {
+	t.Parallel()
 	f := newFarm(t, 4096)
 	for field, m := range map[string]model.SecretMount{
 		"path":  {Path: "/a"},

@@ -9,6 +9,7 @@ import (
 
 // TestService_IsMadeOfWhatCameFirst has its node tell what it fetched, which is wanted of it from then on.
 func TestService_IsMadeOfWhatCameFirst(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	first, later := strings.Repeat("a", 64), strings.Repeat("b", 64)
 	open := h.deploy(t, func(in *model.DeployServiceInput) { in.DeployURL = "http://h/app" })

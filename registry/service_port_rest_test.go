@@ -12,6 +12,7 @@ import (
 
 // TestService_AssignedPortRests has a retention of removed objects that is shorter than the rest.
 func TestService_AssignedPortRests(t *testing.T) {
+	t.Parallel()
 	for name, end := range map[string]func(*testing.T, *host, *model.Service){
 		"removed": removeService,
 		"terminated with its instance": func(t *testing.T, h *host, _ *model.Service) {
@@ -42,6 +43,7 @@ func TestService_AssignedPortRests(t *testing.T) {
 }
 
 func TestService_PortByNumberIsFreeAtOnce(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	removeService(t, h, exposed(t, h, 30000, 30000))
 	removeService(t, h, exposed(t, h, 0, 30000)) // a port that was requested by number does not rest

@@ -20,6 +20,7 @@ func onePort(t *testing.T) (w *world, rest func()) {
 
 // TestService_GetsItsPortLater has a service placed where no port is free, and started once there is one.
 func TestService_GetsItsPortLater(t *testing.T) {
+	t.Parallel()
 	w, rest := onePort(t)
 	in := model.DeployServiceInput{Type: new(model.Nano), Queue: true, Command: []string{"x"}, Port: 80, Publish: &model.Published{Protocol: model.TCP}}
 	var all []*model.Service
@@ -55,6 +56,7 @@ func TestService_GetsItsPortLater(t *testing.T) {
 
 // TestService_GetsItsPortWithItsInstance is TestService_GetsItsPortLater for one whose instance is started again.
 func TestService_GetsItsPortWithItsInstance(t *testing.T) {
+	t.Parallel()
 	w, rest := onePort(t)
 	in := model.DeployServiceInput{Type: new(model.Nano), Queue: true, Command: []string{"x"}, Port: 80, Publish: &model.Published{Protocol: model.TCP}}
 	in.Name = "first"

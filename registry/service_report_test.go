@@ -32,6 +32,7 @@ func (h *host) tellAs(t *testing.T, generation int64, status model.InstanceStatu
 // A report that was under way when the instance was restarted is of the start before: what
 // it says of the services must not publish those of this one.
 func TestService_AReportOfAnEarlierStartSaysNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{})
 		s := registered(t, h, nil)
@@ -56,6 +57,7 @@ func TestService_AReportOfAnEarlierStartSaysNothing(t *testing.T) {
 
 // An instance that has ended stays so until it is started, whatever is said of it.
 func TestService_NothingRunsInAnInstanceThatHasEnded(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	s := h.deploy(t, nil)
 	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
@@ -67,6 +69,7 @@ func TestService_NothingRunsInAnInstanceThatHasEnded(t *testing.T) {
 }
 
 func TestService_SomeStatusesAreNotForAgentsToSay(t *testing.T) {
+	t.Parallel()
 	for _, status := range []model.ServiceStatus{model.ServicePending, model.ServiceLost, model.ServiceRemoving, model.ServiceRemoved} {
 		t.Run(string(status), func(t *testing.T) {
 			h := newHost(t, setup{})
@@ -82,6 +85,7 @@ func TestService_SomeStatusesAreNotForAgentsToSay(t *testing.T) {
 // A service ends with its instance, at nearly the same time, and the record of both goes
 // at the same: that must not be in the way of all else that ends.
 func TestService_IsForgottenWithItsInstance(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{opts: registry.Options{TerminatedTTL: time.Minute}})
 		s := h.deploy(t, nil)
@@ -110,6 +114,7 @@ func TestService_IsForgottenWithItsInstance(t *testing.T) {
 
 // Whoever reads the log is told what changed, not only that a node said so.
 func TestService_ReportsSayWhatChanged(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	s := h.deploy(t, func(in *model.DeployServiceInput) { in.Checks = []model.Check{{Name: "up", Kind: model.TCPCheck}} })
 	report := func(health model.ServiceHealth, check model.CheckStatus, pid, restarts int, why string) {
@@ -168,6 +173,7 @@ func (h *host) prune(t *testing.T) (back func()) {
 // A service that is removed while its node is away has a process there: the node is told
 // when it returns.
 func TestService_IsRemovedWhenItsNodeReturns(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{})
 		s := h.deploy(t, nil)
@@ -189,6 +195,7 @@ func TestService_IsRemovedWhenItsNodeReturns(t *testing.T) {
 
 // One whose instance goes with it does not wait for a node that is gone, whichever came first.
 func TestService_GoesWithItsInstanceWhenItsNodeIsGone(t *testing.T) {
+	t.Parallel()
 	for name, first := range map[string]bool{"removed before": true, "removed after": false} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -230,6 +237,7 @@ func TestService_GoesWithItsInstanceWhenItsNodeIsGone(t *testing.T) {
 // An instance that has vanished with the service that it was launched for, while that was
 // being removed, has ended for good.
 func TestService_VanishesWithItsInstance(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	size := model.Nano
 	s, _, err := h.DeployService(ctx, model.DeployServiceInput{
@@ -255,6 +263,7 @@ func TestService_VanishesWithItsInstance(t *testing.T) {
 
 // One report may say that both are gone, and the agent has no other to send.
 func TestService_GoesInOneReportWithItsInstance(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	size := model.Nano
 	s, _, err := h.DeployService(ctx, model.DeployServiceInput{Type: &size, Name: "web", Command: []string{"httpd"}})
@@ -276,6 +285,7 @@ func TestService_GoesInOneReportWithItsInstance(t *testing.T) {
 
 // What a node has of a service may be in any machine of its instance: it is gone when it is in none.
 func TestService_IsGoneWhenNoMachineHasIt(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	s := h.deploy(t, nil)
 	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))

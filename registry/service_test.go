@@ -81,6 +81,7 @@ func wantService(t *testing.T, h *host, id model.ServiceID, status model.Service
 }
 
 func TestService_Lives(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	s := h.deploy(t, nil)
 	wantService(t, h, s.ID, model.ServiceDeploying, model.HealthUnknown)
@@ -121,6 +122,7 @@ func TestService_Lives(t *testing.T) {
 }
 
 func TestService_FollowsItsInstance(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	h := newHost(t, setup{dir: dir})
 	s := h.deploy(t, nil)
@@ -160,6 +162,7 @@ func TestService_FollowsItsInstance(t *testing.T) {
 }
 
 func TestService_LaunchesAnInstanceAndTakesItAlong(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	size := model.Nano
 	in := model.DeployServiceInput{Type: &size, Name: "web", Command: []string{"httpd"}, Port: 80, RequestID: "r1", Publish: &model.Published{Protocol: model.TCP}}
@@ -182,6 +185,7 @@ func TestService_LaunchesAnInstanceAndTakesItAlong(t *testing.T) {
 }
 
 func TestService_IsDrainedBeforeItsInstanceGoes(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	size := model.Nano
 	s, _, err := h.DeployService(ctx, model.DeployServiceInput{
@@ -208,6 +212,7 @@ func TestService_IsDrainedBeforeItsInstanceGoes(t *testing.T) {
 }
 
 func TestService_Ports(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	publish := func(port int) func(*model.DeployServiceInput) {
 		return func(in *model.DeployServiceInput) {
@@ -240,6 +245,7 @@ func TestService_Ports(t *testing.T) {
 }
 
 func TestService_WaitsWithItsInstance(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	size := model.Nano
 	s, _, err := w.DeployService(ctx, model.DeployServiceInput{
@@ -256,6 +262,7 @@ func TestService_WaitsWithItsInstance(t *testing.T) {
 }
 
 func TestService_HealthChangesOnce(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	s := h.deploy(t, func(in *model.DeployServiceInput) {
 		in.Checks = []model.Check{{Name: "up", Kind: model.TCPCheck}}
@@ -308,6 +315,7 @@ func TestService_HealthChangesOnce(t *testing.T) {
 }
 
 func TestService_Refuses(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	h.deploy(t, nil)
 	for name, c := range map[string]struct {
@@ -351,6 +359,7 @@ func TestService_Refuses(t *testing.T) {
 
 // TestService_IsWhatItsInstanceLeavesIt has an agent report what was, while its instance is stopped and started.
 func TestService_IsWhatItsInstanceLeavesIt(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	s := h.deploy(t, nil)
 	h.tell(t, model.Running, said(s, model.ServicePending, model.HealthBad))
@@ -372,6 +381,7 @@ func TestService_IsWhatItsInstanceLeavesIt(t *testing.T) {
 
 // TestService_GoesWithoutItsMachine removes a service of an instance that its node has lost.
 func TestService_GoesWithoutItsMachine(t *testing.T) {
+	t.Parallel()
 	h := newHost(t, setup{})
 	s := h.deploy(t, nil)
 	h.sequence++

@@ -43,6 +43,7 @@ func (w *world) session(t *testing.T, holder context.Context) (text string, sess
 }
 
 func TestSession_EndsWithTheKeyThatItWasSignedInWith(t *testing.T) {
+	t.Parallel()
 	overlap := time.Hour
 	for _, test := range []struct {
 		name string
@@ -82,6 +83,7 @@ func TestSession_EndsWithTheKeyThatItWasSignedInWith(t *testing.T) {
 }
 
 func TestSession_CodeIsGoodForNothingOnceItsKeyIsRevoked(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	k, holder := w.key(t, "carol", model.Viewer)
 	code, _, err := w.CreateSignIn(holder, time.Minute)
@@ -96,6 +98,7 @@ func TestSession_CodeIsGoodForNothingOnceItsKeyIsRevoked(t *testing.T) {
 }
 
 func TestSession_ThereAreOnlySoMany(t *testing.T) {
+	t.Parallel()
 	bubbleWith(t, forDays(registry.Options{}), func(t *testing.T, w *world, _ *ledger) {
 		_, holder := w.key(t, "carol", model.Viewer)
 		_, other := w.key(t, "dave", model.Viewer)
@@ -122,6 +125,7 @@ func TestSession_ThereAreOnlySoMany(t *testing.T) {
 }
 
 func TestSignIn_CodesThatWaitAreBounded(t *testing.T) {
+	t.Parallel()
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		_, holder := w.key(t, "carol", model.Viewer)
 		const most = 256
@@ -148,6 +152,7 @@ func TestSignIn_CodesThatWaitAreBounded(t *testing.T) {
 }
 
 func TestSignOut_EndsASessionAlone(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	key, holder := w.key(t, "carol", model.Viewer)
 	wantCode(t, w.SignOut(holder), model.Conflict)
@@ -168,6 +173,7 @@ func TestSignOut_EndsASessionAlone(t *testing.T) {
 }
 
 func TestSession_LastsLongOnRequestAndCannotProlongItself(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	_, holder := w.key(t, "carol", model.Operator)
 	_, session := w.session(t, holder)

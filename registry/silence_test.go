@@ -13,6 +13,7 @@ import (
 // TestLiveness_RestartsDoNotHideADeadNode: each run of the server is shorter than the start-up grace. Living nodes
 // beat in some of the runs only.
 func TestLiveness_RestartsDoNotHideADeadNode(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		away, run time.Duration
 		within    int // runs until the dead node is noticed
@@ -67,6 +68,7 @@ func restartsAndADeadNode(t *testing.T, dir string, away, lasts time.Duration, w
 
 // TestLiveness_AnAbsentServerExpiresNobody: the silence of before does not count after a longer absence.
 func TestLiveness_AnAbsentServerExpiresNobody(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		w := open(t, setup{dir: dir})
@@ -87,6 +89,7 @@ func TestLiveness_AnAbsentServerExpiresNobody(t *testing.T) {
 
 // TestLiveness_ABeatRightBeforeAKillCounts: a node that was silent for long is heard, and the server is killed at once.
 func TestLiveness_ABeatRightBeforeAKillCounts(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	saved := filepath.Join(dir, "silence.json")
 	synctest.Test(t, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 )
 
 func TestLaunch_TakesLimitsBesideOrInsteadOfAType(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		preset              model.InstanceType
 		cpu, memory         int
@@ -34,6 +35,7 @@ func TestLaunch_TakesLimitsBesideOrInsteadOfAType(t *testing.T) {
 }
 
 func TestLaunch_RefusesImpossibleLimits(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	w.join(t, "n1", 4, 4096)
 	for limits, want := range map[[2]int]string{
@@ -54,6 +56,7 @@ func TestLaunch_RefusesImpossibleLimits(t *testing.T) {
 }
 
 func TestDeploy_GivesItsInstanceLimitsVolumesAndLabels(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	node := nodeInput("n1", 4, 4096)
 	node.DiskLimits, node.Features = true, model.Features()

@@ -101,6 +101,7 @@ func (w *world) deployAt(t *testing.T, path string, replicas int, runtime model.
 }
 
 func TestDirectory_BackendsFollowHealthAndRollouts(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		d := followAsNode(t, f.world, f.nodes[0], "")
 		backends := func(unhealthy ...model.InstanceID) (ids []string) {
@@ -136,6 +137,7 @@ func TestDirectory_BackendsFollowHealthAndRollouts(t *testing.T) {
 }
 
 func TestDirectory_CatchesUp(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		f.deployAt(t, "shop/db", 1, model.Runtime{})
 		f.settleApps(t)
@@ -161,6 +163,7 @@ func TestDirectory_CatchesUp(t *testing.T) {
 
 // TestScale_CostDoesNotGrowWithTheCluster counts the rows that the same change reads.
 func TestDirectory_AChangeSendsOneRecord(t *testing.T) {
+	t.Parallel()
 	dir, size := t.TempDir(), load.Size(500, 10_000)
 	crowd(t, dir, size, size)
 	publishServices(t, dir)
@@ -182,6 +185,7 @@ func TestDirectory_AChangeSendsOneRecord(t *testing.T) {
 }
 
 func TestAppAddresses_RunOutRestAndGiveWay(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := setup{dir: t.TempDir(), opts: registry.Options{
 			InstanceNetwork: netip.MustParsePrefix("10.8.0.0/23"),
@@ -223,6 +227,7 @@ func TestAppAddresses_RunOutRestAndGiveWay(t *testing.T) {
 }
 
 func TestAppAddresses_ReturnWithTheName(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		first := f.deployAt(t, "shop/db", 0, model.Runtime{}).App
 		_, _, err := f.RemoveApp(ctx, first.ID)
@@ -250,6 +255,7 @@ func (f *farm) answerProbes(t *testing.T, results map[model.LinkKind]string) {
 }
 
 func TestReach_StopsAtTheFirstBrokenLink(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		db := f.deployAt(t, "shop/db", 1, model.Runtime{}).App.Address
 		idle := f.deployAt(t, "shop/idle", 0, model.Runtime{}).App.Address

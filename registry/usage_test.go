@@ -9,6 +9,7 @@ import (
 )
 
 func TestUsage_IsToldByBeatsAndCommitsNothing(t *testing.T) {
+	t.Parallel()
 	w, n, i, _ := logged(t, registry.Options{})
 	if u := w.NodeUsage(n); u != nil {
 		t.Errorf("before it was told: %+v", u)

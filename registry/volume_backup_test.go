@@ -131,6 +131,7 @@ func (f *farm) conditionText() (text string) {
 }
 
 func TestBackups_FollowTheScheduleAndAreVerified(t *testing.T) {
+	t.Parallel()
 	withData(t, func(t *testing.T, f *farm) {
 		o := f.View().VolumeRecord("data")
 		if test := o.Verification; len(o.Backups) != 1 || test == nil || !test.Checked || test.Backup != o.Backups[0].ID {
@@ -157,6 +158,7 @@ func TestBackups_FollowTheScheduleAndAreVerified(t *testing.T) {
 }
 
 func TestRecoverApp_KeepsTheVolumeOfANodeThatReturns(t *testing.T) {
+	t.Parallel()
 	for name, stalled := range map[string]model.VolumeTaskKind{"afterwards": "", "during the restore": model.FetchTask} {
 		t.Run(name, func(t *testing.T) {
 			withData(t, func(t *testing.T, f *farm) {
@@ -176,6 +178,7 @@ func TestRecoverApp_KeepsTheVolumeOfANodeThatReturns(t *testing.T) {
 }
 
 func TestRecoverApp_AfterAFailureTheOldVolumeCounts(t *testing.T) {
+	t.Parallel()
 	withData(t, func(t *testing.T, f *farm) {
 		f.lose(0)
 		f.disks.failure = "damaged"
@@ -189,6 +192,7 @@ func TestRecoverApp_AfterAFailureTheOldVolumeCounts(t *testing.T) {
 }
 
 func TestRecoverApp_TheSecondNodeIsLostToo(t *testing.T) {
+	t.Parallel()
 	withData(t, func(t *testing.T, f *farm) {
 		f.add(1024)
 		f.add(1024) // so that the brake does not hold
@@ -206,6 +210,7 @@ func TestRecoverApp_TheSecondNodeIsLostToo(t *testing.T) {
 }
 
 func TestApp_NeverStartsWithAnEmptyVolumeByItself(t *testing.T) {
+	t.Parallel()
 	withData(t, func(t *testing.T, f *farm) {
 		f.silent[f.nodes[0].UID] = true
 		if _, _, err := f.RemoveNode(ctx, "n1"); err != nil {
@@ -221,6 +226,7 @@ func TestApp_NeverStartsWithAnEmptyVolumeByItself(t *testing.T) {
 }
 
 func TestRecoverApp_Refusals(t *testing.T) {
+	t.Parallel()
 	withData(t, func(t *testing.T, f *farm) {
 		_, err := f.RecoverApp(ctx, model.RecoverAppInput{ID: "web"})
 		wantCode(t, err, model.Conflict)
@@ -237,6 +243,7 @@ func TestRecoverApp_Refusals(t *testing.T) {
 }
 
 func TestApp_WaitsForAFormerReplicaWithItsVolume(t *testing.T) {
+	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		in := webApp(1)
 		in.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}

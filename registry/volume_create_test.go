@@ -9,6 +9,7 @@ import (
 )
 
 func TestCreateVolume_GetsItsNodeAtTheFirstUse(t *testing.T) {
+	t.Parallel()
 	withImages(t, func(t *testing.T, f *farm) {
 		create := func(name string, want model.Code) {
 			_, _, err := f.CreateVolume(ctx, model.CreateVolumeInput{Name: name})

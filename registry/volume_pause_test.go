@@ -18,6 +18,7 @@ func (f *farm) backUpWithPause(pause time.Duration) {
 }
 
 func TestBackups_WarnBeforeThePauseIsTooShort(t *testing.T) {
+	t.Parallel()
 	withData(t, func(t *testing.T, f *farm) {
 		warns := func() bool { return strings.Contains(f.conditionText(), "VOLUME_BACKUP_SLOW") }
 		f.backUpWithPause(15 * time.Second)

@@ -74,6 +74,7 @@ func outcomeText(volumes []model.PlannedVolume, warnings []model.Warning) string
 }
 
 func TestPlanApp_NamesTheVolumeOfEachPath(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ before, next, want string }{
 		"new":                {"other plain", "db data v:/v", "v:/v NEW, db-1-data:/data NEW"},
 		"kept":               {"db plain v:/data", "db data v:/data", "v:/data KEPT"},
@@ -114,6 +115,7 @@ func TestPlanApp_NamesTheVolumeOfEachPath(t *testing.T) {
 }
 
 func TestWarnings_OfOtherChanges(t *testing.T) {
+	t.Parallel()
 	withImages(t, func(t *testing.T, f *farm) {
 		f.deployText("db data-db")
 		f.deployText("db data")
@@ -149,6 +151,7 @@ func TestWarnings_OfOtherChanges(t *testing.T) {
 }
 
 func TestBeforeDeploy_HasTheVolumeOfTheOnlyReplica(t *testing.T) {
+	t.Parallel()
 	withImages(t, func(t *testing.T, f *farm) {
 		f.deployText("db data")
 		f.deployText("db data migrate")
@@ -159,6 +162,7 @@ func TestBeforeDeploy_HasTheVolumeOfTheOnlyReplica(t *testing.T) {
 }
 
 func TestVolume_BelongsToItsFirstAppAlsoWhileStopped(t *testing.T) {
+	t.Parallel()
 	withImages(t, func(t *testing.T, f *farm) {
 		f.deployText("older plain")
 		f.deployText("db plain v:/v")
@@ -179,6 +183,7 @@ func TestVolume_BelongsToItsFirstAppAlsoWhileStopped(t *testing.T) {
 }
 
 func TestApp_FromBeforeTheUpgradeKeepsItsDefaults(t *testing.T) {
+	t.Parallel()
 	withImages(t, func(t *testing.T, f *farm) {
 		f.deployText("web plain")
 		wantCode(t, registry.UseFirstDefaults(ctx, f.Registry, "web"), "")
@@ -195,6 +200,7 @@ func TestApp_FromBeforeTheUpgradeKeepsItsDefaults(t *testing.T) {
 }
 
 func TestWarnings_OfBackupsThatEndWithTheirApp(t *testing.T) {
+	t.Parallel()
 	withData(t, func(t *testing.T, f *farm) {
 		_, _, err := f.RemoveApp(ctx, "web")
 		wantCode(t, err, "")
@@ -216,6 +222,7 @@ func TestWarnings_OfBackupsThatEndWithTheirApp(t *testing.T) {
 }
 
 func TestRefusal_OfAnotherProjectsVolumeNamesTheAppsOwn(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ before, more, want string }{
 		"of its image": {"b/db data", "", "--volume b.db-1-data:/data"},
 		"a named one":  {"b/db data mine:/data", "", "--volume mine:/data"},

@@ -27,6 +27,7 @@ func (f *farm) restoreServer(t *testing.T) {
 }
 
 func TestRestore_ListsTheNewerBackupsOfVolumes(t *testing.T) {
+	t.Parallel()
 	withData(t, func(t *testing.T, f *farm) {
 		all := append([]model.VolumeBackup{{ID: "0000abcd", At: time.Now()}}, f.disks.backups["data"]...)
 		f.disks.backups["data"] = nil
@@ -43,6 +44,7 @@ func TestRestore_ListsTheNewerBackupsOfVolumes(t *testing.T) {
 }
 
 func TestRestore_AdvisesAdoptionOnlyWhereItHelps(t *testing.T) {
+	t.Parallel()
 	withData(t, func(t *testing.T, f *farm) {
 		f.restoreServer(t)
 		f.pass(5 * time.Second)

@@ -9,6 +9,7 @@ import (
 )
 
 func TestRestore_TakesTheVolumesOfOneBackupTogether(t *testing.T) {
+	t.Parallel()
 	// The backups 0 and 1 are of one moment, and so are 2 and 3.
 	for name, c := range map[string]struct {
 		restore *model.RestoreVolumeInput // nil: wal is lost, and the app is recovered
@@ -59,6 +60,7 @@ func (f *farm) backUpTwice(t *testing.T) {
 }
 
 func TestUpgrade_GivesNoIDToAnEmptyDirectoryWhoseBackupsHaveData(t *testing.T) {
+	t.Parallel()
 	withImages(t, func(t *testing.T, f *farm) {
 		f.deployText("web plain data:/data unused:/unused")
 		f.disks.backups["data"] = []model.VolumeBackup{{ID: "0000abcd", At: time.Now(), Size: 4096}}

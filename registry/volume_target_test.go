@@ -25,6 +25,7 @@ func (p *anyPlace) Save(_ context.Context, in model.SetVolumeBackupTargetInput) 
 }
 
 func TestVolumeTarget_DoesNotMoveDuringAJob(t *testing.T) {
+	t.Parallel()
 	withData(t, func(t *testing.T, f *farm) {
 		set := func(place string, want model.Code) {
 			t.Helper()

@@ -78,6 +78,7 @@ func (w *world) volumes(t *testing.T) (list []string) {
 }
 
 func TestLaunchInstance_GoesToItsVolumes(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	a := w.joinWith(t, "a", 2048, []string{"data"}, "/srv/shared")
 	b := w.joinWith(t, "b", 64<<10, nil)
@@ -121,6 +122,7 @@ func TestLaunchInstance_GoesToItsVolumes(t *testing.T) {
 }
 
 func TestLaunchInstance_AssignsVolumes(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	n := w.joinWith(t, "a", 2048, nil, "/srv")
@@ -137,6 +139,7 @@ func TestLaunchInstance_AssignsVolumes(t *testing.T) {
 }
 
 func TestLaunchInstance_WaitsForItsVolume(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	a := w.joinWith(t, "a", 256, []string{"data"})
 	w.join(t, "b", 8, 8192)
@@ -164,6 +167,7 @@ func TestLaunchInstance_WaitsForItsVolume(t *testing.T) {
 }
 
 func TestLaunchInstance_VolumeOnSeveralNodes(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	w.joinWith(t, "a", 2048, []string{"data"})
 	b := w.joinWith(t, "b", 2048, []string{"data"})
@@ -189,6 +193,7 @@ func TestLaunchInstance_VolumeOnSeveralNodes(t *testing.T) {
 }
 
 func TestRemoveVolume(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	n := w.joinWith(t, "a", 2048, []string{"data", "other"})
@@ -249,6 +254,7 @@ func TestRemoveVolume(t *testing.T) {
 }
 
 func TestVolumes_OfNodesThatAreGone(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{opts: registry.Options{}})
 	w.joinWith(t, "a", 2048, []string{"data"})
 	b := w.join(t, "b", 8, 2048)
@@ -264,6 +270,7 @@ func TestVolumes_OfNodesThatAreGone(t *testing.T) {
 }
 
 func TestVolumes_Pages(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	var all []string
 	for i := range 5 {

@@ -29,6 +29,7 @@ func told(t *testing.T, events <-chan *model.Event, n int) []string {
 }
 
 func TestWatch_Filters(t *testing.T) {
+	t.Parallel()
 	running := model.InstanceFilter{Status: []model.InstanceStatus{model.Provisioning}}
 	name, schedulable := "n1", true
 	i1 := model.InstanceID("i-1")
@@ -88,6 +89,7 @@ func TestWatch_Filters(t *testing.T) {
 }
 
 func TestWatch_PresentStateFirst(t *testing.T) {
+	t.Parallel()
 	w := open(t, setup{})
 	w.join(t, "n1", 4, 4096)
 	w.launch(t, launch(model.Nano))

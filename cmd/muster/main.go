@@ -9,12 +9,9 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/cli"
-	"github.com/muster-cloud/muster/internal/natsidle"
 )
 
 func main() {
-	natsidle.StopSampler()
-
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// A second signal ends the process at once, unless it is the first one's echo:
 	// some send it to the process and to its group.

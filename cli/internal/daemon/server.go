@@ -16,7 +16,6 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/image"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/internal/heaptrim"
-	"github.com/muster-cloud/muster/internal/natsidle"
 	"github.com/muster-cloud/muster/internal/units"
 	"github.com/muster-cloud/muster/server"
 )
@@ -212,7 +211,6 @@ func openServer(ctx context.Context, cli *kit.CLI, o server.Options) (*server.Se
 				"and use them",
 			at)
 	}
-	natsidle.SlowClock()
 	return server.Open(ctx, o)
 }
 

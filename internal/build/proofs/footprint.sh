@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# On an idle machine: 30 idle apps with server and agent use at most 1 % of a core, and with 50 apps all processes of
+# On an idle machine: 30 idle apps with server and agent use at most 2 % of a core, and with 50 apps all processes of
 # muster have less than 350 MiB. Also prints the times of launches beside a bare systemd-nspawn.
 set -euo pipefail
 go test ./agent/nspawn -run='^$' -bench=Launch -benchtime=20x

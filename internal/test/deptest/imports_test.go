@@ -38,7 +38,6 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"graph/scalar", []string{"model", "internal/units"}, "how the vocabulary is written in GraphQL"},
 	{"graph/generated", []string{"model", "graph/scalar"}, "bound to the vocabulary, nothing between"},
 	{"graph/internal/plainjson", nil, "it reads JSON, and knows no request"},
-	{"internal/natsidle", nil, "it knows only the timers of nats-server"},
 	{"internal/heaptrim", nil, "it knows only the Go runtime"},
 	{"graph/transport", []string{"model", "graph/internal/plainjson", "registry", "registry/watch"}, "carries operations and streams, and does not know which there are"},
 	{"graph/transport/audit", nil, "only a test"},
@@ -85,7 +84,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
 	{"cli/machine", []string{"model", "examples/systemd"}, "it carries the program and its units to another machine, and knows nothing of either"},
 	{"cli/doctor", []string{"model", "client", "agent/...", "internal/distro", "internal/nameserver"}, "it asks the packages whose needs it checks"},
-	{"cmd/muster", []string{"cli", "internal/natsidle"}, "main hands over"},
+	{"cmd/muster", []string{"cli"}, "main hands over"},
 	{"examples/systemd", nil, "only files"},
 	{"internal/keepalive", nil, "both ends of a connection tell a dead peer in the same way"},
 	{"internal/test/compat/consumer", []string{".", "agent", "agent/driver", "agent/hollow", "cli", "client", "registration", "server"}, "it is a program of somebody outside"},
@@ -115,7 +114,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/oci", []string{"model", "internal/imageref"}, "it reads images from registries and layouts, and stores nothing"},
 	{"internal/applog", []string{"model", "internal/applog/logfile", "internal/replace"}, "supervisors write it, agents read it and the server parses its records"},
 	{"internal/volumedir", []string{"model", "internal/replace"}, "it stores ids with directories, and knows neither the server nor instances"},
-	{"internal/test/runner", []string{"internal/test/load", "internal/test/program"}, "it sets the variables that tests read"},
+	{"internal/test/runner", []string{"internal/test/isolate", "internal/test/load", "internal/test/program"}, "it sets the variables that tests read"},
 	{"internal/compose", []string{"internal/schedule", "model", "internal/compose/composefile", "internal/routing", "internal/units", "internal/upload"}, "it translates a project, and calls no server"},
 	{"internal/compose/composefile", []string{"model", "internal/textfile"}, "a file format knows no command"},
 	{"internal/notify", []string{"model"}, "the registry and the sender share it"},
@@ -157,7 +156,7 @@ func commandLayers() (rows []layer) {
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help projectdir spec access image discovery volume host inspect
 		session instance service app job project secret stack alert node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
-			below = append(below, "server", "agent", "internal/heaptrim", "internal/natsidle")
+			below = append(below, "server", "agent", "internal/heaptrim")
 		}
 		rows = append(rows, layer{"cli/internal/" + name, slices.Clone(below), "commands use only the packages before them"})
 		below = append(below, "cli/internal/"+name)

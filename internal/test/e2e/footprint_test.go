@@ -91,8 +91,8 @@ func TestFootprint(t *testing.T) {
 	thirty := s.measureFootprint(l)
 	percent := 100 * (thirty.cpu - before.cpu).Minutes()
 	t.Logf("30 apps: %.2f %% of a core, %.0f MiB: %s", percent, thirty.total(), thirty)
-	if percent > 1 && flag.Lookup(idleMachine).Value.String() == "true" {
-		t.Error("want at most 1 % of a core")
+	if percent > 2 && flag.Lookup(idleMachine).Value.String() == "true" {
+		t.Error("want at most 2 % of a core")
 	}
 
 	for n := 30; n < 50; n++ {

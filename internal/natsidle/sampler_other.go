@@ -1,6 +1,0 @@
-//go:build !linux
-
-package natsidle
-
-// StopSampler has an effect only on Linux.
-func StopSampler() {}

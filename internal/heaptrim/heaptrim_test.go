@@ -2,6 +2,7 @@ package heaptrim_test
 
 import (
 	"runtime"
+	"runtime/debug"
 	"runtime/metrics"
 	"testing"
 	"testing/synctest"
@@ -56,13 +57,27 @@ func TestRun_ReleasesABurstAndThenRests(t *testing.T) {
 }
 
 func TestRun_LeavesTheOperatorsSettings(t *testing.T) {
-	t.Setenv("GOGC", "200")
-	synctest.Test(t, func(t *testing.T) {
-		before := read("/gc/gogc:percent")
-		go heaptrim.Run(t.Context())
-		time.Sleep(time.Minute)
-		if got := read("/gc/gogc:percent"); got != before {
-			t.Errorf("GOGC went from %d to %d", before, got)
-		}
-	})
+	defer runtime.KeepAlive(make([]byte, 20<<20)) // a smaller heap is never trimmed
+	for name, c := range map[string]struct {
+		gogc, limit string
+		want        uint64
+	}{
+		"GOGC":       {"200", "", 200},
+		"GOMEMLIMIT": {"", "1GiB", 200},
+		"neither":    {"", "", 25},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("GOGC", c.gogc)
+			t.Setenv("GOMEMLIMIT", c.limit)
+			defer debug.SetGCPercent(debug.SetGCPercent(200)) // the runtime reads the variable only at its start
+			runtime.GC()
+			synctest.Test(t, func(t *testing.T) {
+				go heaptrim.Run(t.Context())
+				time.Sleep(time.Hour)
+				if got := read("/gc/gogc:percent"); got != c.want {
+					t.Errorf("GOGC is %d, want %d", got, c.want)
+				}
+			})
+		})
+	}
 }

@@ -156,6 +156,7 @@ func (a *Agent) choose(
 		}
 		s := step{verb: v, machine: machine, graceful: p.stopsFirst(machine)}
 		s.grace = p.stopGrace(a.o.Grace)
+		s.volumes = p.writableVolumes()
 		if v == launch || v == relaunch {
 			s.wanted, s.subnet, s.epoch = p.wanted, a.state.desired.Subnet, a.state.desired.Epoch
 		}
@@ -215,8 +216,15 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 	}()
 	defer a.discardSecrets(s)
 	// Before taking a slot, so that other steps need not wait.
-	if !a.pull(ctx, s) || !a.fetchMountedFiles(ctx, s) || !a.fetchSecrets(ctx, s) ||
-		!a.awaitVolumes(ctx, s) || !a.fillVolumes(ctx, s) {
+	if !a.pull(ctx, s) || !a.fetchMountedFiles(ctx, s) || !a.fetchSecrets(ctx, s) || !a.awaitVolumes(ctx, s) {
+		return
+	}
+	leave, err := a.volumes.pauses.enter(ctx, &gateHolder{volumes: s.volumes})
+	if err != nil {
+		return
+	}
+	defer leave()
+	if !a.fillVolumes(ctx, s) {
 		return
 	}
 	select {
@@ -231,9 +239,10 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 	}
 	began := time.Now()
 	a.o.Reached.Reached(s.verb.chosen(), s.machine)
-	err := a.do(ctx, working, s)
+	err = a.do(ctx, working, s)
 	a.o.Reached.Reached(s.verb.done(), s.machine)
 	<-slots
+	leave() // a step that keeps failing must not hold a backup up
 	switch {
 	case err == nil:
 		a.o.Logger.Info("done", "step", s.verb, "machine", s.machine, "took", time.Since(began))

@@ -38,6 +38,7 @@ type step struct {
 	epoch    string            // launch: the epoch of the assignment
 	graceful bool              // remove: stop the machine first
 	grace    time.Duration     // stop, remove: the time until the machine is killed
+	volumes  []string          // to which the machine can write
 }
 
 // place has everything that shares a disk: the assignment of an instance, and its machines by rising generation.

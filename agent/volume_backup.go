@@ -152,8 +152,17 @@ func (a *Agent) writers(ctx context.Context, t *volumeTask) (names []string, err
 	return names, err
 }
 
-// whilePaused calls capture while no instance can write to the volumes.
+// whilePaused calls capture while no instance can write to the volumes. Starts and stops of writers wait.
 func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, capture func(context.Context) error) (err error) {
+	pause := &gateHolder{pauses: true}
+	for _, o := range t.Volumes {
+		pause.volumes = append(pause.volumes, o.Name)
+	}
+	leave, err := a.volumes.pauses.enter(ctx, pause)
+	if err != nil {
+		return err
+	}
+	defer leave()
 	writers, err := a.writers(ctx, t)
 	if err != nil {
 		return err
@@ -170,6 +179,9 @@ func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, capture func(con
 	for _, machine := range writers {
 		resume, failed := t.host.Pause(limited, machine, t.Policy.Pause+pauseMargin)
 		if failed != nil {
+			if left, err := a.writers(ctx, t); err == nil && !slices.Contains(left, machine) {
+				continue // it has ended by itself
+			}
 			return fmt.Errorf("%s cannot be paused: %w; --backup-pause 0s backs up without a pause", machine, failed)
 		}
 		defer func() { err = cmp.Or(err, resume()) }()

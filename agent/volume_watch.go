@@ -26,6 +26,7 @@ type volumeState struct {
 	sizes   sync.Map   // the volumeSize by name
 	fills   sync.Map   // by name, the semaphore that is held during a fill
 	uses    volumeUses
+	pauses  pauseGate
 }
 
 // readDirectories describes the directories of volumes. It leaves out unreadable directories.

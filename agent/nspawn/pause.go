@@ -9,8 +9,31 @@ import (
 	"github.com/muster-cloud/muster/agent/internal/shim"
 )
 
-// Pause implements driver.VolumeFiles with the freezer of cgroup2, which the processes cannot notice.
+// pauseKey returns the key that is locked while a machine is paused.
+func pauseKey(machine string) string { return machine + "/pause" }
+
+// Pause implements driver.VolumeFiles with the freezer of cgroup2, which the processes cannot notice. StartProcess
+// waits meanwhile, because a new process may get a group that is not frozen.
 func (d *Driver) Pause(ctx context.Context, name string, limit time.Duration) (resume func() error, err error) {
+	unlock, err := d.keys.lock(ctx, pauseKey(name))
+	if err != nil {
+		return nil, err
+	}
+	thaw, err := d.freezeMachine(ctx, name, limit)
+	if err != nil {
+		unlock()
+		return nil, err
+	}
+	expiry := time.AfterFunc(limit, unlock)
+	return func() error {
+		if expiry.Stop() {
+			defer unlock()
+		}
+		return thaw()
+	}, nil
+}
+
+func (d *Driver) freezeMachine(ctx context.Context, name string, limit time.Duration) (resume func() error, err error) {
 	r, p, err := d.runningMachine(ctx, name)
 	if err != nil {
 		return nil, err

@@ -36,8 +36,13 @@ func (d *Driver) StartProcess(ctx context.Context, spec driver.ProcessSpec) (dri
 	if err := spec.Validate(); err != nil {
 		return driver.ProcessStatus{}, err
 	}
+	unlock, err := d.keys.lock(ctx, pauseKey(spec.Machine))
+	if err != nil {
+		return driver.ProcessStatus{}, err
+	}
+	defer unlock()
 	// Lock the machine too, because its removal has to wait for processes that are being started.
-	unlock, err := d.keys.lock(ctx, spec.Machine)
+	unlock, err = d.keys.lock(ctx, spec.Machine)
 	if err != nil {
 		return driver.ProcessStatus{}, err
 	}

@@ -51,9 +51,12 @@ func (t *term) snapshot(ctx context.Context, images bool) (*snapshot, error) {
 
 func (t *term) copyInto(ctx context.Context, b *snapshot, images bool) error {
 	path, at := filepath.Join(b.dir, store.FileName), time.Now().UTC()
+	// Users come and go during the copy, so the files in use before and after it count.
+	digests, checksums := t.registry.FilesInUse()
 	if err := t.store.Snapshot(ctx, path); err != nil {
 		return err
 	}
+	laterDigests, laterChecksums := t.registry.FilesInUse()
 	state, err := store.Examine(ctx, path)
 	if err != nil {
 		return err
@@ -77,10 +80,10 @@ func (t *term) copyInto(ctx context.Context, b *snapshot, images bool) error {
 	if err := t.addKey(ctx, b); err != nil {
 		return err
 	}
-	if err := t.addUploads(ctx, b, state); err != nil {
+	if err := t.addUploads(ctx, b, state, slices.Concat(checksums, laterChecksums)); err != nil {
 		return err
 	}
-	return b.addImages(t.images.Files, state, images)
+	return b.addImages(t.images.Files, state.Images, slices.Concat(digests, laterDigests), images)
 }
 
 // add opens a file now, so that its content does not change before the backup is written.
@@ -98,7 +101,9 @@ func (b *snapshot) add(path string) error {
 }
 
 // addImages adds the archives of all images in use, or records that the backup omits them.
-func (b *snapshot) addImages(filesOf func(digest string) []string, state *model.State, wanted bool) error {
+func (b *snapshot) addImages(
+	filesOf func(digest string) []string, named []*model.Image, used []string, wanted bool,
+) error {
 	added := map[string]bool{}
 	add := func(digest string) error {
 		if !wanted || added[digest] || digest == "" {
@@ -118,7 +123,7 @@ func (b *snapshot) addImages(filesOf func(digest string) []string, state *model.
 		added[digest] = true
 		return nil
 	}
-	for _, image := range state.Images {
+	for _, image := range named {
 		if err := add(image.Digest); err != nil {
 			return err
 		}
@@ -128,28 +133,12 @@ func (b *snapshot) addImages(filesOf func(digest string) []string, state *model.
 			b.manifest.ImagesLeftOut = append(b.manifest.ImagesLeftOut, image.Name)
 		}
 	}
-	for _, instance := range state.Instances {
-		if err := add(instance.ImageDigest); err != nil {
-			return err
-		}
-	}
-	for _, release := range pinnedReleases(state) {
-		if err := add(release.ImageDigest); err != nil {
+	for _, digest := range used {
+		if err := add(digest); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// pinnedReleases returns the releases whose images and uploads the server retains.
-func pinnedReleases(state *model.State) []*model.Release {
-	pinned := map[string]bool{}
-	for _, a := range state.Apps {
-		for _, number := range a.PinnedReleases() {
-			pinned[model.ReleaseID(a.ID, number)] = true
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(state.Releases), func(r *model.Release) bool { return !pinned[r.ID] })
 }
 
 // write writes the backup.

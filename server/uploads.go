@@ -99,17 +99,17 @@ func (t *term) sweepUploads(ctx context.Context) {
 	}
 }
 
-// addUploads adds the uploads and mounted files of services to a backup. Unlike images, they are always included: the
+// addUploads adds the uploads and mounted files in use to a backup. Unlike images, they are always included: the
 // server may have the only copy. The manifest lists missing and damaged ones.
-func (t *term) addUploads(ctx context.Context, b *snapshot, state *model.State) (err error) {
+func (t *term) addUploads(ctx context.Context, b *snapshot, state *model.State, used []string) (err error) {
 	faults := map[string]string{}
+	for _, checksum := range slices.Compact(slices.Sorted(slices.Values(used))) {
+		if faults[checksum], err = t.addUpload(ctx, b, checksum); err != nil {
+			return err
+		}
+	}
 	for _, service := range slices.Concat(state.Services, releasesAsServices(state)) {
 		for _, checksum := range service.StoredFiles() {
-			if _, seen := faults[checksum]; !seen {
-				if faults[checksum], err = t.addUpload(ctx, b, checksum); err != nil {
-					return err
-				}
-			}
 			if fault := faults[checksum]; fault != "" {
 				t.log.Warn("the upload of a service is not in the backup; upload the files again",
 					"service", service.ID, "sha256", checksum, "reason", fault)
@@ -121,15 +121,15 @@ func (t *term) addUploads(ctx context.Context, b *snapshot, state *model.State) 
 	return nil
 }
 
-// releasesAsServices returns for each release a service with the files that the server retains for it.
+// releasesAsServices returns for each release a service with its files.
 func releasesAsServices(state *model.State) (services []*model.Service) {
-	for _, r := range pinnedReleases(state) {
-		services = append(services,
-			&model.Service{ID: model.ServiceID(r.ID), Name: r.Spec.Name, DeployURL: r.Spec.DeployURL})
-	}
 	for _, r := range state.Releases {
-		services = append(services,
-			&model.Service{ID: model.ServiceID(r.ID), Name: r.Spec.Name, Runtime: r.Spec.Runtime})
+		services = append(services, &model.Service{
+			ID:        model.ServiceID(r.ID),
+			Name:      r.Spec.Name,
+			DeployURL: r.Spec.DeployURL,
+			Runtime:   r.Spec.Runtime,
+		})
 	}
 	return services
 }

@@ -23,9 +23,9 @@ import (
 )
 
 const createLong = `Create a job, and print its next three times. Each run gets a new instance. With --app,
-that has the image, variables, secrets, volumes and networks of the app's current release,
-as in muster run. COMMAND runs without the image's entrypoint; without COMMAND, the job
-runs what the app or the image does.
+that has the image, variables, secrets, volumes and networks of the app's newest release
+that has neither failed nor been rolled back. COMMAND runs without the image's entrypoint;
+without COMMAND, the job runs what the app or the image does.
 
 A schedule has the five fields of cron: minute, hour, day, month and weekday. It can also
 be @hourly, @daily, @weekly, @monthly, @yearly, or an interval such as '@every 10m'.
@@ -70,7 +70,7 @@ func createCommand(cli *kit.CLI) *cobra.Command {
 }
 
 func (o *createFlags) declare(f *pflag.FlagSet) {
-	f.StringVar(&o.in.App, "app", "", "`APP` in whose current release the command runs")
+	f.StringVar(&o.in.App, "app", "", "`APP` in whose release the command runs")
 	f.StringVar(&o.in.Image, "image", "", "`IMAGE` in which the command runs, in place of --app")
 	f.StringVar(&o.in.Schedule, "schedule", "", "`SCHEDULE` such as '0 3 * * *'; if unset, it runs only on request")
 	f.StringVar(&o.in.TimeZone, "time-zone", "UTC", "time `ZONE` of the schedule, such as Europe/Berlin")

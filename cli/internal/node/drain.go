@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,7 +65,7 @@ func drainNode(ctx context.Context, cli *kit.CLI, in model.DrainNodeInput, w kit
 	}
 	moves, _ := api.PlanDrain(ctx, string(n.UID)) // it only adds a warning
 	for _, m := range moves {
-		if m.App != "" && m.Action == model.MoveStay {
+		if (m.App != "" || m.Instance == "") && m.Action == model.MoveStay {
 			cli.Notify("%s cannot move: %s", m.Name, output.OneLine(m.Reason))
 		}
 	}
@@ -104,15 +105,15 @@ func planDrain(ctx context.Context, cli *kit.CLI, id string, hasDeadline bool) e
 	})
 }
 
-// offerProjectMoves prints a command for each project whose volumes keep replicas on a node.
+// offerProjectMoves prints a command for each project whose volumes keep apps or jobs on a node.
 func offerProjectMoves(cli *kit.CLI, node string, moves []model.Move) {
 	offered := map[string]bool{}
 	for _, m := range moves {
-		project, _, found := strings.Cut(m.App, "/")
+		project, _, found := strings.Cut(cmp.Or(m.App, strings.TrimPrefix(m.Name, "job:")), "/")
 		if !found {
 			project = model.DefaultProject
 		}
-		if strings.HasPrefix(m.Reason, "its volume ") && !offered[project] {
+		if (m.Instance == "" || strings.HasPrefix(m.Reason, "its volume ")) && !offered[project] {
 			offered[project] = true
 			cli.Notify("to move the volumes too, with a short outage, run muster project move %s --from %s --to NODE",
 				output.OneLine(project), output.OneLine(node))
@@ -148,9 +149,15 @@ func nodeRemoveCommand(cli *kit.CLI) *cobra.Command {
 
 // retireNode removes a node after its replicas have moved.
 func retireNode(ctx context.Context, cli *kit.CLI, api *client.Client, id string) (*client.Node, error) {
+	moves, _ := api.PlanDrain(ctx, id) // it only adds warnings
 	n, err := api.RetireNode(ctx, id)
 	if model.CodeOf(err) == model.Invalid && strings.Contains(err.Error(), "moveReplicas") { // an older server
 		return api.RemoveNode(ctx, id)
+	}
+	for _, m := range moves {
+		if err == nil && m.Instance == "" {
+			cli.Notify("%s cannot start without %s: %s", output.OneLine(m.Name), n.ID, output.OneLine(m.Reason))
+		}
 	}
 	if err != nil || n.Status == model.Removed {
 		return n, err

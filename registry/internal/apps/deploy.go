@@ -305,8 +305,7 @@ func (r *Area) addRelease(v View, w *Writes, a *model.App, release *model.Releas
 		used[s.Replica.Release] = used[s.Replica.Release] || !s.Gone()
 	}
 	for _, old := range v.Releases(a.ID) {
-		if old.Number <= release.Number-model.KeptReleases && !used[old.Number] &&
-			!core.IsInVersion(v, a.Project, old) {
+		if old.Number <= release.Number-model.KeptReleases && !used[old.Number] && !state.IsInVersion(v, old) {
 			w.ForgetRelease(old, "newer releases are retained instead")
 		}
 	}

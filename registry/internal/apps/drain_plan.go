@@ -8,9 +8,11 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
-// PlanDrain returns what a drain would do with each instance that runs on a node. It changes nothing.
+// PlanDrain returns what a drain would do with each instance that runs on a node, and then the idle apps and jobs that
+// have volumes there. It changes nothing.
 func (r *Area) PlanDrain(ctx context.Context, id string) ([]*model.Move, error) {
 	if err := model.CheckID("id", id); err != nil {
 		return nil, err
@@ -45,6 +47,9 @@ func (r *Area) PlanDrain(ctx context.Context, id string) ([]*model.Move, error) 
 			}
 			w.Then(func(v View, w *Writes) error { return placers[a.ID].planMove(v, w, s, m) })
 		}
+		if state.ScopeOf(ctx).All() {
+			moves = append(moves, idleUsers(v, seen)...)
+		}
 		return nil
 	})
 	if !state.ScopeOf(ctx).All() { // such a key sees neither apps nor all nodes
@@ -53,6 +58,29 @@ func (r *Area) PlanDrain(ctx context.Context, id string) ([]*model.Move, error) 
 		}
 	}
 	return moves, err
+}
+
+// idleUsers returns an entry without an instance for each job, and each stopped or scaled-down app, that a volume ties
+// to a node.
+func idleUsers(v View, n *model.Node) (moves []*model.Move) {
+	listed := map[string]bool{}
+	for _, name := range n.Volumes {
+		for _, u := range volumes.ClaimantsOf(v, name) {
+			runs := u.App != nil && u.App.Desired == model.WantRunning && u.App.Replicas > 0
+			if runs || listed[u.Name()] || !volumes.IsOnNode(v, n, name) {
+				continue
+			}
+			listed[u.Name()] = true
+			m := &model.Move{Name: u.Name(), Action: model.MoveStay}
+			m.Reason = "its runs need the volume " + name + " on this node"
+			if u.App != nil {
+				m.App = u.Name()
+				m.Reason = "its volume is on this node"
+			}
+			moves = append(moves, m)
+		}
+	}
+	return moves
 }
 
 // planMove starts the replacement of a replica on a drained node, and records the outcome in out.

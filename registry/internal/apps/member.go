@@ -31,7 +31,7 @@ func observeMember(v View, o *observedApp, l *core.Laps) {
 	case a.Desired != model.WantRunning:
 	case a.HasCompleted():
 		o.state.Stopped = true
-	case a.Member.Waits && a.RollsOut():
+	case a.Member.Waits && a.RollsOut() && a.Replicas > 0:
 		o.observeExits(v)
 		o.holdRollout(projects.UnmetDependencies(v, a), l)
 	default:

@@ -17,7 +17,7 @@ import (
 const oneOffIdle = time.Minute
 
 // LaunchOneOff launches an instance for one-off commands of an app, and returns its service, which starts no process.
-// It uses the current release, or the latest one if none has ever been current. NO_CAPACITY: no node fits.
+// NO_CAPACITY: no node fits.
 func (r *Area) LaunchOneOff(ctx context.Context, id model.AppID) (s *model.Service, revision int64, err error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
 		return nil, 0, err
@@ -36,7 +36,7 @@ func (r *Area) LaunchOneOff(ctx context.Context, id model.AppID) (s *model.Servi
 }
 
 func (r *Area) placeOneOff(v View, w *Writes, a *model.App) (*model.Service, error) {
-	release, err := CommandRelease(v, a)
+	release, err := commandRelease(v, a)
 	if err != nil {
 		return nil, err
 	}
@@ -54,9 +54,13 @@ func (r *Area) placeOneOff(v View, w *Writes, a *model.App) (*model.Service, err
 	return s, nil
 }
 
-// CommandRelease returns the release in which the one-off commands and jobs of an app run.
-func CommandRelease(v View, a *model.App) (*model.Release, error) {
-	if release := v.Release(a.ID, cmp.Or(a.CurrentRelease, a.TargetRelease, a.LatestRelease)); release != nil {
+// commandRelease returns the release in which the one-off commands of an app run: the current one, or else the latest.
+func commandRelease(v View, a *model.App) (*model.Release, error) {
+	number := cmp.Or(a.CurrentRelease, a.TargetRelease)
+	if a.Replicas == 0 { // no rollout completes
+		number = a.TargetRelease
+	}
+	if release := v.Release(a.ID, cmp.Or(number, a.LatestRelease)); release != nil {
 		return release, nil
 	}
 	return nil, noRelease(a)

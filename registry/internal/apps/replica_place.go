@@ -83,7 +83,7 @@ func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*
 		return nil, notRoom + reason
 	}
 	for _, path := range release.OwnVolumes() {
-		if _, err := catalog.ImageVolume(v, volumes.ReplicaPrefix(p.app, number), path); err != nil && number > 0 {
+		if _, err := catalog.ImageVolume(v, state.ReplicaPrefix(p.app, number), path); err != nil && number > 0 {
 			return nil, notRoom + err.Error()
 		}
 	}

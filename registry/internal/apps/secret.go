@@ -42,12 +42,13 @@ func (r *Area) SetSecret(ctx context.Context, in model.SetSecretInput) (out *mod
 // completed one-shot.
 func (r *Area) rollOutSecret(v View, w *Writes, in model.SetSecretInput, id, actor string) ([]string, error) {
 	names := []string{}
-	for target := range v.AllReleases() {
-		before := v.App(target.AppID)
-		if before == nil || target.Number != before.TargetRelease || before.Desired == model.WantTerminated ||
+	for _, user := range cmp.Or(catalog.DescribeSecret(v, in.Name), &model.Secret{}).Users {
+		before := v.AppAt(user)
+		if before == nil || before.TargetRelease == 0 || before.Desired == model.WantTerminated ||
 			before.HasCompleted() {
 			continue
 		}
+		target := v.Release(before.ID, before.TargetRelease)
 		release := target.Clone()
 		replaced, err := catalog.ReplaceSecret(before.Project, &release.Spec.Runtime, in, id)
 		if replaced {
@@ -68,7 +69,6 @@ func (r *Area) rollOutSecret(v View, w *Writes, in model.SetSecretInput, id, act
 		r.WriteChangedApp(w, a, fmt.Sprintf("rolling out the secret %s as release %d", in.Name, release.Number))
 		names = append(names, core.AppPath(a))
 	}
-	slices.Sort(names)
 	return names, nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -21,7 +22,7 @@ import (
 func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 	if o.app.Desired == model.WantTerminated && len(o.state.Have) == 0 {
 		for _, release := range v.Releases(o.app.ID) {
-			if !core.IsInVersion(v, o.app.Project, release) {
+			if !state.IsInVersion(v, release) {
 				w.ForgetRelease(release, "its app was removed")
 			}
 		}

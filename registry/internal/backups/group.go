@@ -10,7 +10,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
-// group is a list of replicas, which need not run.
+// group is a list of replicas and jobs, which need not run.
 type group []volumes.Set
 
 // replicaOf returns a replica of an app's target with its volumes.
@@ -20,8 +20,9 @@ func replicaOf(v View, a *model.App, number int) volumes.Set {
 	return volumes.Set{App: a, Release: release, Number: number, Mounted: names, BackedUp: names}
 }
 
-// projectReplicas returns the replicas of a project, at least one of each app. NOT_FOUND: it has no apps.
-func projectReplicas(v View, project string) (all group, err error) {
+// projectGroup returns the replicas of a project, at least one of each app, and then its jobs with volumes. NOT_FOUND:
+// it has neither.
+func projectGroup(v View, project string) (all group, err error) {
 	for a := range v.Apps() {
 		if !strings.EqualFold(a.Project, project) || a.Desired == model.WantTerminated {
 			continue
@@ -30,6 +31,7 @@ func projectReplicas(v View, project string) (all group, err error) {
 			all = append(all, replicaOf(v, a, number+1))
 		}
 	}
+	all = append(all, volumes.JobSetsOf(v, project)...)
 	if len(all) == 0 {
 		return nil, model.Errorf(model.NotFound, "there are no apps in a project %q: see muster project list", project)
 	}
@@ -47,7 +49,7 @@ func (g group) volumeNames() (names []string) {
 // apps returns the apps of the replicas, each once.
 func (g group) apps() (all []*model.App) {
 	for _, set := range g {
-		if !slices.Contains(all, set.App) {
+		if set.App != nil && !slices.Contains(all, set.App) {
 			all = append(all, set.App)
 		}
 	}
@@ -86,8 +88,8 @@ func groupAround(v View, set volumes.Set) group {
 	if set.App == nil || set.App.Member == nil {
 		return nil
 	}
-	all, _ := projectReplicas(v, set.App.Project) // none while the app is being removed
-	for _, g := range all.linked() {
+	all, _ := projectGroup(v, set.App.Project) // none while the app is being removed
+	for _, g := range all.replicas().linked() {
 		if g.mountsAny(set.Mounted) && len(g.apps()) > 1 {
 			return g
 		}
@@ -107,7 +109,7 @@ const warnHostPath = "HOST_PATH_LEFT_OUT"
 // hostPathWarnings returns a warning for each host path of the replicas. effect continues "which".
 func (g group) hostPathWarnings(effect, acknowledge string) []model.Warning {
 	warnings := []model.Warning{}
-	for _, set := range g {
+	for _, set := range g.replicas() {
 		for _, m := range hostPaths(set.Release) {
 			warning := model.Warning{
 				Code:        warnHostPath,

@@ -18,7 +18,7 @@ const warnDiskStays = "VOLUME_DISK_STAYS"
 
 // planMove returns a PLANNED move, or the same one in progress.
 func (r *Area) planMove(v View, in *model.MoveProjectInput) (*state.Move, error) {
-	all, err := projectReplicas(v, in.Name)
+	all, err := projectGroup(v, in.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -41,13 +41,14 @@ func (r *Area) planMove(v View, in *model.MoveProjectInput) (*state.Move, error)
 			return nil, err
 		}
 	}
-	for _, set := range all {
+	for _, set := range all.replicas() {
 		if err := addReplica(v, m, set); err != nil {
 			return nil, err
 		}
 	}
 	m.Warnings = append(m.Warnings, movingReplicas(v, m).hostPathWarnings("is not copied",
 		"make sure that "+string(m.To)+" has these files")...)
+	m.Warnings = append(m.Warnings, splitJobWarnings(v, m)...)
 	if err := cmp.Or(checkOtherUsers(v, m), r.checkNewNode(v, m)); err != nil {
 		return nil, err
 	}
@@ -84,15 +85,11 @@ func leaves(m *state.Move, n *model.Node) bool {
 	return n != nil && n.UID != m.Target && (m.From == "" || m.From == n.ID)
 }
 
-// unmountedVolumes returns the volumes that apps of a project have left behind, and need again after a rollback.
+// unmountedVolumes returns the volumes that a project has left behind, and may need again after a rollback.
 func unmountedVolumes(v View, project string, all group) (names []string) {
 	for o := range v.VolumeRecords() {
-		owner, _, inProject := strings.Cut(o.Owner, "/")
-		if !inProject && o.Owner != "" {
-			owner = model.DefaultProject
-		}
-		if strings.EqualFold(owner, project) && !all.mountsAny([]string{o.Name}) &&
-			volumes.WhereLost(v, o.Name) == "" && volumes.SetOf(v, o.Name).App == nil {
+		if volumes.IsInProject(o.Owner, project) && !all.mountsAny([]string{o.Name}) &&
+			volumes.WhereLost(v, o.Name) == "" && len(volumes.AppsOf(v, o.Name)) == 0 {
 			names = append(names, o.Name)
 		}
 	}
@@ -184,16 +181,13 @@ func movingReplicas(v View, m *state.Move) (all group) {
 
 // checkOtherUsers refuses volumes that something outside of the move uses.
 func checkOtherUsers(v View, m *state.Move) error {
-	for a := range v.Apps() {
-		for _, set := range volumes.SetsOf(v, a) {
-			k := slices.IndexFunc(set.Mounted, m.HasVolume)
-			if k >= 0 && !strings.EqualFold(a.Project, m.Project) && a.Desired == model.WantRunning {
+	for _, o := range m.Volumes {
+		for _, u := range volumes.ClaimantsOf(v, o.Name) {
+			if a := u.App; a != nil && !strings.EqualFold(a.Project, m.Project) && a.Desired == model.WantRunning {
 				return model.Errorf(model.Conflict, "%s of another project uses the volume %s too: stop that app "+
-					"first; when it starts again, it follows the volume", core.AppPath(a), set.Mounted[k])
+					"first; when it starts again, it follows the volume", u.Name(), o.Name)
 			}
 		}
-	}
-	for _, o := range m.Volumes {
 		for i := range volumes.UsersOf(v, v.LiveNode(string(o.From)).UID, o.Name) {
 			if core.ReplicaIn(v, i) == nil && i.Desired != model.WantTerminated && !core.EndsWithService(v, i.ID) {
 				return model.Errorf(model.Conflict, "instance %s, which is no replica, uses the volume %s: wait for "+

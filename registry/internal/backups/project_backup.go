@@ -25,11 +25,11 @@ func (r *Area) BackUpProject(ctx context.Context, name string) (out *ProjectJobs
 	out = &ProjectJobs{}
 	invalid := model.CheckProjectName("name", name)
 	_, out.Revision, err = r.orderJob(ctx, invalid, func(v View, w *Writes) (*model.VolumeJob, error) {
-		all, err := projectReplicas(v, name)
+		all, err := projectGroup(v, name)
 		if err != nil {
 			return nil, err
 		}
-		jobs, err := r.planProjectBackup(v, all)
+		jobs, err := r.planProjectBackup(v, name, all)
 		if err != nil {
 			return nil, err
 		}
@@ -50,9 +50,9 @@ func (r *Area) BackUpProject(ctx context.Context, name string) (out *ProjectJobs
 	return out, nil
 }
 
-func (r *Area) planProjectBackup(v View, all group) (jobs []*model.VolumeJob, err error) {
+func (r *Area) planProjectBackup(v View, project string, all group) (jobs []*model.VolumeJob, err error) {
 	paused := map[model.NodeUID]*model.VolumeJob{}
-	for _, g := range all.linked() {
+	for _, g := range all.withJobsUnlinked().linked() {
 		j, err := r.planJointBackup(v, g)
 		if model.CodeOf(err) == model.NotFound { // never created
 			continue
@@ -71,7 +71,7 @@ func (r *Area) planProjectBackup(v View, all group) (jobs []*model.VolumeJob, er
 	}
 	if len(jobs) == 0 {
 		return nil, model.Errorf(model.Conflict, "the apps of %s have no volumes, so there is nothing to back up",
-			all[0].App.Project)
+			project)
 	}
 	return jobs, nil
 }
@@ -108,6 +108,10 @@ func (g group) policy() *model.BackupPolicy {
 	var keep, keepDays int
 	for _, linked := range g.linked() {
 		apps := linked.apps()
+		if len(apps) == 0 {
+			keep = max(keep, joint.Keep)
+			keepDays = max(keepDays, joint.KeepDays)
+		}
 		if slices.ContainsFunc(apps, hasBackupSettings) { // the defaults of the others do not count
 			apps = slices.DeleteFunc(apps, func(a *model.App) bool { return !hasBackupSettings(a) })
 		}
@@ -136,7 +140,14 @@ func hasBackupSettings(a *model.App) bool { return !reflect.ValueOf(a.Backup).Is
 // assignJointBackup sets the policy and the commands of a task from all apps that mount its volumes.
 func assignJointBackup(v View, j *model.VolumeJob, t *model.VolumeTask) {
 	var users group
-	for a := range v.Apps() {
+	var names []string
+	for _, o := range j.Volumes {
+		names = append(names, o.Name)
+		if len(volumes.AppsOf(v, o.Name)) == 0 {
+			users = append(users, volumes.SingleSet(o.Name))
+		}
+	}
+	for _, a := range volumes.AppsOf(v, names...) {
 		for _, set := range volumes.SetsOf(v, a) {
 			own := j.Clone()
 			own.AppID = a.ID

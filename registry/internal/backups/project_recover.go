@@ -17,7 +17,7 @@ import (
 func (r *Area) RecoverProject(ctx context.Context, in model.RecoverProjectInput) (*ProjectJobs, error) {
 	var out *ProjectJobs
 	_, revision, err := r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (*model.VolumeJob, error) {
-		all, err := projectReplicas(v, in.Name)
+		all, err := projectGroup(v, in.Name)
 		if err == nil {
 			out, err = r.recoverReplicas(v, w, all, &in)
 		}
@@ -30,20 +30,20 @@ func (r *Area) RecoverProject(ctx context.Context, in model.RecoverProjectInput)
 	return out, nil
 }
 
-// loss is replicas that need one node, with those of their volumes that are replaced.
+// loss is replicas and jobs that need one node, with those of their volumes that are replaced.
 type loss struct {
-	replicas group
-	names    []string
+	users group
+	names []string
 }
 
 func (l loss) plus(other loss) loss {
-	return loss{slices.Concat(l.replicas, other.replicas), slices.Concat(l.names, other.names)}
+	return loss{slices.Concat(l.users, other.users), slices.Concat(l.names, other.names)}
 }
 
 // lossesOf returns the groups with lost volumes, and their sum. Volumes that were backed up with a lost one of their
 // group are restored too.
 func lossesOf(v View, all group) (losses []loss, whole loss) {
-	for _, g := range all.linked() {
+	for _, g := range all.withLostJobVolumes(v).linked() {
 		if names := lostNames(v, volumes.Set{BackedUp: g.volumeNames()}, true); len(names) > 0 {
 			losses = append(losses, loss{g, names})
 			whole = whole.plus(loss{g, names})
@@ -54,17 +54,12 @@ func lossesOf(v View, all group) (losses []loss, whole loss) {
 
 func (r *Area) recoverReplicas(v View, w *Writes, all group, in *model.RecoverProjectInput) (*ProjectJobs, error) {
 	losses, whole := lossesOf(v, all)
-	var lost []*model.Service
 	for _, a := range all.apps() {
 		if err := volumes.CheckNotMoving(v, a); err != nil {
 			return nil, err
 		}
-		for _, s := range lostReplicas(v, a, []volumes.Set{{BackedUp: whole.names}}) {
-			if !slices.Contains(lost, s) {
-				lost = append(lost, s)
-			}
-		}
 	}
+	lost := lostReplicas(v, []volumes.Set{{BackedUp: whole.names}}, all.apps()...)
 	if len(losses)+len(lost) == 0 {
 		return nil, model.Errorf(model.Conflict, "no replica or volume of %s is on a node that is UNHEALTHY or gone, "+
 			"so there is nothing to recover. muster volume jobs shows a recovery in progress. To return to a backup, "+
@@ -75,7 +70,7 @@ func (r *Area) recoverReplicas(v View, w *Writes, all group, in *model.RecoverPr
 		return nil, err
 	}
 	r.abandonReplicas(v, w, lost)
-	affected := slices.DeleteFunc(slices.Clone(all), func(set volumes.Set) bool {
+	affected := slices.DeleteFunc(all.replicas(), func(set volumes.Set) bool {
 		return !(group{set}).mountsAny(whole.names) &&
 			!slices.ContainsFunc(lost, func(s *model.Service) bool { return s.Replica.AppID == set.App.ID })
 	})
@@ -129,8 +124,10 @@ func (r *Area) restoreLosses(
 			j := r.newJob(v, model.RestoreJob, n, len(jobs))
 			j.Volumes = slices.DeleteFunc(slices.Clone(chosen),
 				func(o model.JobVolume) bool { return !slices.Contains(placed[n.UID].names, o.Name) })
+			if apps := placed[n.UID].users.apps(); len(apps) > 0 {
+				j.AppID = apps[0].ID
+			}
 			if len(j.Volumes) > 0 {
-				j.AppID = placed[n.UID].replicas[0].App.ID
 				jobs = append(jobs, j)
 			}
 		}
@@ -190,7 +187,7 @@ func chooseProjectBackups(v View, names []string, in *model.RecoverProjectInput)
 func (r *Area) placeLosses(
 	v View, losses []loss, whole loss, id *string,
 ) (nodes []*model.Node, placed map[model.NodeUID]loss, err error) {
-	if nodes, err = recoveryNodes(v, whole.names, id); err != nil {
+	if nodes, err = recoveryNodes(v, whole, id); err != nil {
 		return nil, nil, err
 	}
 	placed = map[model.NodeUID]loss{}
@@ -198,7 +195,7 @@ func (r *Area) placeLosses(
 		var reasons []string
 		for _, n := range nodes {
 			sum := placed[n.UID].plus(l)
-			err := r.apps.CheckRoom(n, sum.replicas, sum.names)
+			err := r.apps.CheckRoom(n, sum.users.replicas(), sum.names)
 			if reason := volumes.PendingRename(v, n, l.names); reason != "" {
 				reasons = append(reasons, string(n.ID)+": "+reason)
 			} else if err != nil {
@@ -212,7 +209,7 @@ func (r *Area) placeLosses(
 			l.names[0], core.JoinFirst(slices.Compact(reasons), "; "))
 	}
 	if place(whole) != nil {
-		slices.SortStableFunc(losses, func(a, b loss) int { return len(b.replicas) - len(a.replicas) }) // largest first
+		slices.SortStableFunc(losses, func(a, b loss) int { return len(b.users) - len(a.users) }) // largest first
 		for _, l := range losses {
 			err = cmp.Or(err, place(l))
 		}
@@ -221,9 +218,14 @@ func (r *Area) placeLosses(
 }
 
 // recoveryNodes returns the node with an id, or else the nodes that can restore volumes, the best first.
-func recoveryNodes(v View, names []string, id *string) ([]*model.Node, error) {
-	blank := nodeWithBlankDisk(v, volumes.Set{BackedUp: names})
-	best, err := resticNode(v, id, func(n *model.Node) bool { return blank != nil && n.UID == blank.UID })
+func recoveryNodes(v View, whole loss, id *string) ([]*model.Node, error) {
+	blank := nodeWithBlankDisk(v, volumes.Set{BackedUp: whole.names})
+	best, err := resticNode(v, id, func(n *model.Node) bool {
+		if blank != nil {
+			return n.UID == blank.UID
+		}
+		return whole.users.hasJobVolumeOn(v, n) // a run needs all its volumes on one node
+	})
 	if err != nil {
 		return nil, err
 	}

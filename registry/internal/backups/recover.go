@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -35,7 +36,7 @@ func (r *Area) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recov
 			return nil, err
 		}
 		groups := lostVolumes(v, a, !in.Empty)
-		replicas := lostReplicas(v, a, groups)
+		replicas := lostReplicas(v, groups, a)
 		if len(groups)+len(replicas) == 0 {
 			return nil, nothingLost(v, a)
 		}
@@ -130,23 +131,25 @@ func lostNames(v View, whole volumes.Set, together bool) []string {
 	return names
 }
 
-// lostReplicas returns the replicas on silent nodes that belong to the app, or mount its lost volumes.
-func lostReplicas(v View, a *model.App, groups []volumes.Set) (replicas []*model.Service) {
-	for other := range v.Apps() {
-		for s := range v.ReplicasOf(other.ID) {
-			i := v.AnyInstance(s.InstanceID)
-			if s.Gone() || s.Replica.Abandoned {
-				continue
-			}
-			uses := slices.ContainsFunc(groups, func(set volumes.Set) bool {
-				return slices.ContainsFunc(set.BackedUp, func(name string) bool { return volumes.IsMounted(i, name) })
-			})
-			if n := v.NodeByUID(i.NodeUID); uses || other.ID == a.ID && (n == nil || n.Status != model.Healthy) {
+// lostReplicas returns the replicas on silent nodes that belong to the apps, and those that mount lost volumes.
+func lostReplicas(v View, groups []volumes.Set, owners ...*model.App) (replicas []*model.Service) {
+	for _, a := range owners {
+		for s := range v.ReplicasOf(a.ID) {
+			if n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID))); n == nil || n.Status != model.Healthy {
 				replicas = append(replicas, s)
 			}
 		}
 	}
-	return replicas
+	for _, set := range groups {
+		for _, name := range set.BackedUp {
+			for i := range state.InstancesWith(v, name) {
+				if s := core.ReplicaIn(v, i); s != nil && !slices.Contains(replicas, s) {
+					replicas = append(replicas, s)
+				}
+			}
+		}
+	}
+	return slices.DeleteFunc(replicas, func(s *model.Service) bool { return s.Gone() || s.Replica.Abandoned })
 }
 
 // recoverVolumes restores each group of volumes on a node that has room for its replica.

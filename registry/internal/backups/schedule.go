@@ -28,6 +28,7 @@ func (r *Area) Run(ctx context.Context) error {
 
 func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {
 	r.rescanBackups(ctx)
+	r.noteJobVolumes(ctx)
 	work := r.withVolumes.Take(ctx, r.Hub)
 	v := r.View()
 	for j := range v.VolumeJobs() {
@@ -48,7 +49,7 @@ func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {
 			r.CommitIfChanged(ctx, func(v View, w *Writes) error { return r.setAsideReturned(v, w, o.Name) })
 		}
 		if !ofApps[o.Name] && (o.App != "" || o.Every > 0) && !usedBy(v, o) {
-			r.reconcileSet(ctx, volumes.Set{Mounted: []string{o.Name}, BackedUp: []string{o.Name}})
+			r.reconcileSet(ctx, volumes.SingleSet(o.Name))
 		}
 	}
 	if v.Meta().Sequences[model.VolumeJobSequence] > 0 {
@@ -174,9 +175,7 @@ func noteOwner(v View, w *Writes, set volumes.Set, name string) {
 
 // usedBy reports whether the app that a record names still has the volume.
 func usedBy(v View, o *model.VolumeRecord) bool {
-	a := v.AppAt(o.App)
-	return a != nil && slices.ContainsFunc(volumes.SetsOf(v, a),
-		func(set volumes.Set) bool { return slices.Contains(set.BackedUp, o.Name) })
+	return slices.Contains(volumes.AppsOf(v, o.Name), v.AppAt(o.App))
 }
 
 // scheduled returns the records of a set that follow its schedule.

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 
@@ -15,49 +14,51 @@ import (
 // checksums include the ids of mounted files.
 func (r *Area) FilesInUse() (digests, checksums []string) {
 	v := r.View()
-	uploads := describeMountedFiles(v, allReleases(v))
-	maps.Insert(uploads, uploadUsers(v))
-	return slices.Sorted(maps.Keys(DigestsInUse(v))), slices.Sorted(maps.Keys(uploads))
-}
-
-// uploadUsers yields the checksum of each upload in use, with the name of a user: services first, then apps.
-func uploadUsers(v View) iter.Seq2[string, string] {
-	return func(yield func(string, string) bool) {
-		for s := range v.Services() {
-			if checksum := model.UploadChecksum(s.DeployURL); checksum != "" && !s.Gone() && !yield(checksum, s.Name) {
-				return
-			}
-		}
-		for r := range core.PinnedReleases(v) {
-			if checksum := model.UploadChecksum(r.Spec.DeployURL); checksum != "" && !yield(checksum, releaseName(r)) {
-				return
-			}
+	for checksum := range state.InUse(v, state.Upload, pins) {
+		checksums = append(checksums, checksum)
+	}
+	for id := range state.InUse(v, state.MountedFile, state.AnyUser) {
+		if state.HasUser(v, state.MountedFile, id, needsFile(id)) {
+			checksums = append(checksums, id)
 		}
 	}
+	return slices.Sorted(maps.Keys(DigestsInUse(v))), core.Sorted(checksums)
 }
 
-func releaseName(r *model.Release) string {
-	return fmt.Sprintf("release %d of %s", r.Number, r.Spec.Name)
-}
+func pins(u state.User) bool { return u.Pins }
 
-// fileDescriptions describes the images and uploads in use, by digest or checksum.
-func fileDescriptions(v View) map[string]string {
-	texts := describeMountedFiles(v, core.PinnedReleases(v))
-	for checksum, user := range uploadUsers(v) {
-		texts[checksum] = "the upload of " + user
-	}
-	for i := range v.Instances() {
-		if i.Status != model.Terminated {
-			texts[i.ImageDigest] = "the image of " + string(i.ID)
-		}
-	}
-	for r := range core.PinnedReleases(v) {
-		texts[r.ImageDigest] = "the image of " + releaseName(r)
-	}
+// describeFile describes an image, upload or mounted file by its digest, checksum or id. It returns "" unless something
+// pins it.
+func describeFile(v View, id string) string {
 	for i := range v.Images() {
-		texts[i.Digest] = "the image " + i.Name
+		if i.Digest == id {
+			return "the image " + i.Name
+		}
 	}
-	return texts
+	if u, found := state.FindUser(v, state.ImageDigest, id, pins); found {
+		return "the image of " + describeUser(u)
+	}
+	if u, found := state.FindUser(v, state.Upload, id, pins); found {
+		return "the upload of " + describeUser(u)
+	}
+	for u := range state.Where(state.UsersOf(v, state.MountedFile, id), pins) {
+		for _, m := range storedFiles(u) {
+			if m.ID == id {
+				return "the mounted file " + m.Path + " of " + describeUser(u)
+			}
+		}
+	}
+	return ""
+}
+
+func describeUser(u state.User) string {
+	switch {
+	case u.Release != nil:
+		return fmt.Sprintf("release %d of %s", u.Release.Number, u.Release.Spec.Name)
+	case u.Service != nil:
+		return u.Service.Name
+	}
+	return u.Name()
 }
 
 // FilesCondition returns FILES_DAMAGED, or nil. It names only what the view may see.
@@ -70,10 +71,9 @@ func (r *Area) FilesCondition(v View) *model.Condition {
 		return nil
 	}
 	var lost []string
-	texts := fileDescriptions(v)
 	for _, id := range ids {
-		if texts[id] != "" {
-			lost = append(lost, texts[id])
+		if text := describeFile(v, id); text != "" {
+			lost = append(lost, text)
 		}
 	}
 	if len(lost) == 0 {

@@ -122,7 +122,8 @@ func (r *Area) PutImage(ctx context.Context, in model.Image) (*model.Image, int6
 }
 
 // RemoveImage deletes an image's name, so that no new instance can be launched from it. It returns the image and the
-// number of instances that still use its archive, which is retained until they are terminated.
+// number of instances that still use its archive, which is retained until they are terminated. CONFLICT: a job
+// names it.
 func (r *Area) RemoveImage(
 	ctx context.Context, name string,
 ) (out *model.Image, usedBy int, revision int64, err error) {
@@ -136,8 +137,12 @@ func (r *Area) RemoveImage(
 		if out = r.namedImage(v, name); out == nil {
 			return model.Errorf(model.NotFound, "there is no image %q: see the list of images", name)
 		}
-		usedBy = core.Count(state.Where(v.Instances(),
-			func(i *model.Instance) bool { return i.ImageDigest == out.Digest && i.Status != model.Terminated }))
+		if u, found := r.findJobOf(v, out); found {
+			return model.Errorf(model.Conflict, "the job %s needs the image %s for its next run: remove the job or "+
+				"give it another image first. A pull or an import replaces an image without a removal", u.Job.Path(), name)
+		}
+		usedBy = core.Count(state.Where(state.UsersOf(v, state.ImageDigest, out.Digest),
+			func(u state.User) bool { return u.Kind == state.InstanceUser }))
 		gone := *out
 		w.ForgetImage(&gone, "removed")
 		return nil
@@ -148,6 +153,16 @@ func (r *Area) RemoveImage(
 	return out, usedBy, revision, nil
 }
 
+// findJobOf returns a job that names an image. Other users have its digest, and do not need the name.
+func (r *Area) findJobOf(v View, i *model.Image) (state.User, bool) {
+	for name, u := range state.InUse(v, state.ImageName, func(u state.User) bool { return u.Kind == state.JobUser }) {
+		if r.FindImage(v, name) == i {
+			return u, true
+		}
+	}
+	return state.User{}, false
+}
+
 // ImageDigests returns the digests of all archives in use: those of images, of instances that are not terminated, and
 // of the releases that apps run or can roll back to.
 func (r *Area) ImageDigests() map[string]bool { return DigestsInUse(r.View()) }
@@ -155,18 +170,11 @@ func (r *Area) ImageDigests() map[string]bool { return DigestsInUse(r.View()) }
 // DigestsInUse returns the digests of the images that the server must retain.
 func DigestsInUse(v View) map[string]bool {
 	needed := map[string]bool{}
-	for release := range core.PinnedReleases(v) {
-		if release.ImageDigest != "" {
-			needed[release.ImageDigest] = true
-		}
+	for digest := range state.InUse(v, state.ImageDigest, pins) {
+		needed[digest] = true
 	}
 	for i := range v.Images() {
 		needed[i.Digest] = true
-	}
-	for i := range v.Instances() {
-		if i.ImageDigest != "" && i.Status != model.Terminated {
-			needed[i.ImageDigest] = true
-		}
 	}
 	return needed
 }

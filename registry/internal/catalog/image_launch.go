@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/internal/imageref"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -178,11 +179,9 @@ func addImageVolumes(v View, i *model.Instance, owner string, paths []string) er
 // the same name, but only when that is gone: two databases would destroy it.
 func ImageVolume(v View, owner, path string) (string, error) {
 	name := model.ImageVolume(owner, path)
-	for other := range v.Instances() {
-		uses := slices.ContainsFunc(other.Volumes, func(m model.VolumeMount) bool { return m.Name == name })
+	for other := range state.InstancesWith(v, name) {
 		switch {
-		case !uses || other.Status == model.Terminated || volumes.IsAbandoned(v, other) ||
-			volumes.IsSetAside(v, other.NodeUID, name):
+		case volumes.IsAbandoned(v, other) || volumes.IsSetAside(v, other.NodeUID, name):
 		case isBeforeDeployOf(v, other, owner):
 		case other.Status == model.Terminating || core.EndsWithService(v, other.ID):
 			return "", model.Errorf(model.Conflict, "the volume %s still belongs to instance %s, which is being "+
@@ -199,7 +198,7 @@ func ImageVolume(v View, owner, path string) (string, error) {
 // isBeforeDeployOf reports whether an instance runs the beforeDeploy of the app whose first replica is owner.
 func isBeforeDeployOf(v View, i *model.Instance, owner string) bool {
 	a := volumes.AppOf(v, i)
-	return a != nil && core.ReplicaIn(v, i).Replica.Number == 0 && volumes.ReplicaPrefix(a, 1) == owner
+	return a != nil && core.ReplicaIn(v, i).Replica.Number == 0 && state.ReplicaPrefix(a, 1) == owner
 }
 
 // PinnedImage returns the digest and the architectures of the image that an instance gets when it is placed. The digest

@@ -54,25 +54,11 @@ func forgetImages(w *Writes, images []*model.Image, reason string) {
 // unusedImages returns the images to prune. A name counts as a use too: a waiting instance has no digest yet, and a
 // newer version may have been pulled for the next deployment.
 func (r *Area) unusedImages(v View, in model.PruneImagesInput) []*model.Image {
-	names, digests := map[string]bool{}, map[string]bool{}
-	for a := range v.Apps() {
-		for _, release := range v.Releases(a.ID) {
-			names[release.Spec.Image] = true
-			digests[release.ImageDigest] = true
-		}
+	digests := map[string]bool{}
+	for digest := range state.InUse(v, state.ImageDigest, state.AnyUser) {
+		digests[digest] = true
 	}
-	for i := range v.Instances() {
-		if i.Status != model.Terminated {
-			names[i.BaseImage] = true
-			digests[i.ImageDigest] = true
-		}
-	}
-	for _, j := range state.Jobs.From(v, "") {
-		if j.Image != "" {
-			names[j.Image] = true
-		}
-	}
-	for name := range names {
+	for name := range state.InUse(v, state.ImageName, state.AnyUser) {
 		if i := r.namedImage(v, name); i != nil {
 			digests[i.Digest] = true
 		}

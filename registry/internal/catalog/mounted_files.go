@@ -2,10 +2,10 @@ package catalog
 
 import (
 	"context"
-	"iter"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // IdentifyMountedFiles returns mounts with ids in place of checksums. Everybody can read ids, so it accepts one in the
@@ -52,24 +52,12 @@ func mountsFile(release *model.Release, id string) bool {
 	return slices.ContainsFunc(release.Spec.Runtime.StoredMounts(), func(m model.FileMount) bool { return m.ID == id })
 }
 
-// allReleases yields every release to which an app or a project can be rolled back.
-func allReleases(v View) iter.Seq[*model.Release] { return v.AllReleases() }
+// storedFiles returns the mounted files and the parts of fills that the server keeps for a release or a service.
+func storedFiles(u state.User) []model.FileMount { return u.Runtime().StoredMounts() }
 
-// describeMountedFiles describes the mounted files of all services and of some releases, by id.
-func describeMountedFiles(v View, releases iter.Seq[*model.Release]) map[string]string {
-	texts := map[string]string{}
-	add := func(settings model.Runtime, user string) {
-		for _, m := range settings.StoredMounts() {
-			texts[m.ID] = "the mounted file " + m.Path + " of " + user
-		}
+// needsFile selects the users for which the server keeps a mounted file.
+func needsFile(id string) func(state.User) bool {
+	return func(u state.User) bool {
+		return slices.ContainsFunc(storedFiles(u), func(m model.FileMount) bool { return m.ID == id })
 	}
-	for s := range v.Services() {
-		if !s.Gone() {
-			add(s.Runtime, s.Name)
-		}
-	}
-	for release := range releases {
-		add(release.Spec.Runtime, releaseName(release))
-	}
-	return texts
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// secrets has the named secrets by secretKey.
+// secrets has the named secrets by state.SecretKey.
 const secrets = state.Kind[namedSecret](model.KindSecret)
 
 // namedSecret is a secret without its users.
@@ -24,15 +24,7 @@ type namedSecret struct {
 	ValueID string `json:"valueId"`
 }
 
-func (s *namedSecret) key() string { return secretKey(s.Project, s.Name) }
-
-// secretKey returns PROJECT/NAME for a name that is used in a project.
-func secretKey(project, name string) string {
-	if other, bare, qualified := strings.Cut(name, "/"); qualified {
-		project, name = other, bare
-	}
-	return strings.ToLower(cmp.Or(project, model.DefaultProject)) + "/" + name
-}
+func (s *namedSecret) key() string { return state.SecretKey(s.Project, s.Name) }
 
 func shortName(key string) string { return strings.TrimPrefix(key, model.DefaultProject+"/") }
 
@@ -62,7 +54,7 @@ func SecretValueOf(in model.SetSecretInput) ([]byte, error) {
 func (r *Area) WriteSecret(
 	v View, w *Writes, in model.SetSecretInput, actor string,
 ) (id string, changed bool, err error) {
-	key := secretKey("", in.Name)
+	key := state.SecretKey("", in.Name)
 	var s namedSecret
 	s.Project, s.Name, _ = strings.Cut(key, "/")
 	if before := secrets.Get(v, key); before != nil {
@@ -85,7 +77,7 @@ func (r *Area) RemoveSecret(ctx context.Context, name string) (removed *model.Se
 	if err := cmp.Or(core.RequireWholeCluster(ctx), model.CheckSecretName("name", name)); err != nil {
 		return nil, 0, err
 	}
-	key := secretKey("", name)
+	key := state.SecretKey("", name)
 	revision, err = r.Mutate(ctx, func(v View, w *Writes) error {
 		if removed = DescribeSecret(v, key); removed == nil {
 			return model.Errorf(model.NotFound, "there is no secret %s: see muster secret list", name)
@@ -119,11 +111,11 @@ func editSecretUses(project string, settings *model.Runtime) (uses []secretUse) 
 	settings.SecretEnv = slices.Clone(settings.SecretEnv)
 	for i, s := range settings.NamedSecrets {
 		field := fmt.Sprintf("runtime.namedSecrets[%d]", i)
-		uses = append(uses, secretUse{secretKey(project, s.Name), field, "", &settings.NamedSecrets[i].ID})
+		uses = append(uses, secretUse{state.SecretKey(project, s.Name), field, "", &settings.NamedSecrets[i].ID})
 	}
 	for i, s := range settings.SecretEnv {
 		field := fmt.Sprintf("runtime.secretEnv[%d]", i)
-		uses = append(uses, secretUse{secretKey(project, s.Name), field, s.Variable, &settings.SecretEnv[i].ID})
+		uses = append(uses, secretUse{state.SecretKey(project, s.Name), field, s.Variable, &settings.SecretEnv[i].ID})
 	}
 	return uses
 }
@@ -164,7 +156,7 @@ func missingSecret(v View, u secretUse) error {
 	err := model.Errorf(model.NotFound, "the secret %[1]s is not set: run muster secret set %[1]s", shortName(u.key))
 	err.Field = u.field
 	_, name, _ := strings.Cut(u.key, "/")
-	if other := secretKey("", name); other != u.key && secrets.Get(v, other) != nil {
+	if other := state.SecretKey("", name); other != u.key && secrets.Get(v, other) != nil {
 		err.Message += ", or name that of the default project as " + other
 	}
 	return err
@@ -174,7 +166,7 @@ func missingSecret(v View, u secretUse) error {
 func ReplaceSecret(project string, settings *model.Runtime, in model.SetSecretInput, id string) (bool, error) {
 	replaced := false
 	for _, u := range editSecretUses(project, settings) {
-		if u.key != secretKey("", in.Name) || *u.id == id {
+		if u.key != state.SecretKey("", in.Name) || *u.id == id {
 			continue
 		}
 		if err := u.checkValue("value", in.Value); err != nil {

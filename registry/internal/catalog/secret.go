@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // storeValue stores a value under a new id. secret is the key of a named secret, or "".
@@ -59,48 +60,30 @@ func (r *Area) AssignedSecret(ctx context.Context, uid model.NodeUID, incarnatio
 	if _, err := r.CallingNode(ctx, v, uid, incarnation); err != nil {
 		return nil, err
 	}
-	mounts := func(s *model.Service) bool {
-		return !s.Gone() &&
-			slices.ContainsFunc(s.Runtime.SecretMounts(), func(m model.SecretMount) bool { return m.ID == id })
+	isOnNode := func(u state.User) bool {
+		return u.Kind == state.ServiceUser && state.NodeOf(v.AnyInstance(u.Service.InstanceID)) == uid
 	}
-	if value, found := core.LoadSecret(v, id); found {
-		for i := range v.InstancesOn(uid) {
-			if slices.ContainsFunc(v.ServicesOf(i.ID), mounts) {
-				return value, nil
-			}
-		}
+	if value, found := core.LoadSecret(v, id); found && state.HasUser(v, state.SecretValue, id, isOnNode) {
+		return value, nil
 	}
 	return nil, model.Errorf(model.NotFound, "the server has no such secret for this node: set its value again")
 }
 
 // DeleteUnusedSecrets deletes the values that nothing needs.
 func DeleteUnusedSecrets(v View, w *Writes) {
-	var used map[string]bool
-	for id := range core.SecretValues.From(v, "") {
-		if used == nil {
-			used = secretsInUse(v)
-		}
-		if !used[id] {
+	for id, value := range core.SecretValues.From(v, "") {
+		if !isValueNeeded(v, id, value) {
 			core.SecretValues.Delete(v, w, id, "nothing mounts it any more")
 		}
 	}
 }
 
-// secretsInUse returns the ids of values to keep. A rollback restores those of Runtime.Secrets, but no earlier value
-// of a named secret.
-func secretsInUse(v View) map[string]bool {
-	used := map[string]bool{}
-	add := func(mounts []model.SecretMount) {
-		for _, m := range mounts {
-			used[m.ID] = true
-		}
+// isValueNeeded reports whether to keep a value. A rollback restores those of Runtime.Secrets, but no earlier value of
+// a named secret.
+func isValueNeeded(v View, id string, value *core.SecretValue) bool {
+	if value.Secret == "" {
+		return state.HasUser(v, state.SecretValue, id, state.AnyUser)
 	}
-	for release := range allReleases(v) {
-		add(release.Spec.Runtime.Secrets)
-	}
-	visitActiveSettings(v, func(_ string, settings *model.Runtime) { add(settings.SecretMounts()) })
-	for _, s := range secrets.From(v, "") {
-		used[s.ValueID] = true
-	}
-	return used
+	s := secrets.Get(v, value.Secret)
+	return s != nil && s.ValueID == id || state.HasUser(v, state.SecretValue, id, isActive)
 }

@@ -11,61 +11,47 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// visitActiveSettings visits the settings with which something runs or may start, with the name of its app or service.
-func visitActiveSettings(v View, visit func(user string, settings *model.Runtime)) {
-	for release := range allReleases(v) {
-		if a := v.App(release.AppID); a != nil {
-			if release.Number == a.TargetRelease || release.Number == a.CurrentRelease {
-				visit(core.AppPath(a), &release.Spec.Runtime)
-			}
-		}
+// isActive reports whether a user runs or may start without a rollback.
+func isActive(u state.User) bool { return u.Kind != state.VersionUser && u.Kind != state.HistoryUser }
+
+// secretValueIDs has the ids of the stored values, by secret.
+type secretValueIDs map[string][]string
+
+func findValueIDs(v View) secretValueIDs {
+	ids := secretValueIDs{}
+	for id, value := range core.SecretValues.From(v, "") {
+		ids[value.Secret] = append(ids[value.Secret], id)
 	}
-	visitJobSecrets(v, visit)
-	for s := range v.Services() {
-		if s.Gone() || len(s.Runtime.SecretMounts()) == 0 {
-			continue
-		}
-		user := string(s.ID)
-		if s.Replica != nil && v.App(s.Replica.AppID) != nil {
-			user = core.AppPath(v.App(s.Replica.AppID))
-		}
-		visit(user, &s.Runtime)
-	}
+	return ids
 }
 
-// secretUsers has the ids of the values in use, by secret and user.
-type secretUsers map[string]map[string][]string
-
-func findSecretUsers(v View) secretUsers {
-	users := secretUsers{}
-	visitActiveSettings(v, func(user string, settings *model.Runtime) {
-		for _, m := range settings.SecretMounts() {
-			if value := core.SecretValues.Get(v, m.ID); value != nil {
-				if users[value.Secret] == nil {
-					users[value.Secret] = map[string][]string{}
-				}
-				users[value.Secret][user] = append(users[value.Secret][user], m.ID)
-			}
-		}
-	})
-	return users
-}
-
-func (u secretUsers) describe(s *namedSecret) *model.Secret {
+// describe returns a secret, which may be nil, with its users. A replica counts as its app.
+func (ids secretValueIDs) describe(v View, s *namedSecret) *model.Secret {
 	if s == nil {
 		return nil
 	}
-	out, ids := s.Secret, u[s.key()]
-	out.Users = append([]string{}, slices.Sorted(maps.Keys(ids))...)
-	out.Outdated = slices.DeleteFunc(slices.Clone(out.Users), func(user string) bool {
-		return !slices.ContainsFunc(ids[user], func(id string) bool { return id != s.ValueID })
-	})
+	outdated := map[string]bool{}
+	for u := range state.UsersOf(v, state.SecretName, s.key()) {
+		outdated[u.Name()] = false
+	}
+	for _, id := range ids[s.key()] {
+		for u := range state.Where(state.UsersOf(v, state.SecretValue, id), isActive) {
+			name := u.Name()
+			if u.Service != nil && u.Service.Replica != nil && v.App(u.Service.Replica.AppID) != nil {
+				name = core.AppPath(v.App(u.Service.Replica.AppID))
+			}
+			outdated[name] = outdated[name] || id != s.ValueID
+		}
+	}
+	out := s.Secret
+	out.Users = append([]string{}, slices.Sorted(maps.Keys(outdated))...)
+	out.Outdated = slices.DeleteFunc(slices.Clone(out.Users), func(user string) bool { return !outdated[user] })
 	return &out
 }
 
 // DescribeSecret returns the secret [PROJECT/]NAME with its users, or nil.
 func DescribeSecret(v View, name string) *model.Secret {
-	return findSecretUsers(v).describe(secrets.Get(v, secretKey("", name)))
+	return findValueIDs(v).describe(v, secrets.Get(v, state.SecretKey("", name)))
 }
 
 // Secrets returns a page of the secrets.
@@ -89,9 +75,9 @@ func (r *Area) Secrets(ctx context.Context, page model.PageInput) (*model.Secret
 	}
 	id := func(s *namedSecret) string { return secrets.ID(s.key()) }
 	rest, out.PageInfo = core.TakePage(slices.Values(rest), limit, after, id)
-	users := findSecretUsers(v)
+	values := findValueIDs(v)
 	for _, s := range rest {
-		out.Edges = append(out.Edges, &model.SecretEdge{Cursor: core.EdgeCursor(id(s)), Node: users.describe(s)})
+		out.Edges = append(out.Edges, &model.SecretEdge{Cursor: core.EdgeCursor(id(s)), Node: values.describe(v, s)})
 	}
 	return out, nil
 }
@@ -108,7 +94,8 @@ func (r *Area) WatchSecrets(ctx context.Context, q watch.Request) (<-chan *model
 // ChangedSecret returns the secret of a change with its present users, or nil for a change of another kind.
 func (r *Area) ChangedSecret(c *model.Change) *model.Secret {
 	if s := secrets.Changed(c); s != nil {
-		return findSecretUsers(r.View()).describe(s)
+		v := r.View()
+		return findValueIDs(v).describe(v, s)
 	}
 	return nil
 }

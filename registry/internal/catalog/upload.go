@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -25,17 +24,8 @@ func (r *Area) UsesUpload(ctx context.Context, checksum string) bool {
 			return true
 		}
 	}
-	for release := range core.PinnedReleases(v) {
-		if node == "" && model.UploadChecksum(release.Spec.DeployURL) == checksum {
-			return true
-		}
-	}
-	for release := range allReleases(v) {
-		if node == "" && mountsFile(release, checksum) {
-			return true
-		}
-	}
-	return false
+	return node == "" && (state.HasUser(v, state.Upload, checksum, pins) ||
+		state.HasUser(v, state.MountedFile, checksum, needsFile(checksum)))
 }
 
 // AuditUpload records in the audit log that the caller has stored an upload.

@@ -2,31 +2,12 @@ package core
 
 import (
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
-
-// PinnedReleases walks the releases whose images and uploads the server retains.
-func PinnedReleases(v View) iter.Seq[*model.Release] {
-	return func(yield func(*model.Release) bool) {
-		for _, release := range formerReleases(v) {
-			if !yield(release) {
-				return
-			}
-		}
-		for a := range v.Apps() {
-			for _, number := range a.PinnedReleases() {
-				if release := v.Release(a.ID, number); release != nil && !yield(release) {
-					return
-				}
-			}
-		}
-	}
-}
 
 // ReplicaIn returns the service for which an app has launched an instance, or nil.
 func ReplicaIn(v View, i *model.Instance) *model.Service {

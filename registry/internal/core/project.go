@@ -8,7 +8,7 @@ import (
 )
 
 // Projects has the settings of projects, by their names in lower case.
-const Projects = state.Kind[model.Project](model.KindProject)
+const Projects = state.Projects
 
 // OwnerOf returns the project of an instance, and the name of the app that it was launched for or "". Both are in
 // lower case.

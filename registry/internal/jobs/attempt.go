@@ -38,6 +38,8 @@ func (r *Area) startAttempt(v View, w *Writes, j *state.Job, run state.Run) erro
 		return nil
 	case a != nil && a.Desired == model.WantStopped && run.Actor == "":
 		return r.setStatus(w, &run, onStop, "its app is stopped")
+	case a != nil && a.TargetRelease == 0:
+		return r.setStatus(w, &run, onDelay, "its app has no release that works")
 	case restored != nil && restored.Status == model.Holds && run.DueAt.Before(restored.Since):
 		return r.setStatus(w, &run, onDelay, "the server was restored from a backup, so it may have run already")
 	case late > j.StartWithin:
@@ -81,8 +83,8 @@ func (r *Area) placeAttempt(v View, j *state.Job, run *state.Run) (*model.Servic
 	if err != nil {
 		return nil, nil, err
 	}
-	if a.CurrentRelease == 0 && a.RollsOut() && a.Replicas > 0 && a.Desired == model.WantRunning {
-		return nil, nil, errors.New("the first release of its app is still being rolled out")
+	if err := checkRollout(v, a, release); err != nil {
+		return nil, nil, err
 	}
 	m := state.Moves.Get(v, strings.ToLower(j.Project))
 	if m != nil && m.EndedAt == nil && m.Status != model.MoveCopying { // the apps that it calls may be down

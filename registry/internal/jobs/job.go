@@ -10,10 +10,11 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // Create creates a job, and pulls its image if the cluster lacks it. CONFLICT: the job exists with other settings, and
-// replace is false.
+// replace is false; or it would overwrite the files of another project's job.
 func (r *Area) Create(ctx context.Context, given model.JobInput, replace bool) (*model.Job, int64, error) {
 	_, err := completeInput(r.core.View(), given)
 	if err = cmp.Or(core.RequireWholeCluster(ctx), err); err == nil && given.Image != "" {
@@ -47,7 +48,7 @@ func (r *Area) Create(ctx context.Context, given model.JobInput, replace bool) (
 // writeSettings creates or changes a job from a complete input.
 func (r *Area) writeSettings(v View, w *Writes, in model.JobInput, applied bool) (*state.Job, error) {
 	a, _, err := r.releaseOf(v, in)
-	if err != nil {
+	if err := cmp.Or(err, volumes.CheckJobMounts(v, &in.JobSettings)); err != nil {
 		return nil, err
 	}
 	now, reason := r.now(), "created"
@@ -110,4 +111,18 @@ func (r *Area) changeJob(
 func hasLostApp(v View, j *state.Job) bool {
 	a := v.App(j.AppID)
 	return j.App != "" && (a == nil || a.Desired == model.WantTerminated)
+}
+
+// WarningsOf returns the warnings about the volumes of a job.
+func (r *Area) WarningsOf(ctx context.Context, j *model.Job) []model.Warning {
+	return volumes.JobWarnings(r.core.ViewFor(ctx), &j.JobSettings)
+}
+
+// PathsUsing returns the paths of the jobs without an app that mount a volume.
+func (r *Area) PathsUsing(ctx context.Context, volume string) []string {
+	paths := []string{}
+	for _, j := range volumes.JobsOf(r.core.ViewFor(ctx), volume) {
+		paths = append(paths, j.Path())
+	}
+	return paths
 }

@@ -2,12 +2,14 @@ package jobs
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/projects"
 )
 
 // releaseOf returns what a job runs now, as an app and a release that the caller may change.
@@ -17,7 +19,7 @@ func (r *Area) releaseOf(v View, in model.JobInput) (a *model.App, release *mode
 		release, err = r.imageRelease(v, a, in)
 	} else {
 		a = v.AppAt(model.AppPath(in.Project, in.App))
-		release, err = appRelease(v, a, in)
+		release = appRelease(v, a, in)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -33,12 +35,10 @@ func (r *Area) releaseOf(v View, in model.JobInput) (a *model.App, release *mode
 	return a, release, catalog.CheckEnvNames(model.EnvNamesOf(env), release.Image())
 }
 
-func appRelease(v View, a *model.App, in model.JobInput) (*model.Release, error) {
-	current, err := apps.CommandRelease(v, a)
-	if err != nil {
-		return nil, err
-	}
-	release := current.Clone()
+// appRelease uses the target of an app, which is the newest release that has neither failed nor been rolled back.
+// Without one, the latest serves to check the job's settings.
+func appRelease(v View, a *model.App, in model.JobInput) *model.Release {
+	release := v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease)).Clone()
 	spec := &release.Spec
 	spec.User = cmp.Or(in.User, spec.User)
 	spec.Runtime.SecretEnv = slices.DeleteFunc(slices.Clone(spec.Runtime.SecretEnv), func(s model.SecretVariable) bool {
@@ -53,7 +53,22 @@ func appRelease(v View, a *model.App, in model.JobInput) (*model.Release, error)
 		spec.MemLimitMB = in.MemLimitMB
 		release.MemReservationMB = 0
 	}
-	return release, nil
+	return release
+}
+
+// checkRollout returns an error while it is too early for a run in the target of an app.
+func checkRollout(v View, a *model.App, target *model.Release) error {
+	advances := func(u projects.Unmet) bool { return u.Advances }
+	switch {
+	case !a.RollsOut() || a.Desired != model.WantRunning:
+	case a.Replicas > 0 && a.CurrentRelease == 0:
+		return errors.New("the first release of its app is still being rolled out")
+	case a.Replicas > 0 && !target.Prepared:
+		return fmt.Errorf("the beforeDeploy of release %d has not succeeded yet", target.Number)
+	case a.Member != nil && (a.Member.Waits || slices.ContainsFunc(projects.UnmetDependencies(v, a), advances)):
+		return fmt.Errorf("release %d of its app waits for its dependencies", target.Number)
+	}
+	return nil
 }
 
 func (r *Area) imageRelease(v View, a *model.App, in model.JobInput) (*model.Release, error) {

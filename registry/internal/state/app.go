@@ -29,6 +29,7 @@ func apps() kind[model.AppID, model.App] {
 		indexes:  func() []*tableIndex { return []*tableIndex{index(byName, appPath, text)} },
 		sequence: model.AppSequence,
 		status:   func(a *model.App) (string, string) { return string(a.Status), a.StatusReason },
+		changed:  (*Batch).appChanged,
 	}
 }
 
@@ -48,6 +49,7 @@ func releases() kind[string, model.Release] {
 			return []*tableIndex{index(byApp, func(r *model.Release) model.AppID { return r.AppID }, text)}
 		},
 		status: func(r *model.Release) (string, string) { return string(r.Status), r.StatusReason },
+		uses:   releaseUses,
 	}
 }
 

@@ -6,4 +6,6 @@
 //
 // Each kind of object has a file, such as image.go, with a description of the kind and its methods of View and Writes.
 // kind.go has what is the same for all of them: writing, deleting, loading and saving objects, and the change log.
+//
+// [UsersOf] answers who needs a volume, an image, a secret or a file. user_index.go says what each kind of object uses.
 package state

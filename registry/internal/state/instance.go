@@ -31,6 +31,7 @@ func instances() kind[model.InstanceID, model.Instance] {
 		mayBecome: mayBecome[model.InstanceStatus],
 		facets:    func(i *model.Instance) *model.Facets { return &model.Facets{Labels: i.Labels, NodeUID: i.NodeUID} },
 		changed:   (*Batch).instanceChanged,
+		uses:      instanceUses,
 	}
 }
 

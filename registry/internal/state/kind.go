@@ -30,6 +30,7 @@ type kind[K ~string, T any] struct {
 	mayBecome func(from, to string) bool       // whether a status may follow another; nil: always
 	facets    func(*T) *model.Facets           // of the object before a change, for the filters of subscriptions
 	changed   func(*Batch, change[T])          // updates what depends on the object
+	uses      func(View, *T) *userRow          // its row in the index of users, or nil
 	// stampDeleted makes the change log show a deleted object with the revision of its deletion. Otherwise it has the
 	// revision of the last change before.
 	stampDeleted bool
@@ -97,6 +98,9 @@ func (e *edit[K, T]) apply(b *Batch, actor model.Actor) {
 		k.table.put(b, object)
 	}
 	*k.logged(c) = object
+	if k.uses != nil {
+		b.indexUser(k.uses(b.View, object), e.deleted)
+	}
 	if k.changed != nil {
 		k.changed(b, change[T]{actor: actor, before: before, after: after, desired: e.desired})
 	}
@@ -182,5 +186,8 @@ func (k kind[K, T]) schema() *tableSchema {
 func (k kind[K, T]) load(b *Batch, s *model.State) {
 	for _, object := range k.loaded(s) {
 		k.table.put(b, object)
+		if k.uses != nil {
+			b.indexUser(k.uses(b.View, object), false)
+		}
 	}
 }

@@ -30,7 +30,6 @@ func services() kind[model.ServiceID, model.Service] {
 			return []*tableIndex{
 				index(byInstance, func(s *model.Service) model.InstanceID { return s.InstanceID }, InstanceNumber),
 				index(byName, serviceName, text),
-				listIndex(byUpload, (*model.Service).StoredFiles),
 				index(byApp, appOf, optional),
 			}
 		},
@@ -39,6 +38,7 @@ func services() kind[model.ServiceID, model.Service] {
 		mayBecome: mayBecome[model.ServiceStatus],
 		facets:    func(s *model.Service) *model.Facets { return &model.Facets{Health: s.Health} },
 		changed:   (*Batch).serviceChanged,
+		uses:      serviceUses,
 	}
 }
 

@@ -2,7 +2,7 @@ package state
 
 import "github.com/muster-cloud/muster/model"
 
-// kinds lists the kinds of objects in the state.
+// kinds lists the kinds of objects in the state. Apps are loaded before releases, whose volumes are named after them.
 func kinds() []anyKind {
 	return []anyKind{
 		nodes(), instances(), services(), conditions(), images(), entries(), keys(), tokens(), apps(), releases(),
@@ -31,6 +31,7 @@ func schemas() []*tableSchema {
 			index(byFree, func(u *Allocation) []byte { return u.rank }, func(rank []byte) []byte { return rank }),
 		),
 		tableGap.schema(primary(func(g *gap) uint32 { return g.from }, gapKey)),
+		userSchema(),
 	}
 	for _, k := range kinds() {
 		all = append(all, k.schema())

@@ -2,9 +2,7 @@ package versions
 
 import (
 	"cmp"
-	"path"
 	"slices"
-	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -97,10 +95,10 @@ func (c *change) isSharedInside(v View, m *member, name string) bool {
 	return slices.ContainsFunc(c.members, mounts) && otherOwner(v, c.Name, name) == ""
 }
 
-// otherOwner returns the app of another project that owns a volume, or "".
+// otherOwner returns the app or job of another project that owns a volume, or "".
 func otherOwner(v View, project, volume string) string {
 	owner := volumes.OwnerOf(v, volume)
-	if strings.EqualFold(path.Dir(owner), path.Dir(model.AppPath(project, "app"))) {
+	if volumes.IsInProject(owner, project) {
 		return ""
 	}
 	return owner

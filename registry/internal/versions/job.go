@@ -9,7 +9,6 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
-	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 const maxProjectJobs = 256
@@ -66,14 +65,4 @@ func (t *target) qualifyJob(k int, err error) error {
 // removeJobs deletes the jobs of a project's apps.
 func (r *Area) removeJobs(v View, w *Writes, project string, apps []*model.App) []model.PlannedJob {
 	return r.uses.Jobs.Prune(v, w, project, func(j *state.Job) bool { return isJobOf(j, apps) })
-}
-
-// jobWithVolume names a job without an app that mounts a volume, or returns "".
-func jobWithVolume(v View, name string) string {
-	for _, j := range state.Jobs.From(v, "") {
-		if slices.Contains(volumes.NamesOf(j.Volumes), name) {
-			return "the job " + j.Path()
-		}
-	}
-	return ""
 }

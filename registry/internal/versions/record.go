@@ -148,7 +148,7 @@ func forgetVersion(v View, w *Writes, version *model.ProjectVersion, reason stri
 	w.Require(func(v View, w *Writes) error {
 		for _, a := range version.Apps {
 			release := v.Release(a.AppID, a.Release)
-			if release != nil && v.App(a.AppID) == nil && !core.IsInVersion(v, version.Project, release) {
+			if release != nil && v.App(a.AppID) == nil && !state.IsInVersion(v, release) {
 				w.ForgetRelease(release, reason)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -88,17 +89,20 @@ func whyKept(v View, p *model.Project, name string) string {
 	if !slices.Contains(p.Applied.Volumes, name) {
 		return "it is external, or the project has not created it"
 	}
-	if user := cmp.Or(otherUser(v, p.Name, name), otherOwner(v, p.Name, name), jobWithVolume(v, name)); user != "" {
+	if user := cmp.Or(otherUser(v, p.Name, name), otherOwner(v, p.Name, name)); user != "" {
 		return "it is shared with " + user
 	}
 	return ""
 }
 
-// otherUser returns an app or an instance that mounts a volume and was not applied with a project, or "".
+// otherUser returns an app, job or instance that mounts a volume and was not applied with a project, or "".
 func otherUser(v View, project, name string) string {
-	for a := range v.Apps() {
-		own := a.Member != nil && strings.EqualFold(a.Project, project)
-		if !own && slices.Contains(projects.VolumesOf(v, a), name) {
+	for u := range state.UsersOf(v, state.Volume, name) {
+		switch a := u.App; {
+		case u.Kind == state.JobUser:
+			return "the job " + u.Job.Path()
+		case a == nil || a.Member != nil && strings.EqualFold(a.Project, project):
+		case u.Kind == state.AppUser || a.TargetRelease == 0 && u.Pins: // or its only release has failed
 			return core.AppPath(a)
 		}
 	}

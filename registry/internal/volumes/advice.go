@@ -42,7 +42,7 @@ func WithComposeAdvice(warnings []model.Warning) []model.Warning {
 
 // RecoverCommand returns the command that recovers an app from the loss of its node.
 func RecoverCommand(a *model.App) string {
-	if a.Member != nil {
+	if a.Member != nil || a.ID == "" { // without an id, it stands in for a job
 		return "muster project recover " + strings.ToLower(a.Project)
 	}
 	return "muster app recover " + core.AppPath(a)

@@ -127,6 +127,9 @@ func WriteNode(v View, w *Writes, n *model.Node, reason string) {
 						UpdateHome(v, o)
 					}
 				}
+				if len(JobsOf(v, name)) > 0 {
+					NoteJobVolume(v, o)
+				}
 				if o.Home != "" {
 					UpdateHome(v, o)
 				}

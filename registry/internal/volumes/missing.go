@@ -116,9 +116,12 @@ func MissingConditions(v View, n *model.Node) (out []model.NodeCondition) {
 		}
 		c := model.NodeCondition{Code: model.MissingVolume, Object: o.Name}
 		c.Message = "the volume " + o.Name + " " + missingText(v, n, o.Name, status) + ". If the data is lost, "
-		if len(appMountsOf(v, o.Name, "")) > 0 {
+		switch claims := claimsOf(v, o.Name, ""); {
+		case slices.ContainsFunc(claims, claim.isOfApp):
 			c.Message += "run muster app recover for its app"
-		} else {
+		case len(claims) > 0:
+			c.Message += "run muster project recover for the project of its job"
+		default:
 			c.Message += "run muster volume restore or muster volume remove"
 			c.Notice = core.Count(UsersOf(v, n.UID, o.Name)) == 0
 		}

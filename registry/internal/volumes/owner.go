@@ -10,67 +10,6 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// appMount is the mount of a volume in the replicas of an app.
-type appMount struct {
-	model.VolumeMount
-	app     *model.App
-	release *model.Release
-}
-
-// appMountsOf returns a mount for each app that uses a volume, oldest app first, except for one app. An app uses the
-// volumes of its target and of its current release, also while it is stopped.
-func appMountsOf(v View, name string, except model.AppID) []appMount {
-	return appMountsOverlapping(v, model.VolumeMount{Name: name}, except)
-}
-
-// appMountsOverlapping is appMountsOf for the part of a volume that a mount shows.
-func appMountsOverlapping(v View, part model.VolumeMount, except model.AppID) (found []appMount) {
-	for a := range v.Apps() {
-		if a.ID == except || a.Desired == model.WantTerminated {
-			continue
-		}
-		for _, number := range slices.Compact([]int{a.TargetRelease, a.CurrentRelease}) {
-			release := v.Release(a.ID, number)
-			if m, ok := findMount(a, release, part); ok {
-				found = append(found, appMount{m, a, release})
-				break
-			}
-		}
-	}
-	return found
-}
-
-// findMount returns a mount that overlaps part in any replica of a release, which may be nil. It prefers a writable
-// mount.
-func findMount(a *model.App, release *model.Release, part model.VolumeMount) (model.VolumeMount, bool) {
-	if release == nil {
-		return model.VolumeMount{}, false
-	}
-	all := slices.Clone(release.Spec.Volumes)
-	// The names of separate volumes begin with that of the app, of which a long one is shortened.
-	prefix := strings.ReplaceAll(core.AppPath(a), "/", ".")
-	if strings.HasPrefix(part.Name, strings.TrimRight(prefix[:min(len(prefix), model.MaxAppNameBytes)], "-")) {
-		for number := range max(a.Replicas, 1) {
-			all = append(all, OwnMounts(a, release, number+1)...)
-		}
-	}
-	if k := slices.IndexFunc(all, func(m model.VolumeMount) bool { return m.Overlaps(part) && !m.ReadOnly }); k >= 0 {
-		return all[k], true
-	}
-	if k := slices.IndexFunc(all, part.Overlaps); k >= 0 {
-		return all[k], true
-	}
-	return model.VolumeMount{}, false
-}
-
-func appPaths(mounts []appMount) []string {
-	paths := make([]string, len(mounts))
-	for k, m := range mounts {
-		paths[k] = core.AppPath(m.app)
-	}
-	return paths
-}
-
 // AppOf returns the app of which an instance is a replica, or nil.
 func AppOf(v View, i *model.Instance) *model.App {
 	if s := core.ReplicaIn(v, i); s != nil {
@@ -79,20 +18,39 @@ func AppOf(v View, i *model.Instance) *model.App {
 	return nil
 }
 
-// OwnerOf returns the path of the app that owns a volume, or "". That is its first user. When that app no longer uses
-// the volume and others do, the oldest of these takes over.
+// OwnerOf returns the app or job that owns a volume, as state.User names it, or "". That is its first user. When that
+// no longer uses the volume, the oldest other app takes over, or else the oldest job that writes to it. No job takes
+// over from an app, which may be deployed again.
 func OwnerOf(v View, name string) string {
 	owner := ""
 	if o := v.VolumeRecord(name); o != nil {
 		owner = cmp.Or(o.Owner, o.App)
 	}
-	if users := appPaths(appMountsOf(v, name, "")); len(users) > 0 && !slices.Contains(users, owner) {
-		return users[0]
+	claims := slices.DeleteFunc(claimsOf(v, name, ""), func(c claim) bool { return c.ReadOnly && !c.isOfApp() })
+	switch {
+	case len(claims) == 0 || slices.Contains(userNames(claims), owner):
+		return owner
+	case claims[0].isOfApp():
+		return claims[0].user.Name()
+	case owner != "" && !isJobName(owner):
+		return owner
 	}
-	return owner
+	oldest := slices.MinFunc(claims, func(a, b claim) int { return a.user.Job.CreatedAt.Compare(b.user.Job.CreatedAt) })
+	return oldest.user.Name()
 }
 
-// VolumeOwner returns the path of the app that owns a volume, or "". A key that is limited to some nodes sees none.
+func isJobName(owner string) bool { return strings.HasPrefix(owner, state.JobPrefix) }
+
+// IsInProject reports whether the owner of a volume, which may be empty, is in a project.
+func IsInProject(owner, project string) bool {
+	own, _, qualified := strings.Cut(strings.TrimPrefix(owner, state.JobPrefix), "/")
+	if !qualified {
+		own = model.DefaultProject
+	}
+	return owner != "" && strings.EqualFold(own, project)
+}
+
+// VolumeOwner returns the app or job that owns a volume, or "". A key that is limited to some nodes sees none.
 func (r *Area) VolumeOwner(scope state.Scope, o *model.Volume) string {
 	if v := r.ViewOf(scope); v.Scope.All() {
 		return OwnerOf(v, o.Name)
@@ -104,7 +62,7 @@ func (r *Area) VolumeOwner(scope state.Scope, o *model.Volume) string {
 // nodes sees none.
 func (r *Area) VolumeApps(scope state.Scope, o *model.Volume) []string {
 	if v := r.ViewOf(scope); v.Scope.All() {
-		return appPaths(appMountsOf(v, o.Name, ""))
+		return appPaths(claimsOf(v, o.Name, ""))
 	}
 	return []string{}
 }
@@ -123,14 +81,6 @@ func MigratesOwnVolumes(a *model.App) bool {
 }
 
 // OwnMounts returns the mounts of a replica's separate volumes.
-func OwnMounts(a *model.App, release *model.Release, number int) (mounts []model.VolumeMount) {
-	for _, path := range release.OwnVolumes() {
-		mounts = append(mounts, model.VolumeMount{Name: model.ImageVolume(ReplicaPrefix(a, number), path), Path: path})
-	}
-	return mounts
-}
-
-// ReplicaPrefix returns the beginning of the names of a replica's separate volumes.
-func ReplicaPrefix(a *model.App, number int) string {
-	return strings.ReplaceAll(model.AppPath(a.Project, model.ReplicaName(a.Name, number)), "/", ".")
+func OwnMounts(a *model.App, release *model.Release, number int) []model.VolumeMount {
+	return state.OwnMounts(a, release, number)
 }

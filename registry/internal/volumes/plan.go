@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Review compares the data that the replicas of an app see before and after a change.
@@ -115,9 +116,9 @@ func (c *Review) reviewMount(m replicaMount) {
 		c.addVolume(m, model.UseKept, nil)
 		return
 	}
-	users := appPaths(appMountsOf(c.v, m.Name, c.app.ID))
-	apps := appMountsOverlapping(c.v, m.VolumeMount, c.app.ID)
-	writers := appPaths(slices.DeleteFunc(slices.Clone(apps), func(other appMount) bool { return other.ReadOnly }))
+	users := userNames(claimsOf(c.v, m.Name, core.AppPath(c.app)))
+	others := claimsOverlapping(c.v, m.VolumeMount, core.AppPath(c.app))
+	writers := writerNames(others)
 	for _, i := range c.otherInstances(m.Name) {
 		users = append(users, string(i.ID))
 		if slices.ContainsFunc(i.Volumes, func(o model.VolumeMount) bool { return m.Overlaps(o) && !o.ReadOnly }) {
@@ -140,19 +141,16 @@ func (c *Review) reviewMount(m replicaMount) {
 		c.warnOfReplicas(m)
 	}
 	c.warnOfOthers(m, writers)
-	c.refuseSecondDatabase(m, apps)
+	c.refuseSecondDatabase(m, others)
 }
 
-// otherInstances returns the instances outside of apps that mount a volume.
+// otherInstances returns the instances outside of apps and jobs that mount a volume.
 func (c *Review) otherInstances(name string) (found []*model.Instance) {
-	for n := range NodesWithVolumes(c.v) {
-		if !IsOnNode(c.v, n, name) {
-			continue
-		}
-		for i := range UsersOf(c.v, n.UID, name) {
-			if core.ReplicaIn(c.v, i) == nil && i.Desired != model.WantTerminated {
-				found = append(found, i)
-			}
+	for i := range state.InstancesWith(c.v, name) {
+		n := c.v.NodeByUID(i.NodeUID)
+		hasVolume := IsOnNode(c.v, n, name) && n.Status != model.Removed && !n.Forgotten
+		if hasVolume && core.ReplicaIn(c.v, i) == nil && c.v.RunIn(i) == nil && i.Desired != model.WantTerminated {
+			found = append(found, i)
 		}
 	}
 	return found
@@ -165,14 +163,15 @@ func (c *Review) isNewAccess(m replicaMount) bool {
 }
 
 // refuseSecondDatabase refuses a new writable mount of another project's volume at a path that both images declare.
-func (c *Review) refuseSecondDatabase(m replicaMount, others []appMount) {
+func (c *Review) refuseSecondDatabase(m replicaMount, others []claim) {
 	declares := func(r *model.Release) bool { return r.OCI != nil && slices.Contains(r.OCI.Config.Volumes, m.Path) }
 	if m.ReadOnly || !declares(c.release) || !c.isNewAccess(m) {
 		return
 	}
 	for _, other := range others {
-		owner := core.AppPath(other.app)
-		if other.app.Project != c.app.Project && declares(other.release) && owner == OwnerOf(c.v, m.Name) {
+		owner := other.user.Name()
+		isDatabase := other.isOfApp() && declares(other.user.Release)
+		if isDatabase && other.user.App.Project != c.app.Project && owner == OwnerOf(c.v, m.Name) {
 			separate, shared := c.separateAdvice(m), sharedAdvice(m.VolumeMount)
 			if c.app.Member != nil {
 				separate, shared = separateInFile, sharedInFile

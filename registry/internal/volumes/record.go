@@ -93,7 +93,8 @@ func forgetVolume(v View, w *Writes, n *model.Node, name string) {
 
 // Set has the volumes of a replica, which are backed up, verified and recovered together.
 type Set struct {
-	App     *model.App // nil: a single volume without an app
+	App     *model.App // nil: volumes without an app
+	Job     *state.Job // that mounts them in place of an app; may be nil
 	Release *model.Release
 	Number  int
 	Mounted []string
@@ -129,10 +130,13 @@ func NamesOf(mounts []model.VolumeMount) (names []string) {
 	return names
 }
 
+// SingleSet returns the set of one volume without an app.
+func SingleSet(name string) Set { return Set{Mounted: []string{name}, BackedUp: []string{name}} }
+
 // SetOf returns the set in which a volume is backed up. Of several apps, it prefers the app in its record.
 func SetOf(v View, name string) Set {
-	found := Set{Mounted: []string{name}, BackedUp: []string{name}}
-	for a := range v.Apps() {
+	found := SingleSet(name)
+	for _, a := range AppsOf(v, name) {
 		for _, set := range SetsOf(v, a) {
 			o := v.VolumeRecord(name)
 			if slices.Contains(set.BackedUp, name) && (found.App == nil || o != nil && o.App == core.AppPath(a)) {

@@ -97,20 +97,14 @@ func (r *Area) VolumeUsers(o *model.Volume) []*model.Instance {
 	return slices.AppendSeq([]*model.Instance{}, UsersOf(r.View(), o.NodeUID, o.Name))
 }
 
-// UsersOf walks the instances on a node that use a volume.
-func UsersOf(v View, uid model.NodeUID, name string) iter.Seq[*model.Instance] {
-	return state.Where(v.InstancesOn(uid),
-		func(i *model.Instance) bool { return i.Status != model.Terminated && IsMounted(i, name) })
-}
-
 // IsMounted reports whether an instance mounts a volume.
 func IsMounted(i *model.Instance, name string) bool {
 	return slices.ContainsFunc(i.Volumes, func(m model.VolumeMount) bool { return m.Name == name })
 }
 
 // RemoveVolume orders a node to delete a volume. The volume is Removing until the node confirms, and new instances
-// cannot use it. A missing volume is only forgotten. CONFLICT: an instance or an app uses it, or several nodes have a
-// volume of that name and NodeID is empty.
+// cannot use it. A missing volume is only forgotten. CONFLICT: an instance, app or job uses it, or several nodes have
+// a volume of that name and NodeID is empty.
 func (r *Area) RemoveVolume(ctx context.Context, in model.RemoveVolumeInput) (*model.Volume, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
@@ -153,7 +147,7 @@ func (r *Area) RemoveVolume(ctx context.Context, in model.RemoveVolumeInput) (*m
 // checkRemovable refuses a volume that is in use, and a directory with files that is not the volume.
 func checkRemovable(v View, n *model.Node, in *model.RemoveVolumeInput) error {
 	if users := slices.Collect(UsersOf(v, n.UID, in.Name)); len(users) > 0 {
-		apps := appPaths(appMountsOf(v, in.Name, ""))
+		apps := appPaths(claimsOf(v, in.Name, ""))
 		// the app would replace a terminated one
 		if len(apps) > 0 && v.Scope.All() && core.ReplicaIn(v, users[0]) != nil {
 			return model.Errorf(model.Conflict, "volume %s is used by the app %s, in %s: remove the app first",
@@ -172,16 +166,21 @@ func checkRemovable(v View, n *model.Node, in *model.RemoveVolumeInput) error {
 	}
 	seesApps := v.Scope.All()
 	v.Scope = state.Scope{}
-	apps, record := appPaths(appMountsOf(v, in.Name, "")), v.VolumeRecord(in.Name)
+	claims, record := claimsOf(v, in.Name, ""), v.VolumeRecord(in.Name)
 	isSecondCopy := record != nil && record.Home != n.UID && IsOnNode(v, v.NodeByUID(record.Home), in.Name)
 	switch {
-	case len(apps) == 0 || isSecondCopy || in.Force && seesApps:
+	case len(claims) == 0 || isSecondCopy || in.Force && seesApps:
 		return nil
 	case !seesApps:
-		return model.Errorf(model.Conflict, "volume %s is used by an app: use a key for the whole cluster", in.Name)
+		return model.Errorf(model.Conflict, "volume %s is used by an app or a job: use a key for the whole cluster",
+			in.Name)
+	case !claims[0].isOfApp():
+		return model.Errorf(model.Conflict, "volume %s is used by the job %s, also between its runs: remove the job "+
+			"first, or use --force to let it continue with an empty volume",
+			in.Name, core.JoinFunc(JobsOf(v, in.Name), ", ", (*state.Job).Path))
 	}
 	return model.Errorf(model.Conflict, "volume %s is used by the app %s, even while that is stopped: remove the "+
-		"app first, or use --force to let it start with an empty volume", in.Name, strings.Join(apps, ", "))
+		"app first, or use --force to let it start with an empty volume", in.Name, strings.Join(userNames(claims), ", "))
 }
 
 // listed returns the ids of up to five instances and the number of others.
@@ -232,10 +231,12 @@ func HomeNodes(v View, i *model.Instance) map[string][]*model.Node {
 		if m.Name == "" || homes[m.Name] != nil {
 			continue
 		}
+		used := map[model.NodeUID]bool{}
+		for user := range state.InstancesWith(v, m.Name) {
+			used[user.NodeUID] = used[user.NodeUID] || user.ID != i.ID && !IsAbandoned(v, user)
+		}
 		for n := range NodesWithVolumes(v) {
-			others := func(user *model.Instance) bool { return user.ID != i.ID && !IsAbandoned(v, user) }
-			has := IsOnNode(v, n, m.Name) || DirectoryStatus(v, n, m.Name) != model.VolumePresent ||
-				core.Count(state.Where(UsersOf(v, n.UID, m.Name), others)) > 0
+			has := used[n.UID] || IsOnNode(v, n, m.Name) || DirectoryStatus(v, n, m.Name) != model.VolumePresent
 			if has && !isSuperseded(v, n, m.Name) {
 				if !seen.SeesNode(n) {
 					n = &model.Node{UID: n.UID, ID: unseenHome, Status: n.Status}

@@ -2,7 +2,6 @@ package volumes
 
 import (
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -34,7 +33,7 @@ func sharedAdvice(m model.VolumeMount) string {
 
 // separateAdvice names a volume to use instead of a shared one: if possible, the one with the app's data at that path.
 func (c *Review) separateAdvice(m replicaMount) string {
-	ofImage := model.VolumeMount{Name: model.ImageVolume(ReplicaPrefix(c.app, 1), m.Path), Path: m.Path}
+	ofImage := model.VolumeMount{Name: model.ImageVolume(state.ReplicaPrefix(c.app, 1), m.Path), Path: m.Path}
 	for _, own := range append(slices.Clone(c.before), replicaMount{ofImage, 1}) {
 		switch {
 		case own.Path != m.Path || own.hasSourceOf(m) || !c.exists(own):
@@ -84,7 +83,7 @@ func (c *Review) warnOfOthers(m replicaMount, writers []string) {
 		return
 	}
 	owner := OwnerOf(c.v, m.Name)
-	sameProject := path.Dir(owner) == path.Dir(self)
+	sameProject := IsInProject(owner, c.app.Project)
 	w := model.Warning{Code: model.WarnVolumeShared, Avoid: c.separateAdvice(m)}
 	switch {
 	case len(writers) > 0 && !m.ReadOnly && (isNew || owner != self):
@@ -228,7 +227,8 @@ func (c *Review) warnOfEndedBackups() {
 		if o == nil || len(o.Backups) == 0 && o.Every == 0 || had || slices.Contains(names, m.Name) {
 			continue
 		}
-		if c.exists(m) && len(appMountsOf(c.v, m.Name, c.app.ID)) == 0 { // otherwise that app's settings apply
+		others := appPaths(claimsOf(c.v, m.Name, core.AppPath(c.app)))
+		if c.exists(m) && len(others) == 0 { // otherwise that app's settings apply
 			names = append(names, m.Name)
 		}
 	}
@@ -281,24 +281,24 @@ func (c *Review) warnOfTmp() {
 	})
 }
 
-// InstanceWarnings warns of each volume of an app to which an instance outside of apps can write. A key that is limited
+// InstanceWarnings warns of each volume of an app or job to which another instance can write. A key that is limited
 // to some nodes gets none.
 func (r *Area) InstanceWarnings(scope state.Scope, i *model.Instance) (warnings []model.Warning) {
 	v := r.ViewOf(scope)
-	if !v.Scope.All() || i.Status == model.Terminated || core.ReplicaIn(v, i) != nil {
+	if !v.Scope.All() || i.Status == model.Terminated || core.ReplicaIn(v, i) != nil || v.RunIn(i) != nil {
 		return nil
 	}
 	for _, m := range i.Volumes {
 		if m.Name == "" || m.ReadOnly || m.Shared {
 			continue
 		}
-		if apps := appPaths(appMountsOverlapping(v, m, "")); len(apps) > 0 {
+		if users := userNames(claimsOverlapping(v, m, "")); len(users) > 0 {
 			reader := m
 			reader.ReadOnly = true
 			warnings = append(warnings, model.Warning{
 				Code: model.WarnVolumeShared,
 				Message: fmt.Sprintf("%s can write to the data of %s in the volume %s",
-					i.ID, strings.Join(apps, " and "), m.Name),
+					i.ID, strings.Join(users, " and "), m.Name),
 				Avoid: fmt.Sprintf("run muster instance terminate %s, and mount it as --volume %s",
 					i.ID, reader.FlagValue()),
 				Acknowledge: sharedAdvice(m),

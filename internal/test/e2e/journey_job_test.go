@@ -19,4 +19,21 @@ func (j *journey) scheduleJobs() {
 	})
 	says(j.t, j.muster("job", "logs", "tidy", "--run", "1"), "DB is not set")
 	j.muster("job", "remove", "shop/tidy")
+	j.keepDumps()
+}
+
+// keepDumps gives a job a volume, which stays its own between the runs.
+func (j *journey) keepDumps() {
+	create := func(name string) []string {
+		return []string{"job", "create", name, "--image", "minimal", "--volume", "dumps:/dumps", "--", "touch", "/dumps/db"}
+	}
+	j.muster(create("shop/dump")...)
+	j.muster("job", "run", "shop/dump")
+	j.refused("belongs to the job shop/dump", create("blog/dump")...)
+	until(j.t, "only the job keeps the volume", func() bool {
+		out, _ := j.try("volume", "remove", "dumps")
+		return strings.Contains(out, "used by the job shop/dump")
+	})
+	j.muster("job", "remove", "shop/dump")
+	j.muster("volume", "remove", "dumps")
 }

@@ -1,0 +1,34 @@
+package e2e_test
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestProjectData_AJobWaitsForABackupAndMovesAlong starts a run while a backup has paused a writer of its volume.
+func TestProjectData_AJobWaitsForABackupAndMovesAlong(t *testing.T) {
+	s := newMoveSite(t)
+	s.createKey()
+	s.mustCLI("job", "create", "shop/count", "--image", "minimal", "--volume", "log:/log:shared", "--volume", "runs:/runs",
+		"--", "sh", "-c", "echo >>/runs/all; echo runs: $(wc -l </runs/all); sleep $((2 * ($(wc -l </runs/all) == 2)))")
+	says(t, s.mustCLI("job", "run", "shop/count"), "runs: 1")
+
+	s.mustCLI("project", "backup", "shop", "--wait=false")
+	groups := testGroups(s.net.id)
+	until(t, "a replica is paused", func() bool {
+		return slices.ContainsFunc(groups, func(dir string) bool {
+			text, _ := os.ReadFile(dir + "/cgroup.events")
+			return strings.Contains(string(text), "frozen 1")
+		})
+	})
+	says(t, s.mustCLI("job", "run", "shop/count"), "runs: 2")
+	s.prints("BACKUP SUCCEEDED", "volume", "jobs")
+	if o, err := s.api.VolumeRecord(t.Context(), "runs"); err != nil || len(o.Backups) != 1 {
+		t.Errorf("the record is %+v: %v", o, err)
+	}
+
+	s.mustCLI("project", "move", "shop", "--to", s.to.id())
+	says(t, s.mustCLI("job", "run", "shop/count"), "runs: 3")
+}

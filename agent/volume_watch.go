@@ -28,6 +28,7 @@ type volumeState struct {
 	states  sync.Map   // by key, the descriptions that the server reads in pieces
 	imports sync.Map   // by job, the channel of its importStream
 	uses    volumeUses
+	pauses  pauseGate
 }
 
 // readDirectories describes the directories of volumes. It leaves out unreadable directories.

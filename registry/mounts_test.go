@@ -77,6 +77,21 @@ func TestMountedFiles_AreKeptAsLongAsTheirRelease(t *testing.T) {
 	})
 }
 
+func TestFills_LeaveTheServerAfterTheirRollout(t *testing.T) {
+	t.Parallel()
+	withImages(t, func(t *testing.T, f *farm) {
+		in := appWithMounts("web plain data:/data")
+		in.Runtime.VolumeFills = []model.VolumeFill{{Volume: "data", IDs: []string{fileID(0), fileID(1)}, Transient: 1}}
+		uses := func() []bool { return []bool{f.UsesUpload(ctx, fileID(0)), f.UsesUpload(ctx, fileID(1))} }
+		f.deployApp(in)
+		same(t, "during the rollout", []bool{true, true}, uses())
+		f.pass(30 * time.Second)
+		same(t, "after it", []bool{true, false}, uses())
+		_, needed := f.FilesInUse()
+		same(t, "the files to repair and back up", []string{fileID(0)}, needed)
+	})
+}
+
 func TestExtendedMounts_NeedANewerAgent(t *testing.T) {
 	t.Parallel()
 	w := open(t, setup{dir: t.TempDir()})

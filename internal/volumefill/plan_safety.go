@@ -36,36 +36,52 @@ func (p *Plan) judgeChanges(ctx context.Context) error {
 	return nil
 }
 
-// withholdData takes the unsafe changes out of the manifest and out of live, with all that may belong to them.
-func (p *Plan) withholdData(v verdict, live map[string]entry) {
-	withheld, needed, withData := map[string]bool{}, directorySet{}, map[string]bool{}
+// chooseWithheld returns the unsafe changes, with all that may belong to them. That includes data which equals the live
+// copy for the moment, because a service may write to it while it stops.
+func (p *Plan) chooseWithheld(v verdict, live map[string]entry) map[string]bool {
+	withheld, needed, withData := map[string]bool{}, directorySet{}, directorySet{}
+	isBinary := func(name string) bool { return live[name].isBinary() || p.manifest.Entries[name].isBinary() }
 	for _, name := range slices.Concat(v.unsafe, p.Doubtful) {
 		withheld[name] = true
 	}
-	hasDatabase := slices.ContainsFunc(v.unsafe, func(name string) bool { return p.manifest.Entries[name].isBinary() })
-	for name, now := range live {
-		if hasDatabase && (now.isBinary() || p.manifest.Entries[name].isBinary()) {
-			withheld[name] = now.Content != p.manifest.Entries[name].Content
-			withData[path.Dir(name)] = true
+	for _, name := range v.present {
+		withheld[name] = isBinary(name)
+	}
+	if !slices.ContainsFunc(v.unsafe, isBinary) {
+		return withheld
+	}
+	for name := range live {
+		if isBinary(name) {
+			withheld[name] = true
+			withData.add(path.Dir(name))
 		}
 	}
-	for _, name := range slices.Backward(v.safe) {
+	for _, name := range slices.Backward(sortedPaths(live)) {
 		switch e := p.manifest.Entries[name]; {
+		case withheld[name]:
 		case e.Content == directory:
-			withheld[name] = hasDatabase && !needed[name]
-		case withData[path.Dir(name)] && (e.Content == "" || live[name].Content == ""):
-			withheld[name] = withheld[name] || !configurationName().MatchString(name)
+			withheld[name] = !needed[name]
+		case withData[path.Dir(name)] && (e.Content == "" || p.state.Record.Entries[name].Content == ""):
+			withheld[name] = !configurationName().MatchString(name)
 		}
 		if !withheld[name] {
 			needed.add(path.Dir(name))
 		}
 	}
+	return withheld
+}
+
+// withholdData takes the changes of data out of the manifest and out of live.
+func (p *Plan) withholdData(v verdict, live map[string]entry) {
+	withheld := p.chooseWithheld(v, live)
 	p.Changed = slices.DeleteFunc(p.Changed, func(name string) bool { return withheld[name] })
 	for _, name := range sortedPaths(live) {
 		if !withheld[name] {
 			continue
 		}
-		p.Withheld = append(p.Withheld, name)
+		if live[name].Content != p.manifest.Entries[name].Content {
+			p.Withheld = append(p.Withheld, name)
+		}
 		delete(live, name)
 		delete(p.manifest.Entries, name)
 		if last, known := p.state.Record.Entries[name]; known {

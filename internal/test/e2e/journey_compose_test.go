@@ -1,6 +1,9 @@
 package e2e_test
 
-import "strings"
+import (
+	"os"
+	"strings"
+)
 
 // tryComposeFile deploys the example from the laptop, and finds its data again after down and up.
 func (j *journey) tryComposeFile() {
@@ -22,4 +25,24 @@ func (j *journey) tryComposeFile() {
 	j.muster("up", file, "--wait")
 	says(j.t, visit(), "Welcome, visitor 2")
 	says(j.t, j.muster("down", file, "--volumes"), "counter.visits  is deleted")
+}
+
+// protectLocalPath changes a local file that a service has written to, and moves the live data out and in.
+func (j *journey) protectLocalPath() {
+	dir := j.t.TempDir()
+	command(j.t, "sh", "-ec", `cd "$0"; mkdir data; echo first >data/rows; echo "$1" >compose.yaml`, dir,
+		`{name: notes, services: {app: {image: minimal, command: sleep 1d, stop_grace_period: 1s,
+  volumes: ["./data:/data"], x-muster: {stable_for: 0s}}}}`)
+	file := "--file=" + dir + "/compose.yaml"
+	j.muster("up", file, "--wait")
+	j.muster("exec", "notes/app", "--", "sh", "-c", "echo live >/data/rows")
+	j.muster("down", file)
+	check(j.t, os.WriteFile(dir+"/data/rows", []byte("stale"), 0o644))
+	j.refused("--keep-data ./data", "up", file, "--yes")
+	j.muster("volume", "export", "notes.bind-data", dir+"/live.tar")
+	j.muster("volume", "import", "notes.copy", dir+"/live.tar")
+	j.muster("volume", "export", "notes.copy", dir+"/copy")
+	says(j.t, command(j.t, "cat", dir+"/copy/rows"), "live")
+	j.muster("volume", "remove", "notes.bind-data", "notes.copy")
+	j.muster("down", file, "--volumes")
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // IdentifyMountedFiles returns mounts with ids in place of checksums. Everybody can read ids, so it accepts one in the
@@ -53,11 +54,20 @@ func mountsFile(release *model.Release, id string) bool {
 }
 
 // storedFiles returns the mounted files and the parts of fills that the server keeps for a release or a service.
-func storedFiles(u state.User) []model.FileMount { return u.Runtime().StoredMounts() }
+func storedFiles(u state.User) []model.FileMount { return u.Runtime().LastingMounts() }
 
 // needsFile selects the users for which the server keeps a mounted file.
 func needsFile(id string) func(state.User) bool {
 	return func(u state.User) bool {
 		return slices.ContainsFunc(storedFiles(u), func(m model.FileMount) bool { return m.ID == id })
+	}
+}
+
+// mayFill selects the users whose fills may still be on their way to a volume, and so need their transient parts.
+func mayFill(v View) func(state.User) bool {
+	isNew := func(f model.VolumeFill) bool { return !volumes.Exists(v, f.Volume) }
+	return func(u state.User) bool {
+		return u.Release != nil && u.Release.Status == model.ReleaseRollingOut ||
+			u.Pins && slices.ContainsFunc(u.Runtime().VolumeFills, isNew)
 	}
 }

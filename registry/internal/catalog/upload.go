@@ -20,12 +20,15 @@ func (r *Area) RetainUpload(deployURL string) error {
 func (r *Area) UsesUpload(ctx context.Context, checksum string) bool {
 	v, node := r.ViewFor(ctx), model.PrincipalOf(ctx).NodeUID
 	for s := range v.ServicesUsing(checksum) {
-		if node == "" || node == state.NodeOf(v.AnyInstance(s.InstanceID)) {
+		lasting := model.UploadChecksum(s.DeployURL) == checksum ||
+			needsFile(checksum)(state.User{Kind: state.ServiceUser, Service: s})
+		if node == "" && lasting || node != "" && node == state.NodeOf(v.AnyInstance(s.InstanceID)) {
 			return true
 		}
 	}
 	return node == "" && (state.HasUser(v, state.Upload, checksum, pins) ||
-		state.HasUser(v, state.MountedFile, checksum, needsFile(checksum)))
+		state.HasUser(v, state.MountedFile, checksum, needsFile(checksum)) ||
+		state.HasUser(v, state.MountedFile, checksum, mayFill(v)))
 }
 
 // AuditUpload records in the audit log that the caller has stored an upload.

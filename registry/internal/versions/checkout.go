@@ -39,10 +39,13 @@ func checkoutOf(applied model.AppliedProject) model.Checkout {
 // isOtherSource reports whether a target comes from another description than the last version of its project.
 func (t *target) isOtherSource(applied model.AppliedProject) bool {
 	last := checkoutOf(applied)
+	if t.Checkout != nil && last.ID != "" && t.Checkout.ID == last.ID { // it may have been renamed
+		return false
+	}
 	if t.Checkout == nil || t.Checkout.Repository == "" || last.Repository == "" {
 		return applied.Source != t.Source
 	}
-	return t.Checkout.Repository != last.Repository && t.Checkout.ID != last.ID
+	return t.Checkout.Repository != last.Repository
 }
 
 // compareCheckout replaces the checkout of a target by the form to store, and warns of its differences from the last.

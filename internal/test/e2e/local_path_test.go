@@ -1,0 +1,87 @@
+package e2e_test
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// ledgerFile has a second writer, which the dependency would keep running while the data is replaced.
+const ledgerFile = `services:
+  db:
+    image: postgres
+    volumes: ["./pg:/data"]
+    healthcheck: {test: pg_isready -h 127.0.0.1, interval: 1s, start_period: 2m}
+    x-muster: {stable_for: 0s}
+  archiver:
+    image: postgres
+    command: busybox sleep 1d
+    stop_grace_period: 2s
+    volumes: ["./pg:/data"]
+    healthcheck: {disable: true}
+    depends_on: [db]
+    x-muster: {stable_for: 0s}
+`
+
+// ledger is a project with PostgreSQL in a local path.
+type ledger struct {
+	*appSite
+	top string
+}
+
+// run runs a script in the directory of the project. It must end with a code, and print all parts.
+func (l ledger) run(code int, script string, parts ...string) string {
+	l.t.Helper()
+	process := l.beside("sh", "-ec", `cd "$0"/*/;`+script, l.top)
+	out, _ := process.CombinedOutput()
+	l.t.Logf("%s\n%s", script, out)
+	if got := process.ProcessState.ExitCode(); got != code {
+		l.t.Fatalf("it ended with %d, want %d", got, code)
+	}
+	says(l.t, string(out), parts...)
+	return string(out)
+}
+
+func (l ledger) query(sql, want string) {
+	l.t.Helper()
+	db, err := l.api.Instance(l.t.Context(), l.replicas("ledger/db")[0].InstanceID)
+	check(l.t, err)
+	got := command(l.t, "nsenter", "--net=/run/netns/"+l.net.host(l.light[0].k),
+		"psql", "-XqAt", "-U", "postgres", "-h", db.Addr, "-c", sql)
+	if strings.TrimSpace(got) != want {
+		l.t.Fatalf("%s: got %q, want %s", sql, got, want)
+	}
+}
+
+func TestLocalPath_WithPostgreSQL(t *testing.T) {
+	const add, count = "insert into rows select generate_series(1, 1000);", "select count(*) from rows"
+	l := ledger{newAppSite(t, 1), t.TempDir()}
+	l.mustCLI("image", "import", "postgres", postgresLayout(t))
+	check(t, os.Mkdir(l.top+"/ledger", 0o755))
+	check(t, os.WriteFile(l.top+"/ledger/compose.yaml", []byte(ledgerFile), 0o644))
+	l.run(0, "install -d -o 999 -g 999 -m 700 pg; muster up --wait", "muster volume export ledger.bind-pg")
+	l.query("create table rows(n int);"+add+count, "1000")
+	l.run(0, "muster down; muster volume export ledger.bind-pg backup; muster up --wait")
+	l.query(add+count, "2000")
+
+	l.run(4, "rmdir pg; cp -a backup pg; muster up --yes", "--keep-data ./pg", "--replace-data ./pg")
+	l.run(0, "muster up --keep-data pg --wait", "withheld")
+	l.run(0, "echo work_mem=7MB >>pg/postgresql.conf; muster up --wait", "withheld", `to copy: "pg/postgresql.conf"`)
+	l.query("select count(*), current_setting('work_mem') from rows", "2000|7MB")
+	l.run(0, "muster project rollback ledger --wait", "postgresql.conf", "--kept")
+	l.query("select count(*), current_setting('work_mem') from rows", "2000|4MB")
+	l.run(0, "muster volume export ledger.bind-pg aside --kept; grep 7MB aside/*/postgresql.conf")
+
+	kept := regexp.MustCompile(`ledger\.bind-pg\.kept-\S+`).FindString(l.run(0, "muster up --replace-data pg --wait"))
+	l.query(count, "1000")
+	export := "muster volume export " + kept + " - | "
+	l.run(4, export+"muster volume import ledger.bind-pg -", "muster app stop")
+	l.run(4, "muster down;"+export+"head -c 1M | muster volume import ledger.bind-pg -", "nothing has changed")
+	l.run(0, export+"muster volume import ledger.bind-pg -", "is kept as")
+
+	l.run(4, "mv ../ledger ../books; cd ../books; muster up --yes", "DIRECTORY_RENAMED", "muster up -p ledger")
+	l.run(0, "rm -r pg/global; cp -a backup/global pg; muster up -p ledger --wait", "./pg was replaced")
+	l.query(count, "2000")
+	l.run(0, "muster down -p ledger")
+}

@@ -9,6 +9,7 @@ import (
 )
 
 func TestJob_ItsVolumeBelongsToItsProject(t *testing.T) {
+	t.Parallel()
 	withResources(t, func(t *testing.T, s *shop) {
 		s.up(shopFile("web @media"))
 		s.setJob(dumpJob("shop", dataMount()...))
@@ -41,6 +42,7 @@ func TestJob_ItsVolumeBelongsToItsProject(t *testing.T) {
 }
 
 func TestJob_NeverRunsOnAnEmptyVolumeInPlaceOfALostOne(t *testing.T) {
+	t.Parallel()
 	withResources(t, func(t *testing.T, s *shop) {
 		s.must(s.Versions().Remove(ctx, model.RemoveProjectInput{Name: "shop"}))
 		s.disks.volumes[s.nodes[0].UID]["data"] = "saved" // older than the job
@@ -59,6 +61,7 @@ func TestJob_NeverRunsOnAnEmptyVolumeInPlaceOfALostOne(t *testing.T) {
 }
 
 func TestJob_ItsRecoveryLeavesARecoveredAppAlone(t *testing.T) {
+	t.Parallel()
 	withResources(t, func(t *testing.T, s *shop) {
 		s.up(shopFile("web @media"))
 		s.setJob(dumpJob("shop", append(dataMount(), model.VolumeMount{Name: "media", Path: "/media"})...))
@@ -77,6 +80,7 @@ func TestJob_ItsRecoveryLeavesARecoveredAppAlone(t *testing.T) {
 }
 
 func TestJob_AMoveTakesOnlyTheVolumesOfItsProject(t *testing.T) {
+	t.Parallel()
 	withResources(t, func(t *testing.T, s *shop) {
 		s.up(shopFile("web @media"))
 		s.setJob(dumpJob("blog", append(dataMount(), model.VolumeMount{Name: "media", Path: "/media"})...))
@@ -91,6 +95,7 @@ func TestJob_AMoveTakesOnlyTheVolumesOfItsProject(t *testing.T) {
 }
 
 func TestJob_UsesTheNewestReleaseThatStands(t *testing.T) {
+	t.Parallel()
 	in := tidyJob("")
 	withJob(t, in, func(t *testing.T, s *shop) {
 		s.acts["tidy"], s.acts["broken"] = "exit 0", "fail"
@@ -130,6 +135,7 @@ func TestJob_UsesTheNewestReleaseThatStands(t *testing.T) {
 }
 
 func TestJob_RunsNoFailedRelease(t *testing.T) {
+	t.Parallel()
 	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
 		s.acts["web"] = "fail"
 		s.apply(shopFile("web"))

@@ -199,6 +199,7 @@ func catalogOperations() map[string]func(*shop) bool {
 }
 
 func TestUsers_EveryKindAgainstEveryOperation(t *testing.T) {
+	t.Parallel()
 	operations := volumeOperations()
 	maps.Copy(operations, catalogOperations())
 	// These leave the cluster fit for the next one. Each other operation gets its own cluster.

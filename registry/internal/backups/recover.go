@@ -131,7 +131,7 @@ func lostNames(v View, whole volumes.Set, together bool) []string {
 	return names
 }
 
-// lostReplicas returns the replicas on silent nodes that belong to the apps, and those that mount lost volumes.
+// lostReplicas returns the apps' replicas on silent nodes, and any replica that mounts a lost volume.
 func lostReplicas(v View, groups []volumes.Set, owners ...*model.App) (replicas []*model.Service) {
 	for _, a := range owners {
 		for s := range v.ReplicasOf(a.ID) {

@@ -139,7 +139,8 @@ func (r *Area) RemoveImage(
 		}
 		if u, found := r.findJobOf(v, out); found {
 			return model.Errorf(model.Conflict, "the job %s needs the image %s for its next run: remove the job or "+
-				"give it another image first. A pull or an import replaces an image without a removal", u.Job.Path(), name)
+				"give it another image first. A pull or an import replaces an image without a removal",
+				u.Job.Path(), name)
 		}
 		usedBy = core.Count(state.Where(state.UsersOf(v, state.ImageDigest, out.Digest),
 			func(u state.User) bool { return u.Kind == state.InstanceUser }))

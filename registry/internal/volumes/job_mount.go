@@ -73,8 +73,9 @@ func JobWarnings(v View, j *model.JobSettings) (warnings []model.Warning) {
 			continue
 		}
 		warnings = append(warnings, model.Warning{
-			Code:        model.WarnVolumeShared,
-			Message:     fmt.Sprintf("the job %s can %s the data of %s in the volume %s", j.Path(), access, owner, m.Name),
+			Code: model.WarnVolumeShared,
+			Message: fmt.Sprintf("the job %s can %s the data of %s in the volume %s",
+				j.Path(), access, owner, m.Name),
 			Avoid:       ownVolumeAdvice(j, m),
 			Acknowledge: sharedAdvice(m),
 		})

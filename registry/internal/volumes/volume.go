@@ -180,7 +180,8 @@ func checkRemovable(v View, n *model.Node, in *model.RemoveVolumeInput) error {
 			in.Name, core.JoinFunc(JobsOf(v, in.Name), ", ", (*state.Job).Path))
 	}
 	return model.Errorf(model.Conflict, "volume %s is used by the app %s, even while that is stopped: remove the "+
-		"app first, or use --force to let it start with an empty volume", in.Name, strings.Join(userNames(claims), ", "))
+		"app first, or use --force to let it start with an empty volume",
+		in.Name, strings.Join(userNames(claims), ", "))
 }
 
 // listed returns the ids of up to five instances and the number of others.

@@ -71,6 +71,7 @@ func (a *Agent) fillVolume(ctx context.Context, host fillHost, server mountcache
 	}
 	withheld, err := volumefill.Apply(ctx, dir, volumefill.Node{
 		OpenPart:     open,
+		AfterFailure: f.AfterFailure,
 		AwaitWriters: func() error { return a.awaitWriters(ctx, f) },
 	})
 	if len(withheld) > 0 {

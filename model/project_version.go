@@ -87,6 +87,8 @@ type Member struct {
 	CompletedRelease int `json:"completedRelease,omitempty"`
 	// Node is the node that was planned for the app, or on which it ran last.
 	Node NodeUID `json:"node,omitempty"`
+	// Fills has its choices by volume. They are not part of the API.
+	Fills map[string]FillChoice `json:"fills,omitempty"`
 }
 
 // HasCompleted reports whether the app is a one-shot whose target has run to its end, so that it needs no replica.

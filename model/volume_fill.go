@@ -24,6 +24,8 @@ type VolumeFill struct {
 	Transient int `json:"transient,omitempty"`
 	// DataID changes when a fill replaces files that are not text. All apps that write to the volume then stop first.
 	DataID string `json:"dataId,omitempty"`
+	// AfterFailure is set by the server for instances that return to this fill because a later one has failed.
+	AfterFailure bool `json:"afterFailure,omitempty"`
 }
 
 // String returns the volume with the beginning of the id of its manifest.
@@ -132,4 +134,10 @@ type FillStateRequest struct {
 	Question []byte `json:"question"`
 	Key      string `json:"key"` // the same for all pieces of an answer
 	Offset   int    `json:"offset"`
+}
+
+// FillChoice records when an app has last chosen the fill of a volume. The newest choice holds for all apps.
+type FillChoice struct {
+	Revision     int64 `json:"revision"`
+	AfterFailure bool  `json:"afterFailure,omitempty"`
 }

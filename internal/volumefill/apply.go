@@ -23,6 +23,8 @@ type Node struct {
 	OpenPart func(number int) (*os.File, error)
 	// AwaitWriters returns once no instance can write to the volume, or an error if one will not stop.
 	AwaitWriters func() error
+	// AfterFailure says that the release of the last fill has failed, perhaps because of a text file that it added.
+	AfterFailure bool
 }
 
 // fill is one run of Apply.
@@ -33,6 +35,7 @@ type fill struct {
 	parts  map[int]*os.File
 	staged map[string]string // the places of new entries, by path
 	shared bool              // a rollback has to assume that services write
+	added  []string          // by the last fill
 }
 
 // Apply brings the volume at dir to the state of a fill. If that is not safe, it changes no file, and returns the
@@ -90,6 +93,7 @@ func (f *fill) stageFill(ctx context.Context) (j journal, err error) {
 		return j, err
 	}
 	f.last.Withheld = nil
+	f.added, f.last.Added = f.last.Added, nil
 	switch {
 	case s.isBlank(), f.wanted.Replaces == s.dataName():
 		j, err = f.stageWhole(ctx, !s.isBlank())
@@ -137,15 +141,16 @@ func (f *fill) decide() (verdict, map[string]entry, error) {
 	if f.shared {
 		s.Written.add(".")
 	}
+	s.failed = map[string]bool{}
+	for _, name := range f.added {
+		s.failed[name] = f.node.AfterFailure && f.last.Entries[name].Content != directory
+	}
 	live := f.readLive(f.last.changesOf(f.wanted))
 	return judge(s, f.wanted, live), live, err
 }
 
 // stageChanges decides twice, because services may write during the download, and while they stop.
 func (f *fill) stageChanges(ctx context.Context) (j journal, err error) {
-	if err := f.detectText(); err != nil {
-		return j, err
-	}
 	v, live, err := f.decide()
 	if err != nil || len(v.unsafe) > 0 {
 		f.last.Withheld = v.unsafe
@@ -203,6 +208,8 @@ func (f *fill) recordChanges(v verdict) journal {
 	for _, name := range v.safe {
 		if last := f.last.Entries[name]; last.isFile() {
 			f.last.Kept[last.Content] = j.keptPath(name)
+		} else if last.Content == "" {
+			f.last.Added = append(f.last.Added, name)
 		}
 		j.Moves = append(j.Moves, move{Name: name, From: f.staged[name]})
 		f.recordEntry(name, false)

@@ -206,3 +206,26 @@ func TestFill_NoticesARestoredSource(t *testing.T) {
 	s.sh("rm -r src; mv backup src")
 	s.expect(s.send().WasReplaced(before), "true")
 }
+
+func TestFill_SetsAsideTheTextOfAFailedRelease(t *testing.T) {
+	s := newSite(t, database)
+	first := s.up()
+	s.sh(tools + "bin node/db mine; echo bad >src/extra.yml; bin src/img/b two")
+	s.up()
+	first.Fill.AfterFailure = true
+	s.apply(first)
+	s.expect(s.sh("ls node/; ls node/img; cat volume/kept/*/extra.yml"), "conf db img a b bad")
+	s.sh("echo good >src/extra.yml")
+	s.expect(s.up().Changed, "[extra.yml]")
+}
+
+func TestFill_NamesTextThatDiffersInTheVolume(t *testing.T) {
+	s := newSite(t, tree)
+	first := s.up()
+	s.sh("echo imported >node/a; rm node/d/b src/d/b")
+	p := s.up()
+	s.expect(fmt.Sprint(p.Edited, p.Kept), "[a] []")
+	recorded, err := volumefill.Fingerprint(t.Context(), s, "v")
+	s.check(err)
+	s.expect(recorded, first.Source.Fingerprint)
+}

@@ -113,7 +113,7 @@ func (s *site) send() *volumefill.Plan {
 func (s *site) apply(p *volumefill.Plan) []string {
 	s.t.Helper()
 	s.deployed = p.Fill
-	conflicts, err := volumefill.Apply(s.t.Context(), "volume", volumefill.Node{OpenPart: s.openPart, AwaitWriters: s.stopping})
+	conflicts, err := volumefill.Apply(s.t.Context(), "volume", volumefill.Node{OpenPart: s.openPart, AwaitWriters: s.stopping, AfterFailure: p.Fill.AfterFailure})
 	s.check(err)
 	return conflicts
 }

@@ -66,12 +66,12 @@ func judge(s *state, m *manifest, live map[string]entry) (v verdict) {
 		written := s.Written[dir] || s.Record.Entries[dir].Content == "" && live[dir].Content != ""
 		replaces := now.Content != "" && wanted.Content != ""
 		touched := now.Content != last.Content || replaces && (now.Content == directory) != (wanted.Content == directory)
-		// A manifest of version 0.3 does not say what is text.
-		binary := now.isBinary() || wanted.isBinary() && (m.ID != "" || !replaces)
+		// A manifest of version 0.3 does not say what is text, and its client would not learn of a refusal.
+		binary := now.isBinary() || wanted.isBinary() && (m.ID != "" || databaseOf(name) != "")
 		switch {
 		case now.Content == wanted.Content:
 			v.present = append(v.present, name)
-		case onlyText && (touched || binary || !replaces || last.Adopted):
+		case onlyText && (touched || binary || !replaces && !s.failed[name] || last.Adopted):
 			v.stay = append(v.stay, name)
 		case touched, written && binary:
 			v.unsafe = append(v.unsafe, name)

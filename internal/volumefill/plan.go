@@ -10,6 +10,7 @@ import (
 	"io"
 	"maps"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -55,6 +56,8 @@ type Plan struct {
 	Doubtful   []string // the result of Options.MayBeData; KeepData withholds them
 	Withheld   []string // changes that KeepData does not send
 	Kept       []string // entries that are deleted locally, and stay in the volume
+	Edited     []string // unchanged text files that the volume has in another version, or no longer
+	Dropped    []string // entries of earlier fills that the replacing source lacks
 	OtherModes []string // entries that keep the mode from another checkout
 	Skipped    []string // devices, pipes and sockets
 
@@ -193,6 +196,8 @@ func (p *Plan) mergeSource() error {
 		}
 		if !e.equals(before) {
 			p.Changed = append(p.Changed, name)
+		} else if _, edited := p.state.Edited[name]; edited && !p.Replaces {
+			p.Edited = append(p.Edited, name)
 		}
 		entries[name] = e
 	}
@@ -202,8 +207,14 @@ func (p *Plan) mergeSource() error {
 		case entries[name].isFile() && replaced[databaseOf(name)]:
 			delete(entries, name)
 		default:
-			p.Kept = append(p.Kept, name)
+			if exists, edited := p.state.Edited[name]; exists || !edited {
+				p.Kept = append(p.Kept, name)
+			}
 		}
+	}
+	if p.Replaces {
+		stays := func(name string) bool { return entries[name].Content != "" }
+		p.Dropped = slices.DeleteFunc(sortedPaths(p.state.Record.Entries), stays)
 	}
 	return nil
 }

@@ -81,7 +81,7 @@ func (s *source) addEntry(file, name string, info fs.FileInfo) (err error) {
 		return fmt.Errorf("the name or the target of %q is not UTF-8: rename it", name)
 	}
 	s.entries[name] = e.withAttributes(info)
-	if e.Size > 0 && !strings.HasPrefix(info.Name(), ".git") {
+	if hasSubstance(name, e) {
 		s.changedAt[name] = filemeta.ChangeTime(info)
 	}
 	return err
@@ -112,16 +112,27 @@ func (e entry) withAttributes(info fs.FileInfo) entry {
 	return e
 }
 
+// hasSubstance is false for directories, empty files and the placeholders of git.
+func hasSubstance(name string, e entry) bool {
+	return e.Size > 0 && !strings.HasPrefix(filepath.Base(name), ".git")
+}
+
+func fingerprintOf(entries map[string]entry) string {
+	sum := sha256.New()
+	for _, name := range sortedPaths(entries) {
+		if e := entries[name]; hasSubstance(name, e) {
+			_, _ = fmt.Fprintf(sum, "%q %s\n", name, e.Content)
+		}
+	}
+	return hex.EncodeToString(sum.Sum(nil))
+}
+
 // describe returns what the server remembers of a source. It is zero for one without content.
 func (s *source) describe() (out model.CheckoutPath) {
 	if len(s.changedAt) == 0 {
 		return out
 	}
-	sum := sha256.New()
-	for _, name := range slices.Sorted(maps.Keys(s.changedAt)) {
-		_, _ = fmt.Fprintf(sum, "%q %s\n", name, s.entries[name].Content)
-	}
-	out.Fingerprint = hex.EncodeToString(sum.Sum(nil))
+	out.Fingerprint = fingerprintOf(s.entries)
 	out.Identity = filemeta.Identity(s.root)
 	out.ChangedAt = slices.MaxFunc(slices.Collect(maps.Values(s.changedAt)), time.Time.Compare).Format(time.RFC3339Nano)
 	return out

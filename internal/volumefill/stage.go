@@ -49,26 +49,6 @@ func (f *fill) openContent(e entry) (io.ReadCloser, error) {
 	return io.NopCloser(io.MultiReader(pieces...)), nil
 }
 
-// detectText marks the new text files of a manifest of version 0.3.
-func (f *fill) detectText() error {
-	for name, e := range f.wanted.Entries {
-		if f.wanted.ID != "" || !e.isFile() || f.last.Entries[name].Content != "" {
-			continue
-		}
-		content, err := f.openContent(e)
-		if err != nil {
-			return err
-		}
-		found, err := hashContent(content)
-		if err := errors.Join(err, content.Close()); err != nil {
-			return err
-		}
-		e.Text = found.Text
-		f.wanted.Entries[name] = e
-	}
-	return nil
-}
-
 // createEntries creates entries at their places in f.staged, and makes them durable.
 func (f *fill) createEntries(ctx context.Context, entries map[string]entry) error {
 	var created, unsynced []string

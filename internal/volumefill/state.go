@@ -27,6 +27,7 @@ type record struct {
 	Current  string   `json:"current,omitempty"`  // the id of the last manifest
 	History  []string `json:"history,omitempty"`  // the ids of the last manifests, in the order of their first use
 	Withheld []string `json:"withheld,omitempty"` // the entries because of which Current was not applied
+	Added    []string `json:"added,omitempty"`    // the entries that Current has created
 	// Written has directories in which services have written, although Entries no longer shows that.
 	Written directorySet      `json:"written,omitempty"`
 	Kept    map[string]string `json:"kept,omitempty"` // the paths of kept files by content
@@ -47,6 +48,10 @@ type state struct {
 	Written  directorySet `json:"written"` // where services have written
 	VolumeID string       `json:"volumeId"`
 	Mounted  bool         `json:"mounted"` // the volume has a disk of its own
+	// Edited has some of the text files that differ from the record, with whether they still exist.
+	Edited map[string]bool `json:"edited"`
+
+	failed map[string]bool // Record.Added, if the release of that fill has failed
 }
 
 func (s *state) isBlank() bool   { return len(s.Record.Entries) == 0 }
@@ -114,6 +119,15 @@ func IsWritten(ctx context.Context, server Inspector, volume string) (bool, erro
 	var s state
 	err := remote{server, volume}.ask(ctx, nil, &s)
 	return s.isWritten(), err
+}
+
+// Fingerprint returns that of the source with which a volume was last filled. UNAVAILABLE: its node cannot tell.
+func Fingerprint(ctx context.Context, server Inspector, volume string) (string, error) {
+	var s state
+	if err := (remote{server, volume}).ask(ctx, nil, &s); err != nil {
+		return "", err
+	}
+	return fingerprintOf(s.Record.Entries), nil
 }
 
 // Rollback describes the effect of an earlier fill on a volume.

@@ -21,6 +21,9 @@ import (
 // maxSurveyBytes is the size above which a file with another time counts as written without being read.
 const maxSurveyBytes = 16 << 20
 
+// maxEdited limits state.Edited.
+const maxEdited = 1000
+
 // volume is the directory of a volume, with the record of its last fill.
 type volume struct {
 	*os.Root
@@ -162,12 +165,18 @@ func (v *volume) survey() (*state, error) {
 		Written:  maps.Clone(v.last.Written),
 		VolumeID: d.ID,
 		Mounted:  d.Mounted,
+		Edited:   map[string]bool{},
 	}
 	for name, e := range v.last.Entries {
 		switch {
 		case e.Content == directory:
 			if !s.Written[name] && v.hasOtherEntries(name) {
 				s.Written.add(name)
+			}
+		case e.Text && len(s.Edited) < maxEdited:
+			if !v.isUntouched(name, e) {
+				s.Edited[name] = v.exists(path.Join(v.top, name))
+				s.Written.add(path.Dir(name))
 			}
 		case !s.Written[path.Dir(name)] && !v.isUntouched(name, e):
 			s.Written.add(path.Dir(name))
@@ -232,7 +241,7 @@ func Describe(dir string, asked []byte) ([]byte, error) {
 }
 
 // FindConflicts reports for each file whether it would keep a fill from the volume at dir. It serves the clients of
-// version 0.3, which do not say whether a new file is text.
+// version 0.3, and judges as for their manifests.
 func FindConflicts(dir string, files []model.FillFile) ([]bool, error) {
 	v, err := openVolume(dir)
 	if err != nil {
@@ -243,7 +252,7 @@ func FindConflicts(dir string, files []model.FillFile) ([]bool, error) {
 	m, live := &manifest{ID: "next", Entries: map[string]entry{}}, map[string]entry{}
 	for _, f := range files {
 		if f.Content != v.last.Entries[f.Path].Content {
-			m.Entries[f.Path] = entry{Content: f.Content, Text: true}
+			m.Entries[f.Path] = entry{Content: f.Content, Text: databaseOf(f.Path) == ""}
 			live[f.Path] = v.readEntry(f.Path, func(int64) bool { return true })
 		}
 	}

@@ -152,7 +152,8 @@ func (u *up) explainConflict(b *compose.Bind, outcome string, err error) error {
 	}
 	return model.Errorf(model.Conflict, "%s: services have written to the volume %s, and the local changes of %s would "+
 		"overwrite their data or mix with it. --keep-data %s keeps the live data; --replace-data %[4]s replaces all of "+
-		"it by the local copy, and sets it aside%s", outcome, b.Volume, nameFiles(b, conflict.Paths), b.Source, origin)
+		"it by the local copy, and sets it aside; muster cp sends a single file%s",
+		outcome, b.Volume, nameFiles(b, conflict.Paths), b.Source, origin)
 }
 
 // checkFills fails if a node has refused changes, because a service wrote between the plan and its stop.
@@ -182,10 +183,15 @@ func (u *up) pathQuestions() (all []Question) {
 	return all
 }
 
-// warnOfReplacedPaths tells a user who has put a backup in place after muster down that the services don't get it.
+// warnOfReplacedPaths tells a user who has put a backup in place for stopped services that they don't get it.
 func (u *up) warnOfReplacedPaths(plan *model.ProjectPlan) {
+	moved := u.base.Source != u.input().Source
+	paused := u.base.Status == model.ProjectStopped || u.base.Status == model.ProjectDegraded
+	if u.base.Status != model.ProjectRemoved && (moved || !paused) {
+		return
+	}
 	for _, b := range u.project.Binds {
-		if fill := u.fills[b]; fill != nil && u.base.Status == model.ProjectRemoved && fill.WasReplaced(u.rememberedPath(b)) {
+		if fill := u.fills[b]; fill != nil && fill.WasReplaced(u.rememberedPath(b)) {
 			plan.Warnings = append(plan.Warnings, model.Warning{
 				Code: model.WarnDirectoryReplaced,
 				Message: fmt.Sprintf("%s was replaced since the last muster up, but the services continue with what "+
@@ -235,7 +241,8 @@ func describeFill(b *compose.Bind, fill *volumefill.Plan) (lines []string) {
 		lines = append(lines, output.FormatSize(fill.Bytes)+" to copy")
 	}
 	if fill.Replaces {
-		lines = append(lines, "replaces all live data, while the services that write to it are stopped")
+		lines = append(lines, "replaces everything that the services have written there, while they are stopped")
+		list("missing here, and so removed", fill.Dropped)
 	}
 	if fill.KeptAs != "" {
 		lines = append(lines, "the former data is kept as the volume "+fill.KeptAs)
@@ -246,6 +253,7 @@ func describeFill(b *compose.Bind, fill *volumefill.Plan) (lines []string) {
 	if fill.Source.KeepsData {
 		list("ignored by git, and sent only with --acknowledge "+codeIgnoredFile, fill.Doubtful)
 	}
+	list("different in the live data, and left so", fill.Edited)
 	list("deleted here, and kept there", fill.Kept)
 	list("the modes from another checkout stay", fill.OtherModes)
 	list("devices, pipes and sockets are skipped", fill.Skipped)

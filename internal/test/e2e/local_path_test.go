@@ -85,3 +85,33 @@ func TestLocalPath_WithPostgreSQL(t *testing.T) {
 	l.query(count, "2000")
 	l.run(0, "muster down -p ledger")
 }
+
+const sharedPathFile = `x-base: &base {image: minimal, restart: "no", stop_grace_period: 1s, volumes: ["./data:/data"]}
+services:
+  worker:
+    <<: *base
+    command: sleep 1d
+    x-muster: {stable_for: 0s}
+  app:
+    <<: *base
+    command: [sh, -c, "date >>/data/log; ! grep bad /data/*.yml && exec sleep 1d"]
+    depends_on: [worker]
+    healthcheck: {test: "! grep bad /data/*.yml", interval: 1s}
+    x-muster: {stable_for: 0s}
+`
+
+func TestLocalPath_OfSeveralServices(t *testing.T) {
+	l := ledger{newAppSite(t, 1), t.TempDir()}
+	check(t, os.MkdirAll(l.top+"/shop/data/img", 0o755))
+	check(t, os.WriteFile(l.top+"/shop/compose.yaml", []byte(sharedPathFile), 0o644))
+	l.run(0, `echo good >data/a.yml; printf '\0' >data/img/logo; muster up --wait`)
+	l.run(7, "echo bad | tee data/a.yml data/b.yml; muster up --wait")
+	l.run(0, "muster app restart shop/worker --wait")
+	l.run(0, "muster job create shop/check --app worker -- sh -c '! grep bad /data/*.yml'; muster job run shop/check")
+	l.run(0, "muster app restart shop/app --wait")
+
+	l.run(0, "echo good | tee data/a.yml data/b.yml; echo new >>data/img/logo")
+	l.run(0, "muster instance launch --name other --type NANO --volume shop.bind-data:/v:shared --wait -- sleep 1d")
+	l.run(4, "muster up --yes", "can write to files that would be replaced")
+	l.run(0, "muster instance terminate other --wait; muster up --wait; muster exec shop/app grep new /data/img/logo")
+}

@@ -324,6 +324,7 @@ func (r *Area) setTargetRelease(v View, w *Writes, a *model.App, release *model.
 	if a.Baseline = max(a.Baseline, placedReplicas(v, a)); a.Status == model.AppStopping {
 		a.Baseline = 0
 	}
+	volumes.ChooseFills(v, a, v.Release(a.ID, a.TargetRelease), release)
 	a.TargetRelease, a.Paused, a.Rollout = release.Number, false, a.Requested.For(release)
 	a.UpdatedReplicas = 0 // until reconcileApps counts them
 	if a.RollsOut() {

@@ -262,6 +262,9 @@ func (r *Area) NewReplica(
 	v View, release *model.Release, number int,
 ) (*model.Service, *model.Instance, error) {
 	in := release.Replica(number)
+	if a := v.App(release.AppID); a != nil && a.Member != nil {
+		in.Runtime.VolumeFills = volumes.WithChosenFills(v, in.Runtime.VolumeFills)
+	}
 	launch := in.Launch()
 	s, i := r.fleet.NewService(v, &in), r.fleet.NewInstance(v, &launch)
 	i.CPUReservation, i.MemReservationMB = release.CPUReservation, release.MemReservationMB

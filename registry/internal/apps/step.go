@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
 	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // stepApp writes the next steps of an app and returns their kind. If there are none, it updates the app's status.
@@ -215,6 +216,7 @@ func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 	}
 	failed.StatusReason = model.Printable(failed.StatusReason, model.MaxReasonBytes)
 	w.Release(failed, failed.StatusReason)
+	volumes.ChooseFills(v, a, failed, v.Release(a.ID, a.CurrentRelease))
 	a.TargetRelease, a.Paused, a.UpdatedReplicas = a.CurrentRelease, false, a.ReadyReplicas-a.UpdatedReplicas
 	if current := v.Release(a.ID, a.CurrentRelease); current != nil {
 		a.Rollout = a.Requested.For(current)

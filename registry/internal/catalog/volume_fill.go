@@ -7,6 +7,8 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // IdentifyStoredMounts applies IdentifyMountedFiles to the mounted files and to the parts of the fills of settings.
@@ -58,8 +60,15 @@ func (r *Area) ManifestWith(
 }
 
 func newestFill(v View, volume string) (found *model.VolumeFill) {
+	if chosen := volumes.ChosenFill(v, volume); chosen != nil {
+		return chosen
+	}
 	var newest *model.Release
-	for a := range v.Apps() {
+	for u := range state.UsersOf(v, state.Volume, volume) {
+		a := u.App
+		if a == nil {
+			continue
+		}
 		release := v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
 		if release == nil || newest != nil && !release.CreatedAt.After(newest.CreatedAt) {
 			continue

@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // change writes a target, once. The first entries of its plan's Apps belong to the members, in their order.
@@ -52,6 +53,9 @@ func (c *change) write(v View, w *Writes) error {
 	c.plan.Warnings = append(c.plan.Warnings, c.warnings...)
 	c.plan.Apps = make([]model.PlannedApp, len(c.members))
 	if err := c.pruneApps(v, w); err != nil {
+		return err
+	}
+	if err := c.checkOtherWriters(v); err != nil {
 		return err
 	}
 	if c.remembered, err = readRemembered(v, c.Name); err != nil {
@@ -184,7 +188,10 @@ func (c *change) linkMember(v View, w *Writes, m *member, out *model.PlannedApp)
 		link.CompletedRelease = a.TargetRelease
 		out.Reason = "a rollback does not run it again"
 	}
-	if !reflect.DeepEqual(link, before.Member) {
+	if c.rolled[a.Name] {
+		volumes.ChooseFills(v, a, nil, v.Release(a.ID, a.TargetRelease))
+	}
+	if !reflect.DeepEqual(a.Member, before.Member) {
 		w.App(a, "it was applied with its project")
 	}
 	return projects.CheckTargetNames(v, a)

@@ -1,7 +1,6 @@
 package versions
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"github.com/muster-cloud/muster/internal/volumefill"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -34,7 +32,7 @@ func (r *Area) comparePaths(ctx context.Context, t *target) {
 		if other.Applied == nil || strings.EqualFold(other.Name, t.Name) {
 			continue
 		}
-		for _, theirs := range checkoutOf(*other.Applied).Paths {
+		for _, theirs := range r.pathsOf(ctx, t, *other.Applied) {
 			for _, ours := range t.Checkout.Paths {
 				r.comparePath(ctx, t, other, ours, theirs)
 			}
@@ -42,11 +40,31 @@ func (r *Area) comparePaths(ctx context.Context, t *target) {
 	}
 }
 
+// pathsOf returns the sources of another project. Version 0.3 recorded none, so for a removed project it asks the nodes
+// about the paths for which the target has no volume yet.
+func (r *Area) pathsOf(ctx context.Context, t *target, other model.AppliedProject) []model.CheckoutPath {
+	if other.Checkout != nil || other.Status != model.ProjectRemoved {
+		return checkoutOf(other).Paths
+	}
+	ctx, cancel := context.WithTimeout(ctx, nodePatience)
+	defer cancel()
+	var found model.Checkout
+	for _, b := range other.Binds {
+		if volume := volumeOfPath(t.Binds, b.Source); volume != "" && !volumes.Exists(r.core.View(), volume) {
+			sum, _ := volumefill.Fingerprint(ctx, r.uses.AgentCalls, b.Volume) // an unknown one matches nothing
+			found.Paths = append(found.Paths, model.CheckoutPath{Source: b.Source, Fingerprint: sum})
+		}
+	}
+	found, _ = r.withKeyedChecksums(ctx, found) // that has just worked for the target
+	return found.Paths
+}
+
 func (r *Area) comparePath(ctx context.Context, t *target, other *model.Project, ours, theirs model.CheckoutPath) {
 	removed := other.Applied.Status == model.ProjectRemoved || other.Applied.Status == model.ProjectRemoving
 	overlaps := ours.Location != "" && theirs.Location != "" &&
 		(model.Within(ours.Location, theirs.Location) || model.Within(theirs.Location, ours.Location))
-	same := ours.Fingerprint != "" && (ours.Identity == theirs.Identity || removed && ours.Fingerprint == theirs.Fingerprint)
+	same := ours.Fingerprint != "" &&
+		(ours.Identity != "" && ours.Identity == theirs.Identity || removed && ours.Fingerprint == theirs.Fingerprint)
 	if !overlaps && !same {
 		return
 	}
@@ -66,7 +84,7 @@ func (r *Area) comparePath(ctx context.Context, t *target, other *model.Project,
 			Code: model.WarnDirectoryRenamed,
 			Message: fmt.Sprintf("%s was copied for project %s before, whose volume %s has newer data; %s would "+
 				"start without that", ours.Source, other.Name, former, t.Name),
-			Avoid:       fmt.Sprintf("run muster up -p %s, or add name: %[1]s to the Compose file", other.Name),
+			Avoid:       fmt.Sprintf("run muster up -p %s if this is that project, or add name: %[1]s to the file", other.Name),
 			Acknowledge: "do nothing",
 		})
 	}
@@ -77,16 +95,4 @@ func (r *Area) mayBeWritten(ctx context.Context, volume string) bool {
 	defer cancel()
 	written, err := volumefill.IsWritten(ctx, r.uses.AgentCalls, volume)
 	return written || err != nil
-}
-
-// warnOfFills names the files of local paths that a rollback sets aside or leaves.
-func (r *Area) warnOfFills(ctx context.Context, v View, t *target) {
-	var from, to []model.VolumeFill
-	for _, a := range projects.MembersOf(v, t.Name) {
-		from = append(from, cmp.Or(lastRelease(v, a), &model.Release{}).Spec.Runtime.VolumeFills...)
-	}
-	for _, m := range t.members {
-		to = append(to, m.restores.Spec.Runtime.VolumeFills...)
-	}
-	t.warnings = append(t.warnings, r.uses.AgentCalls.WarnOfFills(ctx, from, to)...)
 }

@@ -154,6 +154,7 @@ func (d *Driver) forget(m machine, r record, lock *os.File) error {
 		return errors.Join(m.orRemoved(err), lock.Close())
 	}
 	d.steady.Delete(m.name)
+	d.unrecovered.forget(m.name)
 	m.at(failpoint.RemoveDeleted)
 	err = errors.Join(m.forgetUnsaved(), m.dropDeadline(leaseEnd), m.dropDeadline(pauseEnd), os.Remove(m.lockPath()))
 	m.at(failpoint.RemoveUnlocked)

@@ -28,7 +28,9 @@ func (d *Driver) List(ctx context.Context) ([]driver.Status, error) {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		if err != nil { // other machines are not affected, and the next List retries
+		if err == nil {
+			d.unrecovered.forget(name)
+		} else if d.unrecovered.record(name, err) { // other machines are not affected, and the next List retries
 			d.opts.Logger.Error("an instance without a supervisor could not be recovered", "machine", name, "err", err)
 		}
 	}

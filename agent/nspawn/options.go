@@ -58,6 +58,8 @@ type Driver struct {
 	secrets sync.Map // by machine, the values for its next launch
 	steady  sync.Map // by machine, a *steadyMachine
 
+	unrecovered recoveryFailures
+
 	mu       sync.Mutex             // held while machines, disks or volumes are added or removed
 	swept    bool                   // leftovers of crashes were removed
 	children map[string]*os.Process // supervisors that are child processes, to be reaped

@@ -37,7 +37,7 @@ func (d *Driver) watchLocks(ctx context.Context, dir string, all func() ([]strin
 		defer events.Close()
 		stop := context.AfterFunc(ctx, func() { _ = events.Close() })
 		defer stop()
-		if err := relay(ctx, events, out, all); err != nil && ctx.Err() == nil {
+		if err := d.relay(ctx, events, out, all); err != nil && ctx.Err() == nil {
 			d.opts.Logger.Error("no longer watching instances; their ends are only detected when listed", "err", err)
 			<-ctx.Done()
 		}
@@ -66,9 +66,12 @@ func watchCloses(dir string) (*os.File, error) {
 const echo = 100 * time.Millisecond
 
 // relay sends each name in the events twice. If the kernel has dropped events, it sends all names.
-func relay(ctx context.Context, events *os.File, out chan<- string, all func() ([]string, error)) error {
+func (d *Driver) relay(ctx context.Context, events *os.File, out chan<- string, all func() ([]string, error)) error {
 	send := func(names []string) bool {
 		for _, name := range names {
+			if d.unrecovered.isRecent(name) {
+				continue
+			}
 			select {
 			case out <- name:
 			case <-ctx.Done():

@@ -6,6 +6,7 @@ import { createGraphiQLFetcher, type Fetcher } from '@graphiql/toolkit';
 import { type Client, createClient } from 'graphql-ws';
 import './main.css';
 import { dark, EditorOptions } from './editor_options';
+import { EventList, type Tap, tapped } from './events';
 import { type Entry, Gate } from './gate';
 import { HealthList } from './health';
 import { forbidden } from './health_stream';
@@ -49,7 +50,8 @@ function explained(client: Client): Client {
 }
 
 // connect makes the API's client for a session; ended is told when it is over, and why.
-function connect(session: Session, ended: Entry['onEnd']): { fetcher: Fetcher; close: () => void } {
+function connect(session: Session, ended: Entry['onEnd']): { fetcher: Fetcher; tap: Tap; close: () => void } {
+  const tap: Tap = {};
   const headers = headersOf(session.key);
   const wsClient = createClient({
     url: () => socketOf('graphql', session.key),
@@ -65,14 +67,14 @@ function connect(session: Session, ended: Entry['onEnd']): { fetcher: Fetcher; c
   const fetcher = createGraphiQLFetcher({
     url: api.href,
     headers,
-    wsClient: explained(wsClient),
+    wsClient: tapped(explained(wsClient), tap),
     fetch: async (url, init) => {
       const response = await fetch(url, { ...init, credentials: 'omit', redirect: 'error' });
       if (response.status === 401) ended(session, await reasonOf(response.clone()));
       return response;
     },
   });
-  return { fetcher, close: () => void wsClient.dispose() };
+  return { fetcher, tap, close: () => void wsClient.dispose() };
 }
 
 const tabs = [
@@ -154,6 +156,9 @@ function Editor(entry: Entry): ReactNode {
         <Identity {...entry} />
         {!framed && <span className="muster-logo">muster</span>}
       </GraphiQL.Logo>
+      <GraphiQL.Footer>
+        <EventList tap={connection.tap} />
+      </GraphiQL.Footer>
       <EditorOptions />
     </GraphiQL>
   );

@@ -17,7 +17,15 @@ func (a *Agent) setConditions(part string, found []model.NodeConditionInput) {
 	if a.state.conditions == nil {
 		a.state.conditions = map[string][]model.NodeConditionInput{}
 	}
+	if slices.ContainsFunc(found, runsNothing) != slices.ContainsFunc(a.state.conditions[part], runsNothing) {
+		a.registerDue.raise() // a registered node then sends its heartbeat at once
+	}
 	a.state.conditions[part] = found
+}
+
+// runsNothing reports whether a condition says that the node starts no programs at all.
+func runsNothing(c model.NodeConditionInput) bool {
+	return c.Code == model.CannotLaunch || c.Code == model.Simulated
 }
 
 // conditionsLocked returns the problems that all parts have found, sorted by code and object, at most

@@ -8,7 +8,11 @@ import (
 	"testing"
 )
 
+// hideNspawn prevents the throwaway instance, whose supervisor would be the test binary.
+func hideNspawn(t *testing.T) { t.Setenv("PATH", t.TempDir()) }
+
 func TestDoctor_InACheckoutWhoseClusterIsStopped(t *testing.T) {
+	hideNspawn(t)
 	checkout, other := t.TempDir(), t.TempDir()
 	for _, dir := range []string{".muster/server", ".muster/agent"} {
 		if err := os.MkdirAll(filepath.Join(checkout, dir), 0o700); err != nil {
@@ -48,6 +52,7 @@ func TestDoctor_InACheckoutWhoseClusterIsStopped(t *testing.T) {
 }
 
 func TestDoctor_KnowsTheNetworkThatDevWasCreatedWith(t *testing.T) {
+	hideNspawn(t)
 	taken, err := net.Listen("tcp", "127.0.0.1:0") // ends muster dev once it has stored its settings
 	if err != nil {
 		t.Fatal(err)

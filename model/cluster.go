@@ -213,7 +213,14 @@ const (
 	ResolverSilent = "RESOLVER_SILENT"
 	// DNSFlood: an instance sends more queries than the node answers for it.
 	DNSFlood = "DNS_FLOOD"
+	// CannotLaunch: the machine lacks something that every instance needs. The node gets no new instances.
+	CannotLaunch = "CANNOT_LAUNCH"
+	// Simulated: the node has SimulatedLabel. The message says why the machine runs no containers.
+	Simulated = "SIMULATED"
 )
+
+// SimulatedLabel has the value "true" on a node whose instances run no program. It gets no services and no volumes.
+const SimulatedLabel = "muster-simulated"
 
 // The codes of conditions that the server observes.
 const (

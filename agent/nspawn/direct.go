@@ -46,9 +46,10 @@ func (l direct) place(_ context.Context, r *record) error {
 func (l direct) createSupervisors(r record) error {
 	err := r.Supervisors.Create()
 	if errors.Is(err, unix.EBUSY) { // on v2, this process is in the parent group
-		if err = l.makeRoom(); err == nil {
-			err = r.Supervisors.Create()
+		if err := l.makeRoom(); err != nil {
+			return fmt.Errorf("%w: %w", unix.EBUSY, err)
 		}
+		return r.Supervisors.Create()
 	}
 	return err
 }

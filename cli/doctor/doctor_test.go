@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/cli/doctor"
+	"github.com/muster-cloud/muster/cli/internal/launchcheck"
 )
 
 // well are the facts of a machine where all is well.
@@ -59,6 +60,10 @@ func TestExamine_SaysWhatToDo(t *testing.T) {
 		text  string
 	}{
 		{"no root", noRoot, "root", doctor.Warn, "run muster doctor as root"},
+		{"no capability", lack(nspawn.NeedRoot, "no CAP_SYS_ADMIN"), "root", doctor.Fail, "CAP_SYS_ADMIN"},
+		{"no controller, even with systemd", func(f *doctor.Facts) {
+			f.CgroupErr, f.Systemd = &launchcheck.Obstacle{Cause: "no memory", Remedy: "reboot"}, true
+		}, "cgroups", doctor.Fail, "no memory; reboot"},
 		{"no launcher", lack(nspawn.NeedLauncher, "no bus; start it"), "launcher", doctor.Fail, "no bus; start it"},
 		{"launcher without root", both(noRoot, lack(nspawn.NeedLauncher, "denied")), "launcher", doctor.Warn, "not checked, it needs root: denied"},
 		{"systemd", func(f *doctor.Facts) { f.Systemd = true }, "launcher", doctor.OK, "starts instances as units"},

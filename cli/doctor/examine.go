@@ -1,11 +1,13 @@
 package doctor
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/agent/nspawn"
+	"github.com/muster-cloud/muster/cli/internal/launchcheck"
 	"github.com/muster-cloud/muster/internal/distro"
 )
 
@@ -59,6 +61,9 @@ func (f Facts) root() Finding {
 	if !f.Root {
 		return Finding{"root", Warn, "some checks need root; run muster doctor as root"}
 	}
+	if err := f.lack(nspawn.NeedRoot); err != nil {
+		return told("root", Fail, err)
+	}
 	return Finding{"root", OK, "running as root"}
 }
 
@@ -90,8 +95,9 @@ func (f Facts) cgroups() Finding {
 	if f.CgroupV2 {
 		version = "v2"
 	}
+	_, ofMachine := errors.AsType[*launchcheck.Obstacle](f.CgroupErr)
 	switch {
-	case f.Systemd && f.CgroupErr != nil: // the group of this process need not be a good one: units have their own
+	case f.Systemd && f.CgroupErr != nil && !ofMachine: // units do not depend on the group of this process
 		return Finding{"cgroups", OK, "systemd sets the limits"}
 	case f.CgroupErr != nil:
 		return told("cgroups", Fail, f.CgroupErr)

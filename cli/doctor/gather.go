@@ -24,6 +24,7 @@ import (
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/cli/internal/launchcheck"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/loopback"
 	"github.com/muster-cloud/muster/internal/nameserver"
@@ -54,6 +55,9 @@ func Gather(ctx context.Context, o Options) (Facts, error) {
 	if f.Lacks, err = machines.Lacks(ctx); err != nil {
 		return f, err
 	}
+	if err := launchcheck.CheckCapabilities(os.DirFS("/")); err != nil && f.Root {
+		f.Lacks = append(f.Lacks, nspawn.Lack{Need: nspawn.NeedRoot, Err: err})
+	}
 	_, noSystemd := os.Stat("/run/systemd/system")
 	f.Systemd = noSystemd == nil
 	f.lookAtCgroups()
@@ -72,6 +76,9 @@ func Gather(ctx context.Context, o Options) (Facts, error) {
 }
 
 func (f *Facts) lookAtCgroups() {
+	if f.CgroupErr = launchcheck.CheckControllers(os.DirFS("/")); f.CgroupErr != nil {
+		return
+	}
 	own, err := cgroup.Find("")
 	if f.CgroupErr = err; err != nil {
 		return

@@ -180,7 +180,8 @@ func (o Options) unfit(ask Ask, c Candidate) string {
 // blocked returns the message of a condition that excludes a node from new instances, or "".
 func blocked(n *model.Node) string {
 	for k := range n.Conditions {
-		if code := n.Conditions[k].Code; code == model.DiskFull || code == model.DiskReadOnly {
+		switch n.Conditions[k].Code {
+		case model.DiskFull, model.DiskReadOnly, model.CannotLaunch:
 			return n.Conditions[k].Message
 		}
 	}

@@ -69,6 +69,9 @@ func TestPlace_SaysWhyNot(t *testing.T) {
 		`it lacks the image "debian"`:      {ask: func(a *scheduler.Ask) { a.Image = "debian" }},
 		"it lacks the requested labels":    {ask: func(a *scheduler.Ask) { a.Selector = model.Map{"zone": "b"} }},
 		"another node was requested":       {ask: func(a *scheduler.Ask) { a.Pinned = "uid-other" }},
+		"it cannot launch": {change: func(c *scheduler.Candidate) {
+			c.Node.Conditions = []model.NodeCondition{{Code: model.CannotLaunch, Message: "it cannot launch"}}
+		}},
 		"its disk is full": {change: func(c *scheduler.Candidate) {
 			c.Node.Conditions = []model.NodeCondition{{Code: model.PortUnreachable}, {Code: model.DiskFull, Message: "its disk is full"}}
 		}},

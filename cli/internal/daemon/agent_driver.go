@@ -10,21 +10,26 @@ import (
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/agent/nspawn"
 	imagecmd "github.com/muster-cloud/muster/cli/internal/image"
+	"github.com/muster-cloud/muster/cli/internal/launchcheck"
 	"github.com/muster-cloud/muster/client"
 )
 
 // machines returns the driver for instances.
-func (f *agentFlags) machines(log *slog.Logger) *nspawn.Driver {
-	return nspawn.New(nspawn.Options{
+func (f *agentFlags) machines(log *slog.Logger) *launchcheck.Driver {
+	return launchcheck.NewDriver(f.driverOptions(log))
+}
+
+func (f *agentFlags) driverOptions(log *slog.Logger) nspawn.Options {
+	return nspawn.Options{
 		StateDir: f.stateDir, CgroupPrefix: f.cgroupPrefix,
 		Launcher: nspawn.Launcher(f.launcher), ResolvConf: f.resolvConf, Logger: log,
 		DropCapabilities: f.dropped, AppLogs: f.appLogs, Names: true,
 		HostPaths: f.hostPaths, Reached: failpoint.FromEnvironment(), Environ: failpoint.Environ(),
-	})
+	}
 }
 
 // router returns the router between instances of this node and of others.
-func (f *agentFlags) router(machines *nspawn.Driver, p *network.Publisher, log *slog.Logger) *network.Router {
+func (f *agentFlags) router(machines *launchcheck.Driver, p *network.Publisher, log *slog.Logger) *network.Router {
 	return network.NewRouter(machines.Network(), network.RouterOptions{
 		NoRoutes:     !f.nodeRoutes,
 		NoMasquerade: !f.masquerade,

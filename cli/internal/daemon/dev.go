@@ -24,6 +24,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
 	imagecmd "github.com/muster-cloud/muster/cli/internal/image"
 	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/launchcheck"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/local"
@@ -32,8 +33,9 @@ import (
 )
 
 const devLong = `Run a server and an agent in one process, to try muster on this machine. All data is in
-one directory. Without root there is no agent and no instance can be launched;
-everything else works.
+one directory. Where containers cannot run, as without root, there is no agent and no
+instance can be launched; everything else works. With --launch, a node named simulated
+then stands in until the command ends. Its instances run no program.
 
 A new cluster gets a network for its instances and node ports that other clusters on this
 machine do not use, unless --instance-network and --publish-from are set. If another
@@ -159,6 +161,8 @@ type quickstart struct {
 	agentErr  error       // why no agent runs; nil: one runs
 	image     string      // result of building the image minimal
 	cursor    chan string // receives the cursor from before the agent's start
+
+	simulated *launchcheck.Obstacle // why the node is simulated; nil: it is not
 }
 
 // run starts the server and the agent and prints their state. When ctx ends or one of them fails, it stops them in
@@ -177,6 +181,10 @@ func (t *quickstart) run(ctx context.Context, s *server.Server, log *slog.Logger
 		return cmp.Or(group.Wait(), err)
 	}
 	defer func() { _ = t.api.Close() }()
+	if err := t.chooseNode(failed); err != nil {
+		stopServer()
+		return cmp.Or(group.Wait(), err)
+	}
 	group.Go(func() error {
 		defer close(agentDone)
 		return t.runAgent(working, log)
@@ -186,7 +194,13 @@ func (t *quickstart) run(ctx context.Context, s *server.Server, log *slog.Logger
 		defer func() { stopAgent(); <-agentDone }()
 		t.report(failed)
 		<-failed.Done()
-		if ctx.Err() != nil {
+		switch {
+		case ctx.Err() == nil:
+		case t.simulated != nil:
+			stopAgent()
+			<-agentDone
+			end, err = t.endSimulation(context.WithoutCancel(ctx))
+		default:
 			end, err = t.endInstances(context.WithoutCancel(ctx))
 		}
 		return err
@@ -207,6 +221,9 @@ func (t *quickstart) runAgent(ctx context.Context, log *slog.Logger) error {
 		return err
 	}
 	t.cursor <- info.Cursor
+	if t.simulated != nil {
+		return t.runSimulatedNode(ctx, log)
+	}
 	if err := t.flags.agent.examine(ctx, log); err != nil {
 		return err
 	}
@@ -280,11 +297,7 @@ func (t *quickstart) enrol(ctx context.Context, log *slog.Logger) (*client.Clien
 
 // prepare checks whether an agent can run here and builds the image minimal.
 func (t *quickstart) prepare(ctx context.Context) {
-	if os.Geteuid() != 0 {
-		t.agentErr = fmt.Errorf("it needs root; try sudo %s dev", t.Std.Program)
-		return
-	}
-	if t.agentErr = t.flags.agent.check(ctx); t.agentErr != nil {
+	if t.agentErr = t.checkMachine(ctx); t.agentErr != nil {
 		return
 	}
 	began := time.Now()
@@ -296,5 +309,33 @@ func (t *quickstart) prepare(ctx context.Context) {
 		t.image = image.Minimal
 	default:
 		t.image = "none: " + output.OneLine(err.Error())
+		if t.flags.launch && !t.hadAgent() {
+			t.agentErr = &launchcheck.Obstacle{Cause: "no image can be built", Remedy: output.OneLine(err.Error())}
+		}
 	}
+}
+
+// checkMachine returns why no agent can work here. A cluster that had one gets no trial: a passing fault must not leave
+// its instances unmanaged.
+func (t *quickstart) checkMachine(ctx context.Context) error {
+	lack := t.flags.agent.check(ctx)
+	if model.CodeOf(lack) == model.Invalid {
+		return lack
+	}
+	if lack == nil && (!t.flags.launch || t.hadAgent()) {
+		return launchcheck.Inspect()
+	}
+	err := launchcheck.Try(ctx, t.flags.agent.driverOptions(nil))
+	if obstacle, found := errors.AsType[*launchcheck.Obstacle](err); found {
+		return obstacle
+	}
+	if lack != nil {
+		return &launchcheck.Obstacle{Cause: lack.Error(), Remedy: "repair that, and check it with muster doctor"}
+	}
+	return nil
+}
+
+func (t *quickstart) hadAgent() bool {
+	_, err := agent.OpenCredentials(t.flags.agent.stateDir)
+	return err == nil
 }

@@ -35,7 +35,8 @@ work; WARN needs attention. Use the same flags as for the agent. On a machine th
 joined, the server and the node name are known. Where muster dev has its data in ./.muster,
 that cluster is checked, unless an installed agent runs or has joined.
 
-This changes nothing and works without root, but some checks need root. The exit code is
+As root, it starts a throwaway instance with limits and removes it again, without
+disturbing an agent. Without root, it says what it could not check. The exit code is
 8 if a check is FAIL, otherwise 0.
 
 With --verify-feed, the server instead compares the discovery feed with the entries that
@@ -113,20 +114,24 @@ func runDoctor(cli *kit.CLI, command *cobra.Command, d doctorFlags) (err error) 
 	if !command.Flags().Changed("listen") {
 		d.listen = agent.ListenAddress(d.stateDir, d.listen)
 	}
+	machines := nspawn.Options{
+		StateDir:     d.stateDir,
+		CgroupPrefix: d.cgroupPrefix,
+		Launcher:     nspawn.Launcher(d.launcher),
+		ResolvConf:   d.resolvConf,
+	}
 	facts, err := doctor.Gather(ctx, doctor.Options{
-		Machines: nspawn.Options{
-			StateDir:     d.stateDir,
-			CgroupPrefix: d.cgroupPrefix,
-			Launcher:     nspawn.Launcher(d.launcher),
-			ResolvConf:   d.resolvConf,
-		},
-		AtWork: agent.AtWork(d.stateDir), Listen: d.listen, Node: d.id, Network: d.network, Client: c,
+		Machines: machines,
+		AtWork:   agent.AtWork(d.stateDir), Listen: d.listen, Node: d.id, Network: d.network, Client: c,
 		Stopped: d.stopped,
 	})
 	if err != nil {
 		return err
 	}
-	findings := doctor.Examine(facts, buildversion.Current())
+	findings := withTrial(ctx, doctor.Examine(facts, buildversion.Current()), facts, machines)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	if err := cli.PrintResult(findings, func(w io.Writer) { printFindings(cli, w, findings) }); err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func (t *quickstart) report(ctx context.Context) {
 		return
 	}
 	t.print("")
-	if t.flags.deploy && t.agentErr == nil {
+	if t.flags.deploy && t.agentErr == nil && t.simulated == nil {
 		t.reportAppCommands()
 	}
 	title := "try"
@@ -106,11 +106,16 @@ func (t *quickstart) commands() []string {
 	if t.agentErr != nil {
 		return []string{"node list", "instance list", "watch"}
 	}
+	if t.simulated != nil {
+		return []string{"instance list", "instance launch --type MICRO --wait", "playground", "watch"}
+	}
 	return []string{"instance list", "instance launch --type MICRO --wait", "service list", "watch"}
 }
 
 func (t *quickstart) exitNote() string {
 	switch {
+	case t.simulated != nil:
+		return "The simulated node and its instances are removed then; other data is kept."
 	case t.flags.ephemeral:
 		return "All instances are terminated then."
 	case t.agentErr != nil:
@@ -122,6 +127,9 @@ func (t *quickstart) exitNote() string {
 // reportAgent waits for the agent. With --launch, it also launches the first instance and its service, with --deploy
 // the first app, and with --up a project.
 func (t *quickstart) reportAgent(ctx context.Context) error {
+	if t.simulated != nil {
+		return t.reportSimulatedNode(ctx)
+	}
 	t.line("image", "%s", t.image)
 	node, err := t.awaitNode(ctx)
 	if err != nil {
@@ -176,13 +184,17 @@ func (t *quickstart) reportInstance(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	wait := &instance.Wait{Goal: instance.Running, Timeout: startTimeout}
-	if i, err = instance.Await(ctx, t.api, i, wait, func(*client.Instance) {}); err != nil {
+	if i, err = t.awaitRunning(ctx, i); err != nil {
 		return err
 	}
 	t.line("instance", "%s %q %s: %s at %s, %s %d%% of a core, %d MiB (%s)",
 		i.ID, i.Name, how, t.Painter()(string(i.Status)), i.Addr, i.Type, i.CPULimit, i.MemLimitMB, took(began))
 	return t.reportService(ctx, i)
+}
+
+func (t *quickstart) awaitRunning(ctx context.Context, i *client.Instance) (*client.Instance, error) {
+	wait := &instance.Wait{Goal: instance.Running, Timeout: startTimeout}
+	return instance.Await(ctx, t.api, i, wait, func(*client.Instance) {})
 }
 
 // ensureInstance returns the instance of an earlier run, restarted if necessary, or launches a new one.
@@ -227,7 +239,7 @@ func (t *quickstart) endInstances(ctx context.Context) (string, error) {
 			return "", err
 		}
 	}
-	if t.agentErr != nil {
+	if t.agentErr != nil || t.simulated != nil && len(instances) > 0 {
 		return fmt.Sprintf("%s will be terminated once their agents run, data in %s",
 			output.FormatCount(len(instances), "instance"), t.flags.dir), nil
 	}

@@ -83,7 +83,8 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"cli/render/tooltest", nil, "only a test"},
 	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
 	{"cli/machine", []string{"model", "examples/systemd"}, "it carries the program and its units to another machine, and knows nothing of either"},
-	{"cli/doctor", []string{"model", "client", "agent/...", "internal/distro", "internal/nameserver"}, "it asks the packages whose needs it checks"},
+	{"cli/doctor", []string{"model", "client", "agent/...", "internal/distro", "internal/nameserver", "cli/internal/launchcheck"}, "it asks the packages whose needs it checks"},
+	{"cli/internal/launchcheck", []string{"model", "agent/...", "internal/distro", "internal/thread"}, "it tries the real driver, and needs no server"},
 	{"cmd/muster", []string{"cli"}, "main hands over"},
 	{"examples/systemd", nil, "only files"},
 	{"internal/keepalive", nil, "both ends of a connection tell a dead peer in the same way"},
@@ -147,7 +148,7 @@ func areaLayers() (rows []layer) {
 func commandLayers() (rows []layer) {
 	below := []string{
 		"model", "archive", "keyfile", "local", "client", "client/operations", "registry/auth", "registration", "agent/...",
-		"cli/render", "cli/sim", "cli/doctor", "cli/machine",
+		"cli/render", "cli/sim", "cli/doctor", "cli/machine", "cli/internal/launchcheck",
 		"cli/internal/buildversion", "internal/envfile", "cli/internal/filecopy", "cli/internal/yamlfile",
 		"internal/backup", "internal/naming", "internal/phrase", "internal/textfile", "internal/units", "internal/upload",
 		"internal/imageref", "internal/distro", "internal/mesh", "internal/agentport", "internal/applog",

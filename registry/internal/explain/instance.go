@@ -30,7 +30,7 @@ func (e Explainer) Instance(i *model.Instance) *model.Why {
 		w.nodeConditions(n, w.ID)
 	}
 	switch {
-	case said > 0:
+	case said > 0, n != nil && n.HasCondition(model.Simulated, ""):
 	case len(w.Because) == 0:
 		w.because("its process runs, and its node and services are healthy")
 	default:

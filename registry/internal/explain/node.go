@@ -73,11 +73,23 @@ func (w answer) lastBeat(n *model.Node) string {
 // newInstances says whether the node's conditions prevent new instances.
 func newInstances(n *model.Node) string {
 	if slices.ContainsFunc(n.Conditions, func(c model.NodeCondition) bool {
-		return c.Code == model.DiskFull || c.Code == model.DiskReadOnly || c.Code == model.CapacityExceeded
+		return c.Code == model.DiskFull || c.Code == model.DiskReadOnly || c.Code == model.CapacityExceeded ||
+			c.Code == model.CannotLaunch
 	}) {
 		return "no new instances"
 	}
 	return "new instances"
+}
+
+// noteSimulatedNodes adds why nodes are simulated.
+func (w answer) noteSimulatedNodes() {
+	for n := range w.View.LiveNodes() {
+		for _, c := range n.Conditions {
+			if c.Code == model.Simulated {
+				w.because("node %s: %s", n.ID, c.Message)
+			}
+		}
+	}
 }
 
 // silent adds what the server observed of an unreachable node.

@@ -224,5 +224,6 @@ func (s *surveyor) cluster() *model.Why {
 			w.because("%s", c.Reason)
 		}
 	}
+	w.noteSimulatedNodes()
 	return w.Why
 }

@@ -47,6 +47,8 @@ func (e Explainer) NodeVerdict(n *model.Node) model.Verdict {
 		return is("DRAINED", model.SeverityIdle)
 	case !n.Schedulable:
 		return is("CORDONED", model.SeverityIdle)
+	case n.HasCondition(model.Simulated, ""):
+		return is(model.Simulated, model.SeverityIdle)
 	}
 	return is(n.Status, model.SeverityOK)
 }

@@ -66,7 +66,12 @@ func NeedOf(v View, i *model.Instance, services ...*model.Service) scheduler.Ask
 	features, portTaken := core.PlacementFeatures(v, i, services...), v.PortTaken(services)
 	digest, architectures := catalog.PinnedImage(v, i)
 	moving := volumes.WhyMoving(v, i)
+	needsRealNode := digest != "" || len(a.Mounts.Volumes) > 0 ||
+		slices.ContainsFunc(services, func(s *model.Service) bool { return s != nil })
 	a.Refuse = func(n *model.Node) string {
+		if needsRealNode && n.Labels[model.SimulatedLabel] == "true" {
+			return "it is simulated, and takes no apps, services, volumes or other images than minimal"
+		}
 		reason := cmp.Or(moving, core.MissingFeature(n, features), catalog.WhyUnfit(n, architectures),
 			volumes.PendingRename(v, n, a.Mounts.Volumes), volumes.MissingOnNode(v, n, a.Mounts.Volumes))
 		if reason != "" || portTaken == nil {

@@ -175,6 +175,9 @@ func (r *Area) observe(w *Writes, n *model.Node, i *model.Instance, m *model.Ins
 	case model.Running:
 		next.StatusReason, next.PID, next.Reserved, next.DrainUntil = "", m.PID, true, nil
 		next.CapabilityMask = m.CapabilityMask
+		if n.Labels[model.SimulatedLabel] == "true" {
+			next.StatusReason, next.PID = "simulated: it runs no program", nil
+		}
 		if i.StartedAt == nil || i.Status != model.Running {
 			next.StartedAt = &now
 		}

@@ -1,0 +1,40 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/muster-cloud/muster/agent/nspawn"
+	"github.com/muster-cloud/muster/cli/doctor"
+	"github.com/muster-cloud/muster/cli/internal/launchcheck"
+	"github.com/muster-cloud/muster/cli/internal/output"
+)
+
+// withTrial adds the result of a throwaway instance to the findings, after those of its requirements.
+func withTrial(ctx context.Context, findings []doctor.Finding, facts doctor.Facts, o nspawn.Options) []doctor.Finding {
+	at := 1 + slices.IndexFunc(findings, func(f doctor.Finding) bool { return f.Check == "disk limits" })
+	trial := doctor.Finding{Check: "instance", Level: doctor.Warn}
+	switch {
+	case !facts.Root:
+		trial.Text = "not checked, it needs root; run muster doctor as root"
+	case doctor.Failed(findings[:at]):
+		trial.Text = "not checked: first repair what has failed above"
+	default:
+		trial.Level, trial.Text = judgeTrial(launchcheck.Try(ctx, o))
+	}
+	return slices.Insert(findings, at, trial)
+}
+
+func judgeTrial(err error) (doctor.Level, string) {
+	if err == nil {
+		return doctor.OK, fmt.Sprintf("a throwaway instance ran, limited to %d%% of a core and %d MiB",
+			launchcheck.CPUPercent, launchcheck.MemoryMB)
+	}
+	obstacle, found := errors.AsType[*launchcheck.Obstacle](err)
+	if !found || errors.Is(err, launchcheck.ErrSharedCgroup) { // the agent's cgroup is not that of this command
+		return doctor.Warn, "not checked: " + output.OneLine(err.Error())
+	}
+	return doctor.Fail, obstacle.Error()
+}

@@ -1,0 +1,28 @@
+#!/usr/bin/env bash
+# For run.sh: with each launcher, muster doctor starts a throwaway instance beside a running agent, and leaves nothing.
+set -euxo pipefail
+data=$(mktemp -d /var/tmp/doctor.XXXXXX)
+"$MUSTER" dev --launch --ephemeral --data-dir "$data/dev" --default-registry none --acme-directory none >"$data/log" 2>&1 &
+trap 'kill -INT $!; wait; cat "$data/log"' EXIT
+for _ in $(seq 200); do
+	grep -qs '^Ctrl-C' "$data/log" && break
+	sleep 1
+done
+grep '"hello" launched: RUNNING' "$data/log"
+snapshot() {
+	pgrep -f "systemd-nspawn .*$data/"
+	ip -brief link | cut -d' ' -f1
+	find /sys/fs/cgroup "$data" -name '*[-_]trial*' 2>/dev/null || true
+}
+before=$(snapshot)
+doctor=("$MUSTER" doctor --state-dir "$data/dev/agent")
+reports() { # pattern, command
+	"${@:2}" | tee "$data/findings"
+	grep -E "$1" "$data/findings"
+}
+ran='^OK +instance +a throwaway instance ran'
+reports "$ran" "${doctor[@]}" --launcher systemd
+reports "$ran" systemd-run --quiet --wait --pipe --collect --property=Delegate=yes "${doctor[@]}" --launcher direct
+reports '^WARN +instance +not checked: muster shares its cgroup' "${doctor[@]}" --launcher direct
+[ "$(snapshot)" = "$before" ]
+reports 'hello +RUNNING' "$MUSTER" instance list

@@ -36,7 +36,7 @@ export function tapped(client: Client, tap: Tap): Client {
 // Fields shows a value as running text, without the fields that are null or empty.
 function Fields({ of, bare }: { of: unknown; bare?: boolean }): ReactNode {
   if (of === null || typeof of !== 'object' || Array.isArray(of)) return <b>{JSON.stringify(of)}</b>;
-  const fields = Object.entries(of)
+  const fields = Object.entries(of as Record<string, unknown>)
     .filter(([, value]) => value !== null && value !== '')
     .map(([name, value], k) => (
       <Fragment key={name}>

@@ -27,7 +27,8 @@ export function DeployLinks({ project }: { project: string }): ReactNode {
 
 // FirstSteps leads from an empty cluster to an app.
 export function FirstSteps(): ReactNode {
-  const machines = [...useCluster().lines.NODE.values()].filter((node) => node.state !== 'SIMULATED').length;
+  const { lines } = useCluster();
+  const machines = lines.NODE.all().filter((node) => node.state !== 'SIMULATED').length;
   return (
     <Card title="Run your first app">
       <ol className="home-list home-steps">

@@ -53,6 +53,9 @@ type Route struct {
 	AllowFrom []netip.Prefix    `json:"allowFrom,omitempty"` // empty: everyone
 }
 
+// IsGuarded reports whether the route refuses some requests.
+func (r *Route) IsGuarded() bool { return len(r.Users)+len(r.AllowFrom) > 0 }
+
 // Protocol is the protocol between the ingress and replicas.
 type Protocol string
 
@@ -71,6 +74,20 @@ func (s *Site) Route(path string) *Route {
 		}
 	}
 	return nil
+}
+
+// RoutesInAnyCase returns the longest routes for a path if case is ignored. Several differ only by case.
+func (s *Site) RoutesInAnyCase(path string) (found []*Route) {
+	for i := range s.Routes {
+		n := len(s.Routes[i].Path)
+		if len(found) > 0 && n < len(found[0].Path) {
+			break
+		}
+		if (n == len(path) || n < len(path) && path[n] == '/') && strings.EqualFold(path[:n], s.Routes[i].Path) {
+			found = append(found, &s.Routes[i])
+		}
+	}
+	return found
 }
 
 // Wildcard returns the wildcard that covers a name.

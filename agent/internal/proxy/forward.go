@@ -45,9 +45,8 @@ func (x *exchange) rewriteRequest(r *httputil.ProxyRequest) {
 		out.Header.Del("Upgrade")
 		out.Header.Del("Connection")
 	}
-	if len(x.route.Users) > 0 {
-		user, _, _ := r.In.BasicAuth()
-		out.Header.Set("X-Forwarded-User", user)
+	if x.user != "" {
+		out.Header.Set("X-Forwarded-User", x.user)
 		out.Header.Del("Authorization")
 	}
 	if x.route.StripPath && x.route.Path != "" {

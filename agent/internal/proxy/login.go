@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
+
+	"github.com/muster-cloud/muster/internal/routing"
 )
 
 const (
@@ -71,13 +73,14 @@ func (l *logins) checkPassword(ctx context.Context, users map[string]string, use
 }
 
 // checkLogin reports whether the request may pass. Otherwise it has answered.
-func (x *exchange) checkLogin() bool {
-	if len(x.route.Users) == 0 {
+func (x *exchange) checkLogin(guard *routing.Route) bool {
+	if len(guard.Users) == 0 {
 		return true
 	}
 	status := http.StatusUnauthorized
 	if user, password, given := x.request.BasicAuth(); given {
-		status = x.proxy.logins.checkPassword(x.request.Context(), x.route.Users, user, password)
+		status = x.proxy.logins.checkPassword(x.request.Context(), guard.Users, user, password)
+		x.user = user
 	}
 	if status != http.StatusOK {
 		x.Header().Set("WWW-Authenticate", `Basic realm="`+x.host+`", charset="UTF-8"`)

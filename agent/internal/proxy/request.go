@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -14,10 +13,7 @@ import (
 	"github.com/muster-cloud/muster/internal/routing"
 )
 
-var (
-	challengeToken = lazy.Regexp(`^[A-Za-z0-9_-]{1,256}$`)
-	pathParameters = regexp.MustCompile(`;[^/]*`)
-)
+var challengeToken = lazy.Regexp(`^[A-Za-z0-9_-]{1,256}$`)
 
 func (p *Proxy) serveRequest(w http.ResponseWriter, r *http.Request) {
 	x := &exchange{
@@ -48,11 +44,7 @@ func (p *Proxy) serveRequest(w http.ResponseWriter, r *http.Request) {
 		x.writePage(http.StatusBadRequest)
 	case x.route != x.table.findRoute(x.host, r.URL.Path): // the app might read the path as that of another route
 		x.redirect((&url.URL{Path: clean, RawQuery: r.URL.RawQuery}).String())
-	case len(x.route.AllowFrom) > 0 && !contains(x.route.AllowFrom, x.client):
-		x.writePage(http.StatusForbidden)
-	case !x.secure && !x.route.AllowHTTP:
-		x.redirect("https://" + x.secureHost() + r.URL.RequestURI())
-	case !x.checkLogin():
+	case !x.passGuards():
 	case x.route.RedirectTo != "":
 		x.redirect(x.route.RedirectTo + stripPath(r.URL, x.route.Path).RequestURI())
 	default:
@@ -68,7 +60,7 @@ func normalizeHost(host string) string {
 // cleanPath resolves a path as the most lenient app would: some read \ as /, or ignore what follows ; in a segment.
 func cleanPath(text string) string {
 	if strings.ContainsAny(text, `;\`) {
-		text = pathParameters.ReplaceAllString(strings.ReplaceAll(text, `\`, "/"), "")
+		text = dropParameters(replaceBackslashes(text))
 	}
 	clean := path.Clean("/" + strings.TrimPrefix(text, "/"))
 	if clean != "/" && strings.HasSuffix(text, "/") {

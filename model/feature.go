@@ -38,7 +38,7 @@ func Features() []string {
 	features := append(runtimeFeatures(),
 		architectureFeature+runtime.GOARCH, FeatureAppSessions,
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
-		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions,
+		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
 	)
 	slices.Sort(features)
 	return features

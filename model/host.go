@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // The kinds of objects that belong to hosts.
 const (
@@ -17,6 +20,20 @@ const (
 	NoIngress ConditionName = "NO_INGRESS"
 )
 
+// FeatureHostRules is advertised by agents whose ingress has response headers, redirects by pattern, rate limits and
+// forward authentication.
+const FeatureHostRules = "host-rules"
+
+// The codes of the warnings about the labels of another proxy.
+const (
+	// WarnHostWithheld: a host is not served, because it would lack a protection.
+	WarnHostWithheld = "HOST_WITHHELD"
+	// WarnProtectionWaived: a host is served without a protection from now on.
+	WarnProtectionWaived = "PROTECTION_WAIVED"
+	// WarnProxyUnknown: a host is published by labels, and the files lack the settings of their proxy.
+	WarnProxyUnknown = "PROXY_UNKNOWN"
+)
+
 // HostInput adds a host to an app, or changes it. A nil field keeps its value, unless DeployAppInput.Replace is set.
 type HostInput struct {
 	Host       string        `json:"host"`          // NAME[/PATH]
@@ -27,10 +44,64 @@ type HostInput struct {
 	AllowHTTP  *bool         `json:"allowHttp,omitzero"`
 	Logins     []string      `json:"logins,omitzero"` // USER:PASSWORD, or USER:HASH with a bcrypt hash
 	AllowFrom  []string      `json:"allowFrom,omitzero"`
+
+	Headers     []string `json:"headers,omitzero"`     // of responses, as NAME: VALUE
+	Redirects   []string `json:"redirects,omitzero"`   // PATTERN TARGET [permanent]
+	RateLimit   *string  `json:"rateLimit,omitzero"`   // REQUESTS/PERIOD for each client
+	RateBurst   *int     `json:"rateBurst,omitzero"`   // 0: the requests of one period
+	ForwardAuth *string  `json:"forwardAuth,omitzero"` // the URL of an app that admits requests
+	AuthHeaders []string `json:"authHeaders,omitzero"` // copied from its answer to the request
+
+	// Untranslated withholds the host, unless Waive has all of its names.
+	Untranslated *UntranslatedInput `json:"untranslated,omitzero"`
+	// Waive outlasts DeployAppInput.Replace. An empty list withdraws the consent.
+	Waive []string `json:"waive,omitzero"`
+
 	// Pinned makes the host and its settings outlast DeployAppInput.Replace.
 	Pinned *bool `json:"pinned,omitzero"`
 	// TakeFrom is set by the server: the app that gives up the host in the same commit.
 	TakeFrom AppID `json:"-"`
+	// WasServed is set by the server: the host was served until its app was removed.
+	WasServed bool `json:"-"`
+}
+
+// WithDefaults returns h with the settings of other that it omits. Untranslated, Waive and Pinned stay as they are.
+func (h HostInput) WithDefaults(other HostInput) HostInput {
+	h.Port = cmp.Or(h.Port, other.Port)
+	h.Protocol = cmp.Or(h.Protocol, other.Protocol)
+	h.StripPath = cmp.Or(h.StripPath, other.StripPath)
+	h.RedirectTo = cmp.Or(h.RedirectTo, other.RedirectTo)
+	h.AllowHTTP = cmp.Or(h.AllowHTTP, other.AllowHTTP)
+	h.RateLimit = cmp.Or(h.RateLimit, other.RateLimit)
+	h.RateBurst = cmp.Or(h.RateBurst, other.RateBurst)
+	h.ForwardAuth = cmp.Or(h.ForwardAuth, other.ForwardAuth)
+	for list, fallback := range map[*[]string][]string{
+		&h.Logins:      other.Logins,
+		&h.AllowFrom:   other.AllowFrom,
+		&h.Headers:     other.Headers,
+		&h.Redirects:   other.Redirects,
+		&h.AuthHeaders: other.AuthHeaders,
+	} {
+		if *list == nil {
+			*list = fallback
+		}
+	}
+	return h
+}
+
+// LacksConsent reports whether the host is withheld unless the server has an earlier consent.
+func (h HostInput) LacksConsent() bool {
+	return h.Untranslated != nil && !h.Untranslated.Confirmed && len(h.Waive) == 0
+}
+
+// UntranslatedInput names what may protect a host under another proxy, and has no equivalent among its settings.
+type UntranslatedInput struct {
+	// Names has a word for each protection, which changes when the protection does.
+	Names []string `json:"names"`
+	// Overlooked has those of Names despite which earlier versions of muster published the host.
+	Overlooked []string `json:"overlooked,omitzero"`
+	// Confirmed reports that the user has named the host. That waives all of Names, if the host is not served yet.
+	Confirmed bool `json:"confirmed,omitzero"`
 }
 
 // HostProtocol is the protocol between the ingress and replicas.
@@ -57,6 +128,18 @@ type Host struct {
 	Users      []string     `json:"users"`
 	AllowFrom  []string     `json:"allowFrom"`
 	Pinned     bool         `json:"pinned"`
+
+	Headers     []string `json:"headers,omitempty"`
+	Redirects   []string `json:"redirects,omitempty"`
+	RateLimit   string   `json:"rateLimit,omitempty"`
+	RateBurst   int      `json:"rateBurst,omitempty"`
+	ForwardAuth string   `json:"forwardAuth,omitempty"`
+	AuthHeaders []string `json:"authHeaders,omitempty"`
+
+	// Withheld has the untranslated protections because of which the host answers 403.
+	Withheld []string `json:"withheld,omitempty"`
+	// Waived has those without which it may be served. It is nil in a host that an earlier version has stored.
+	Waived []string `json:"waived,omitzero"`
 
 	// The other fields are not stored. They are computed for each query.
 	URL          string           `json:"url,omitempty"`

@@ -33,6 +33,7 @@ type Project struct {
 	spec     *types.Project
 	external []string // volumes
 	jobs     []model.JobInput
+	traefik  *traefik
 }
 
 // Service is a service with the app that it becomes.
@@ -41,9 +42,8 @@ type Service struct {
 	model.ProjectAppInput
 	Image Image
 
-	project  *Project
-	spec     types.ServiceConfig
-	withheld []model.HostInput // of Traefik's labels, until the user confirms them
+	project *Project
+	spec    types.ServiceConfig
 }
 
 // Translate translates the active services. The result has a copy of files with further findings.

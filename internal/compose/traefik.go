@@ -7,202 +7,249 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/compose/composefile"
 	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 )
 
-var (
-	routerRule = lazy.Regexp(`^(traefik\.http\.routers\.[^.]+\.)rule$`)
-	// knownLabel matches the labels that are translated, or whose purpose the ingress serves by itself.
-	knownLabel = lazy.Regexp(`^traefik\.(enable|(docker|swarm)\.network|http\.(middlewares\..*|` +
-		`routers\.[^.]+\.(rule|entrypoints|middlewares|service|tls.*)|` +
-		`services\.[^.]+\.loadbalancer\.server\.(port|scheme)))$`)
-	// publicEntrypoint matches the usual names of the ports 80 and 443. Another one may be private.
-	publicEntrypoint = lazy.Regexp(`(?i)^(https?|web([-_]?secured?)?)$`)
+// The limits of a project's routers. Each route is compared with all others.
+const (
+	maxRoutes      = 1024
+	maxRouterBytes = 16 << 20 // of labels and settings, counted for each use
 )
 
-// traefikLabels are labels with names in lower case.
-type traefikLabels map[string]string
+var (
+	routerOption = lazy.Regexp(`^(rule|rulesyntax|priority|entrypoints|middlewares|service|tls.*|observability\..*)$`)
+	// knownLabel matches the labels that are judged, or whose purpose the ingress serves by itself.
+	knownLabel = lazy.Regexp(`^traefik\.(enable|(docker|swarm)\.network|http\.((middlewares|routers)\..*|` +
+		`services\.[^.]+\.(middlewares|loadbalancer\.server\.(port|scheme))))$`)
+)
 
-func (l traefikLabels) list(name string) []string {
-	return strings.Fields(strings.ReplaceAll(l[name], ",", " "))
+// traefik is the translation of Traefik's labels.
+type traefik struct {
+	project     *Project
+	proxies     []*traefikProxy
+	routers     map[string]traefikLabels // nil for one that two services define differently, which Traefik drops
+	middlewares map[string]traefikLabels // likewise
+	variables   map[string]string        // that messages hide
+	spent       int                      // see maxRouterBytes
+
+	routes   []*route
+	nameless []*route // their rules have no name that a host can have
 }
 
-// below returns the labels that have a prefix, without it.
-func (l traefikLabels) below(prefix string) traefikLabels {
-	found := traefikLabels{}
-	for name, value := range l {
-		if rest, ok := strings.CutPrefix(name, prefix); ok {
-			found[rest] = value
-		}
-	}
-	return found
+// container has the labels of a service.
+type container struct {
+	name    string
+	service *Service // nil: a proxy that is removed
+	labels  traefikLabels
+	isOff   bool // no proxy reads its labels
 }
 
-func (s *Service) traefikLabels() traefikLabels {
-	all := traefikLabels{}
-	for name, value := range s.labels() {
-		all[strings.ToLower(name)] = value
-	}
-	if on, err := strconv.ParseBool(cmp.Or(all["traefik.enable"], "true")); err != nil || !on {
-		return nil
-	}
-	return all
-}
-
-// route is a host of a router.
-type route struct {
-	match
-	service *Service
-	at      keyPath
-	host    model.HostInput // empty if the rule is not supported
-	doubt   string          // what may protect it under Traefik, and is not translated
-	// isWider reports that Traefik may give it more requests than the ingress does, such as /admin.php for /admin.
-	isWider bool
-}
-
-// translateRouters turns Traefik's labels into hosts. A doubt withholds all routes of its name: without the route for
-// /admin and its login, the one for / would serve that path.
+// translateRouters turns Traefik's labels into hosts.
 func (p *Project) translateRouters() {
-	middlewares := traefikLabels{}
-	for _, s := range p.Services {
-		maps.Copy(middlewares, s.traefikLabels().below("traefik.http.middlewares."))
+	t := &traefik{
+		project:     p,
+		routers:     map[string]traefikLabels{},
+		middlewares: map[string]traefikLabels{},
+		variables:   map[string]string{},
 	}
-	var routes []route
-	for _, s := range p.Services {
-		routes = append(routes, s.readRoutes(middlewares)...)
-	}
-	doubts := map[string]string{}
-	for _, r := range routes {
-		isSibling := func(other route) bool { return other.name == r.name && other.path != r.path }
-		if r.isWider && isProtected(r.host) && slices.ContainsFunc(routes, isSibling) {
-			r.doubt = cmp.Or(r.doubt, "a priority, or a PathPrefix without a final slash,")
+	p.traefik = t
+	containers := t.findContainers()
+	for _, c := range containers {
+		if !c.isOff {
+			addDefinitions(t.routers, c.labels.below("traefik.http.routers."))
+			addDefinitions(t.middlewares, c.labels.below("traefik.http.middlewares."))
 		}
-		doubts[r.name] = cmp.Or(doubts[r.name], r.doubt)
 	}
-	for _, r := range routes {
-		switch doubt, s := cmp.Or(r.doubt, doubts[r.name], doubts[""]), r.service; {
-		case r.host.Host == "":
-		case doubt != "":
-			s.withheld = append(s.withheld, r.host)
-			s.note(r.at, "this label publishes nothing, because %s may protect the host and is not supported; "+
-				"to publish it without that, confirm with --host %s=%s", doubt, s.Name, r.host.Host)
-		default:
-			s.mergeHost(r.host)
+	for _, c := range containers {
+		t.readRouters(c)
+	}
+	t.applyNameless()
+	if !t.spend(0) {
+		p.Files.Refuse(keyPath{"services"}, "Traefik's labels are too large, or have more than %d routes; "+
+			"use x-muster.hosts", maxRoutes)
+		t.nameless = nil
+		return
+	}
+	t.publishRoutes()
+}
+
+// spend counts work, and reports whether the project is within the limits.
+func (t *traefik) spend(bytes int) bool {
+	t.spent += bytes
+	return t.spent <= maxRouterBytes && len(t.routes)+len(t.nameless) <= maxRoutes
+}
+
+func (t *traefik) hide(text string) string {
+	const longest = 80
+	hidden := composefile.HideValues(text, t.variables)
+	t.spend(len(text) * len(t.variables))
+	return hidden[:min(len(hidden), longest)]
+}
+
+// findContainers returns those with labels, unless traefik.enable is false. It sets t.proxies and t.variables.
+func (t *traefik) findContainers() (all []*container) {
+	p := t.project
+	for _, s := range p.Services {
+		if labels := newTraefikLabels(s.labels()); len(labels.below("traefik.")) > 0 {
+			all = append(all, &container{name: s.Name, service: s, labels: labels})
+		}
+	}
+	if all == nil {
+		return nil
+	}
+	t.proxies = p.findProxies()
+	for _, proxy := range t.proxies {
+		if proxy.name != "" && !slices.ContainsFunc(all, func(c *container) bool { return c.name == proxy.name }) {
+			all = append(all, &container{name: proxy.name, labels: proxy.labels})
+		}
+	}
+	mayReadAll := slices.ContainsFunc(t.proxies, func(proxy *traefikProxy) bool { return !proxy.needsEnable() })
+	for _, c := range all {
+		c.isOff = c.labels["traefik.enable"] == "" && !mayReadAll
+		for _, key := range []string{"labels", "deploy", "command"} {
+			maps.Copy(t.variables, p.Files.Variables(keyPath{"services", c.name, key}))
+		}
+	}
+	return slices.DeleteFunc(all, func(c *container) bool { return c.labels.isOff("traefik.enable") })
+}
+
+func addDefinitions(all map[string]traefikLabels, labels traefikLabels) {
+	for name, settings := range labels.groups() {
+		if other, exists := all[name]; exists && !maps.Equal(other, settings) {
+			settings = nil
+		}
+		all[name] = settings
+	}
+}
+
+func (t *traefik) readRouters(c *container) {
+	rules := c.noteLabels()
+	routers := c.labels.below("traefik.http.routers.").groups()
+	for _, name := range sortedKeys(routers) {
+		if !t.spend(c.labels.size()) {
+			return
+		}
+		router := routers[name]
+		matches := parseRule(router["rule"])
+		isOwn := router["rule"] == "" || len(matches) == 0
+		if isOwn {
+			matches = []match{{}}
+		}
+		for _, m := range matches {
+			if !t.spend(c.labels.size()) {
+				return
+			}
+			r := t.readRoute(c, name, router, m)
+			r.at = rules[name]
+			r.isForOwnService = isOwn
+			if m.name != "" {
+				t.routes = append(t.routes, r)
+				continue
+			}
+			t.nameless = append(t.nameless, r)
+			if r.at != nil {
+				c.service.note(r.at, "this router publishes nothing, because its rule has no valid Host; "+
+					"give a name with --host %s=NAME", c.name)
+			}
 		}
 	}
 }
 
-func (s *Service) readRoutes(middlewares traefikLabels) (routes []route) {
-	labels := s.traefikLabels()
-	if labels == nil {
+// noteLabels notes the labels without effect, and returns the keys of the rules by router.
+func (c *container) noteLabels() map[string]keyPath {
+	s, rules := c.service, map[string]keyPath{}
+	if s == nil {
 		return nil
 	}
-	hasRule := false
 	for _, written := range sortedKeys(s.labels()) {
 		name, at := strings.ToLower(written), s.labelKey(written)
-		if found := routerRule().FindStringSubmatch(name); found != nil {
-			hasRule = true
-			routes = append(routes, s.readRouter(at, labels.below(found[1]), middlewares)...)
+		if rest, ok := strings.CutPrefix(name, "traefik.http.routers."); ok && strings.HasSuffix(rest, ".rule") {
+			rules[strings.TrimSuffix(rest, ".rule")] = at
 		} else if strings.HasPrefix(name, "traefik.") && !knownLabel().MatchString(name) {
 			s.note(at, "this label of Traefik has no effect; use x-muster.hosts for HTTP, and ports for TCP and UDP")
 		}
 	}
-	if !hasRule && labels["traefik.enable"] != "" {
+	if len(rules) == 0 && c.labels["traefik.enable"] != "" {
 		s.note(s.labelKey("traefik.enable"), "no HTTP router names a host; give one with --host %s=NAME", s.Name)
 	}
-	return routes
+	return rules
 }
 
-func (s *Service) readRouter(at keyPath, router, middlewares traefikLabels) (routes []route) {
-	target, known := s.routerTarget(router)
-	for _, m := range parseRule(router["rule"]) {
-		r := route{match: m, service: s, at: at, host: target}
-		name, prefix, err := routing.ParseHost(m.name + m.path)
-		r.host.Host = name + prefix
-		r.isWider = router["priority"] != "" || m.path != "" && strings.Contains(
-			strings.ReplaceAll(router["rule"], `"`, "`"), m.path+"`")
-		known = known && err == nil && checkHost(r.host) == nil
-		r.applyProtections(router, middlewares)
-		routes = append(routes, r)
+func (t *traefik) readRoute(c *container, name string, router traefikLabels, m match) *route {
+	r := &route{match: m, container: c, router: t.hide(name), rule: router["rule"]}
+	priority, _ := strconv.Atoi(router["priority"])
+	r.hasPriority = priority != 0
+	r.priority = cmp.Or(priority, len(r.rule))
+	ofService := r.readTarget(router)
+	for _, proxy := range t.proxies {
+		t.applyProxy(r, proxy, router.list("entrypoints"))
 	}
-	if known && len(routes) > 0 {
-		return routes
+	t.applyMiddlewares(r, router.list("middlewares"), c.service == nil)
+	t.applyMiddlewares(r, ofService, true)
+	for _, option := range sortedKeys(router) {
+		if isTLS := option == "tls.options"; isTLS && router[option] != "" || !routerOption().MatchString(option) {
+			r.addDoubt(newDoubt(t.hide(option), "the option "+t.hide(option), router[option]), !isTLS)
+		}
 	}
-	s.note(at, "this router publishes nothing: only a valid Host with an optional PathPrefix, for a port of this "+
-		"service, is supported; give a name with --host %s=NAME", s.Name)
-	rule := strings.ToLower(router["rule"])
-	const doubt = "the rule of another router"
-	if !strings.Contains(rule, "host(") && router["middlewares"] != "" {
-		return []route{{doubt: doubt}} // for every name
+	if t.routers[name] == nil && !c.isOff {
+		r.addDoubt(newDoubt("router."+r.router, "the second definition of the router "+r.router), true)
 	}
-	routes = nil
-	for _, argument := range ruleArgument().FindAllStringSubmatch(rule, -1) {
-		routes = append(routes, route{match: match{name: argument[1]}, doubt: doubt})
-	}
-	return routes
+	return r
 }
 
-// routerTarget returns port and protocol of a router, and whether it leads to this service.
-func (s *Service) routerTarget(router traefikLabels) (h model.HostInput, ok bool) {
-	services := s.traefikLabels().below("traefik.http.services.")
+// readTarget sets port and protocol, or r.leadsElsewhere. It returns the middlewares of Traefik's service.
+func (r *route) readTarget(router traefikLabels) []string {
+	s := r.container.service
+	services := r.container.labels.below("traefik.http.services.").groups()
 	name := withoutProvider(router["service"])
-	if router["service"] == "" {
-		for label := range services {
-			only, _, _ := strings.Cut(label, ".")
-			if name = cmp.Or(name, only); name != only {
-				return h, false
-			}
-		}
-	} else if len(services.below(name+".")) == 0 && name != strings.ToLower(s.Name+"-"+s.project.spec.Name) {
-		return h, false
+	if name == "" && len(services) == 1 {
+		name = sortedKeys(services)[0]
 	}
-	server := services.below(name + ".loadbalancer.server.")
+	isImplicit := s != nil && len(services) == 0 &&
+		(name == "" || name == strings.ToLower(s.Name+"-"+s.project.spec.Name))
+	server := services[name].below("loadbalancer.server.")
 	port, err := strconv.ParseUint(cmp.Or(server["port"], "0"), 10, 16)
-	h.Port = unlessZero(int(port))
-	h.Protocol = unlessZero(model.HostProtocol(strings.ToUpper(server["scheme"])))
-	return h, err == nil
+	target := model.HostInput{
+		Port:     unlessZero(int(port)),
+		Protocol: unlessZero(model.HostProtocol(strings.ToUpper(server["scheme"]))),
+	}
+	r.leadsElsewhere = s == nil || services[name] == nil && !isImplicit || err != nil ||
+		checkHostSettings(target) != nil
+	if !r.leadsElsewhere {
+		r.host = target
+	}
+	return services[name].list("middlewares")
 }
 
-func withoutProvider(name string) string {
-	return strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(name), "@docker"), "@swarm")
-}
-
-func (r *route) applyProtections(router, middlewares traefikLabels) {
-	if len(slices.DeleteFunc(router.list("entrypoints"), publicEntrypoint().MatchString)) > 0 {
-		r.doubt = "an unusual entry point"
+// applyProxy adds what the settings of a proxy mean for a route on some entry points.
+func (t *traefik) applyProxy(r *route, proxy *traefikProxy, entrypoints []string) {
+	if !t.spend(proxy.settings.size() * (1 + len(entrypoints)) * (1 + len(proxy.ports)/16)) {
+		return
 	}
-	if router["tls.options"] != "" {
-		r.doubt = "tls.options"
+	if r.container.labels["traefik.enable"] == "" && (!proxy.isKnown || proxy.needsEnable()) {
+		r.addDoubt(newDoubt(routing.NotEnabled, "the lack of the label traefik.enable=true"), true)
 	}
-	for _, name := range router.list("middlewares") {
-		before := r.host
-		if !r.applyMiddleware(middlewares.below(withoutProvider(name)+".")) || checkHost(r.host) != nil {
-			r.host = before
-			r.doubt = r.service.project.Files.Hide(r.at[:len(r.at)-1], "the middleware "+name)
+	limit := proxy.settings["providers.docker.constraints"] + proxy.settings["providers.swarm.constraints"]
+	if limit != "" {
+		r.addDoubt(newDoubt("constraints", "the constraints of Traefik's provider", limit), true)
+	}
+	isNamed := len(entrypoints) > 0
+	if !isNamed {
+		entrypoints = proxy.defaultEntrypoints()
+	}
+	for _, name := range entrypoints {
+		name = strings.ToLower(name)
+		shown, prefix := t.hide(name), "entrypoints."+name+".http."
+		if !proxy.isPublic(name) {
+			r.addDoubt(newDoubt("entrypoint."+shown, "the entry point "+shown+", which may be private"),
+				!isNamed || publicEntrypoint().MatchString(name))
 		}
-	}
-}
-
-// applyMiddleware reports whether the ingress does all that the settings of a middleware ask for.
-func (r *route) applyMiddleware(settings traefikLabels) bool {
-	notBcrypt := func(login string) bool { return !strings.Contains(login, ":$2") }
-	for name := range settings {
-		values := settings.list(name)
-		switch kind, _, _ := strings.Cut(name, "."); {
-		case kind == "redirectscheme", kind == "compress", name == "basicauth.realm":
-		case len(values) == 0:
-			return false
-		case name == "stripprefix.prefixes" && (slices.Contains(values, r.path) || slices.Contains(values, r.path+"/")):
-			r.host.StripPath = unlessZero(r.path != "")
-		case name == "basicauth.users" && r.host.Logins == nil && !slices.ContainsFunc(values, notBcrypt):
-			r.host.Logins = values
-		case (name == "ipallowlist.sourcerange" || name == "ipwhitelist.sourcerange") && r.host.AllowFrom == nil:
-			r.host.AllowFrom = values
-		default:
-			return false
+		if options := proxy.settings[prefix+"tls.options"]; options != "" {
+			r.addDoubt(newDoubt("tls.options", "tls.options of the entry point "+shown, options), true)
 		}
+		t.applyMiddlewares(r, proxy.settings.list(prefix+"middlewares"), true)
 	}
-	return len(settings) > 0
 }

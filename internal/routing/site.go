@@ -51,10 +51,14 @@ type Route struct {
 	AllowHTTP bool              `json:"allowHttp,omitempty"` // plain requests are served instead of redirected
 	Users     map[string]string `json:"users,omitempty"`     // bcrypt hashes by name; empty: no login
 	AllowFrom []netip.Prefix    `json:"allowFrom,omitempty"` // empty: everyone
+
+	Rules Rules `json:"rules,omitzero"`
 }
 
 // IsGuarded reports whether the route refuses some requests.
-func (r *Route) IsGuarded() bool { return len(r.Users)+len(r.AllowFrom) > 0 }
+func (r *Route) IsGuarded() bool {
+	return len(r.Users)+len(r.AllowFrom) > 0 || r.Rules.Rate != nil || r.Rules.Auth != nil
+}
 
 // Protocol is the protocol between the ingress and replicas.
 type Protocol string

@@ -29,6 +29,9 @@ type exchange struct {
 	user    string         // who has logged in
 	backend *backend       // nil: none was tried
 
+	identity http.Header // from forward authentication, for the request
+	cookies  []string    // likewise, for the response
+
 	status   int
 	latency  time.Duration // until the header of the response
 	sent     int64         // bytes of the body, before compression
@@ -41,6 +44,7 @@ type exchange struct {
 func (x *exchange) WriteHeader(status int) {
 	if status >= http.StatusOK {
 		x.setStatus(status)
+		x.setResponseHeaders(x.Header())
 		if x.proxy.draining.Load() {
 			x.Header().Set("Connection", "close") // GOAWAY in HTTP/2
 		}

@@ -45,10 +45,7 @@ func (x *exchange) rewriteRequest(r *httputil.ProxyRequest) {
 		out.Header.Del("Upgrade")
 		out.Header.Del("Connection")
 	}
-	if x.user != "" {
-		out.Header.Set("X-Forwarded-User", x.user)
-		out.Header.Del("Authorization")
-	}
+	x.setIdentity(out.Header)
 	if x.route.StripPath && x.route.Path != "" {
 		out.URL = stripPath(out.URL, x.route.Path)
 		out.Header.Set("X-Forwarded-Prefix", x.route.Path)
@@ -66,6 +63,9 @@ func (x *exchange) adaptResponse(r *http.Response) error {
 	if r.StatusCode == http.StatusSwitchingProtocols || mediaType(r.Header) == eventStream {
 		x.isStream = true
 		x.backend.addStream(x, r.Body)
+	}
+	if r.StatusCode == http.StatusSwitchingProtocols { // it does not pass WriteHeader
+		x.setResponseHeaders(r.Header)
 	}
 	x.startCompression(r)
 	return nil

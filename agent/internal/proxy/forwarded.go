@@ -44,11 +44,17 @@ func identifyClient(r *http.Request, trusted []netip.Prefix) (client netip.Addr,
 	return client, secure
 }
 
-// isForwardingHeader reports whether apps expect a header to come from a proxy. Many read _ in its name as -.
-func isForwardingHeader(name string) bool {
+// dashed returns the name of a header as many apps read it, with - for _.
+func dashed(name string) string {
 	if strings.Contains(name, "_") {
-		name = http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-"))
+		return http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-"))
 	}
+	return name
+}
+
+// isForwardingHeader reports whether apps expect a header to come from a proxy.
+func isForwardingHeader(name string) bool {
+	name = dashed(name)
 	switch name {
 	case "Forwarded", "X-Real-Ip", "X-Client-Ip", "Client-Ip", "True-Client-Ip", "Cf-Connecting-Ip", "X-Original-Url",
 		"X-Rewrite-Url", "Proxy":

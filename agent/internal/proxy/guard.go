@@ -14,7 +14,7 @@ func (x *exchange) passGuards() bool {
 		x.writePage(http.StatusBadRequest)
 		return false
 	}
-	checks := [...]func(*routing.Route) bool{x.checkAddress, x.checkScheme, x.checkLogin}
+	checks := [...]func(*routing.Route) bool{x.checkAddress, x.checkScheme, x.checkRate, x.checkLogin, x.checkAuth}
 	for _, check := range checks {
 		for _, guard := range guards {
 			if !check(guard) {

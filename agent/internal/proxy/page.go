@@ -42,7 +42,8 @@ func (x *exchange) writePage(status int) {
 		body = strings.NewReplacer("{status}", strconv.Itoa(status), "{title}", title, "{text}", text,
 			"{host}", html.EscapeString(x.host)).Replace(pageHTML)
 	}
-	if status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests {
+	isTemporary := status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests
+	if isTemporary && x.Header().Get("Retry-After") == "" {
 		x.Header().Set("Retry-After", "5")
 	}
 	x.writeText(status, kind, body)

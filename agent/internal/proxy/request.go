@@ -44,7 +44,7 @@ func (p *Proxy) serveRequest(w http.ResponseWriter, r *http.Request) {
 		x.writePage(http.StatusBadRequest)
 	case x.route != x.table.findRoute(x.host, r.URL.Path): // the app might read the path as that of another route
 		x.redirect((&url.URL{Path: clean, RawQuery: r.URL.RawQuery}).String())
-	case !x.passGuards():
+	case !x.passGuards(), x.redirectByPattern():
 	case x.route.RedirectTo != "":
 		x.redirect(x.route.RedirectTo + stripPath(r.URL, x.route.Path).RequestURI())
 	default:

@@ -25,6 +25,7 @@ type Settings struct {
 // table has all that a request needs. It is replaced whole, and never modified.
 type table struct {
 	*routing.Table
+	ruleState
 	node    Settings
 	console *pool
 	pools   map[poolKey]*pool
@@ -77,6 +78,7 @@ func (p *Proxy) ApplyRoutes(u *routing.Update) {
 	before := p.table.Load()
 	next := *before
 	next.Table = before.After(u)
+	next.ruleState = newRuleState(next.Table, before.ruleState)
 	next.pools = map[poolKey]*pool{}
 	next.certificates = map[*routing.Site]func() (*tls.Certificate, error){}
 	for _, site := range next.Sites {
@@ -88,19 +90,12 @@ func (p *Proxy) ApplyRoutes(u *routing.Update) {
 			})
 		}
 		for _, r := range site.Routes {
-			if r.Console || r.RedirectTo != "" {
-				continue
+			if !r.Console && r.RedirectTo == "" {
+				p.addPool(&next, before, &r)
 			}
-			key := poolKeyOf(&r)
-			found := cmp.Or(next.pools[key], before.pools[key])
-			if found == nil {
-				found = newPool(upstreamOf(r.Protocol), &p.held)
-				found.setBackends(p.backendsOf(key))
+			if r.Rules.Auth != nil {
+				p.addPool(&next, before, &r.Rules.Auth.Route)
 			}
-			if found.stopped.Swap(r.Stopped) {
-				found.outage.Store(nil)
-			}
-			next.pools[key] = found
 		}
 	}
 	p.table.Store(&next)
@@ -110,6 +105,20 @@ func (p *Proxy) ApplyRoutes(u *routing.Update) {
 			gone.setBackends(nil)
 		}
 	}
+}
+
+// addPool gives the next table the pool of a route.
+func (p *Proxy) addPool(next, before *table, r *routing.Route) {
+	key := poolKeyOf(r)
+	found := cmp.Or(next.pools[key], before.pools[key])
+	if found == nil {
+		found = newPool(upstreamOf(r.Protocol), &p.held)
+		found.setBackends(p.backendsOf(key))
+	}
+	if found.stopped.Swap(r.Stopped) {
+		found.outage.Store(nil)
+	}
+	next.pools[key] = found
 }
 
 func upstreamOf(protocol routing.Protocol) upstream {

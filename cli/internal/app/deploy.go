@@ -35,8 +35,10 @@ discovery feed with its name as service and its project as cluster. --check and
 --register replace these, with the keys that muster service deploy --help lists, or none.
 
 --host gives the app a name with a certificate. Its keys are port, protocol (http, h2c or
-https), strip-path, redirect-to, allow-http, allow-from (a network; may be repeated) and
-logins (a file with lines USER:PASSWORD). none ends a redirect or a restriction.
+https), strip-path, redirect-to, allow-http, logins (a file with lines USER:PASSWORD),
+rate-limit (such as 100/1m), rate-burst and forward-auth (the URL of an app). These may be
+repeated: allow-from (a network), header ('NAME: VALUE'), redirect ('PATTERN TARGET') and
+auth-header (a name). The value none ends a setting.
 
 --file reads the whole specification from YAML, with the field names of DeployAppInput in
 the GraphQL schema; cpus, memory, disk and upload are written as for the flags. What the

@@ -25,7 +25,7 @@ func ReadBypasses(ctx context.Context, api *client.Client, app *client.App, host
 	return nil
 }
 
-// Bypasses describes the published ports and the hosts of an app that avoid the logins or allow-from of another host.
+// Bypasses describes the published ports and the hosts of an app that avoid the restrictions of another host.
 func Bypasses(hosts []model.Host, release *client.Release) (found []string) {
 	portOf := func(h model.Host) int { return cmp.Or(h.Port, release.Spec.Port) }
 	for _, h := range hosts {
@@ -50,12 +50,18 @@ func Bypasses(hosts []model.Host, release *client.Release) (found []string) {
 
 // lostRestrictions names the kinds of restriction that h has and other lacks.
 func lostRestrictions(h, other model.Host) string {
+	if len(other.Withheld) > 0 {
+		return ""
+	}
 	var lost []string
 	if len(h.Users) > 0 && len(other.Users) == 0 {
 		lost = append(lost, "logins")
 	}
 	if len(h.AllowFrom) > 0 && len(other.AllowFrom) == 0 {
 		lost = append(lost, "allow-from")
+	}
+	if h.ForwardAuth != "" && other.ForwardAuth == "" {
+		lost = append(lost, "forward-auth")
 	}
 	return strings.Join(lost, " and ")
 }

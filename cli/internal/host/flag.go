@@ -57,28 +57,58 @@ func parseSettings(h *model.HostInput, text string) error {
 		return nil
 	}
 	protocol := func(to *model.HostProtocol) func(string) error { return flagvalue.WordKey(to, Protocols()...) }
-	var networks []string
-	addNetwork := func(key, value string) bool { // this key may be repeated
-		if units.Fold(key) != units.Fold("allow-from") {
-			return false
+	lists := map[string]*[]string{ // these keys may be repeated
+		units.Fold("allow-from"):  &h.AllowFrom,
+		units.Fold("header"):      &h.Headers,
+		units.Fold("redirect"):    &h.Redirects,
+		units.Fold("auth-header"): &h.AuthHeaders,
+		units.Fold("waive"):       &h.Waive,
+	}
+	given := map[*[]string][]string{}
+	addToList := func(key, value string) bool {
+		list := lists[units.Fold(key)]
+		if list != nil {
+			given[list] = append(given[list], value)
+			*list = listOrNone(given[list])
 		}
-		networks = append(networks, value)
-		h.AllowFrom = listOrNone(networks)
-		return true
+		return list != nil
 	}
 	err := flagvalue.ParseKeyValues("--host "+h.Host, text, []flagvalue.Key{
-		{Name: "port", Set: optional(&h.Port, portKey)},
+		{Name: "port", Set: optional(&h.Port, numberOrNone)},
 		{Name: "protocol", Set: optional(&h.Protocol, protocol)},
 		{Name: "strip-path", Set: optional(&h.StripPath, flagvalue.SwitchKey)},
 		{Name: "redirect-to", Set: optional(&h.RedirectTo, flagvalue.TextKey)},
 		{Name: "allow-http", Set: optional(&h.AllowHTTP, flagvalue.SwitchKey)},
-		{Name: "allow-from", Set: func(string) error { return errors.New("give an IP address, a network or none") }},
+		{Name: "allow-from", Set: needsValue("an IP address, a network")},
 		{Name: "logins", Set: func(file string) error { return readLogins(h, file) }},
-	}, addNetwork)
-	if h.RedirectTo != nil && strings.EqualFold(*h.RedirectTo, "none") {
-		h.RedirectTo = new("")
+		{Name: "header", Set: needsValue("'NAME: VALUE'")},
+		{Name: "redirect", Set: needsValue("'PATTERN TARGET'")},
+		{Name: "rate-limit", Set: optional(&h.RateLimit, guardKey)},
+		{Name: "rate-burst", Set: optional(&h.RateBurst, numberOrNone)},
+		{Name: "forward-auth", Set: optional(&h.ForwardAuth, guardKey)},
+		{Name: "auth-header", Set: needsValue("the name of a header")},
+		{Name: "waive", Set: needsValue("a name that muster up has printed")},
+	}, addToList)
+	for _, text := range []*string{h.RedirectTo, h.RateLimit, h.ForwardAuth} {
+		if text != nil && strings.EqualFold(*text, "none") {
+			*text = ""
+		}
 	}
 	return err
+}
+
+func needsValue(form string) func(string) error {
+	return func(string) error { return errors.New("give " + form + " or none") }
+}
+
+// guardKey refuses an empty value, which an unset variable of the shell leaves, and which would end the protection.
+func guardKey(to *string) func(string) error {
+	return func(value string) error {
+		if value == "" {
+			return errors.New("give a value or none")
+		}
+		return flagvalue.TextKey(to)(value)
+	}
 }
 
 func optional[T any](field **T, parser func(*T) func(string) error) func(string) error {
@@ -88,8 +118,8 @@ func optional[T any](field **T, parser func(*T) func(string) error) func(string)
 	}
 }
 
-// portKey accepts a number, or none for the port of the app.
-func portKey(to *int) func(string) error {
+// numberOrNone accepts a number, or none for the default.
+func numberOrNone(to *int) func(string) error {
 	return func(value string) error {
 		if strings.EqualFold(value, "none") {
 			*to = 0

@@ -61,6 +61,12 @@ func formatSettings(h model.Host) string {
 	add(h.AllowHTTP, "allow-http")
 	add(len(h.AllowFrom) > 0, "allow-from="+strings.Join(h.AllowFrom, " "))
 	add(len(h.Users) > 0, "logins="+strings.Join(h.Users, " "))
+	add(len(h.Headers) > 0, output.FormatCount(len(h.Headers), "header"))
+	add(len(h.Redirects) > 0, output.FormatCount(len(h.Redirects), "redirect"))
+	add(h.RateLimit != "", "rate-limit="+h.RateLimit)
+	add(h.RateLimit != "" && h.RateBurst != 0, fmt.Sprint("rate-burst=", h.RateBurst))
+	add(h.ForwardAuth != "", "forward-auth="+h.ForwardAuth)
+	add(len(h.Waived) > 0, "waive="+strings.Join(h.Waived, " "))
 	return strings.Join(parts, ",")
 }
 

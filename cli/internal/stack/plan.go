@@ -123,12 +123,12 @@ func describeNewApp(plan *model.AppPlan, s *compose.Service) string {
 	for _, m := range s.App.Runtime.Ports {
 		ports = append(ports, s.Hide("ports", m.String()))
 	}
-	for _, h := range s.App.Hosts {
+	for _, h := range s.ServedHosts() {
 		hosts = append(hosts, s.Hide("hosts", h.Host))
 	}
 	for _, c := range plan.Changes { // the server adds the hosts that it remembers
 		name, _, _ := strings.Cut(c.To, " ")
-		given := slices.ContainsFunc(s.App.Hosts, func(h model.HostInput) bool { return h.Host == name })
+		given := slices.ContainsFunc(s.ServedHosts(), func(h model.HostInput) bool { return h.Host == name })
 		if c.Field == "host" && strings.HasSuffix(c.To, "pinned)") && !given {
 			hosts = append(hosts, name)
 		}

@@ -78,6 +78,7 @@ func (u *up) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	u.project.WarnOfProxy(plan)
 	u.project.HideChanges(plan)
 	u.result.Plan = plan
 	if u.flags.plan {

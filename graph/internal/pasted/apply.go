@@ -31,6 +31,7 @@ func Apply(ctx context.Context, r *registry.Registry, in model.ComposeInput) (*m
 	if err != nil {
 		return nil, 0, p.ExplainError(err)
 	}
+	p.WarnOfProxy(plan)
 	p.HideChanges(plan)
 	return plan, revision, nil
 }

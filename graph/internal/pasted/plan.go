@@ -60,6 +60,7 @@ func (p *project) fillPlan(ctx context.Context, out *model.ComposePlan) error {
 	if out.Plan, err = p.registry.Versions().PlanFile(ctx, p.input(), p.file(), model.InspectMissing); err != nil {
 		return p.ExplainError(err)
 	}
+	p.WarnOfProxy(out.Plan)
 	p.HideChanges(out.Plan)
 	out.Risks = compose.DataRisks(out.Plan)
 	out.MissingImages = p.missingImages
@@ -72,7 +73,7 @@ func summarize(s *compose.Service) model.ComposeService {
 	for _, m := range s.App.Runtime.Ports {
 		out.Ports = append(out.Ports, s.Hide("ports", m.String()))
 	}
-	for _, h := range s.App.Hosts {
+	for _, h := range s.ServedHosts() {
 		out.Hosts = append(out.Hosts, s.Hide("hosts", h.Host))
 	}
 	for _, d := range s.DependsOn {

@@ -15,10 +15,27 @@ func (j *journey) nameShop() {
 			return strings.HasPrefix(page, "200 shop "+j.shop.version)
 		})
 	}
+	j.guardShop(root)
 	j.muster("app", "start", j.blog.web)
 	until(j.t, "the blog is told how to get its port", func() bool {
 		why, _ := j.try("why", j.blog.web)
 		return strings.Contains(why, "ingress=off")
 	})
 	j.muster("deploy", j.shop.web, "--remove-host", "shop.internal")
+}
+
+// guardShop puts a path of the shop behind an authentication that is not deployed yet, and limits its rate.
+func (j *journey) guardShop(root string) {
+	j.muster("deploy", j.shop.web, "--host", "shop.internal/admin,forward-auth=http://sso:9091/check")
+	says(j.t, j.muster("why", "https://shop.internal/admin"), "sso, which does not exist")
+	awaitStatus := func(status string) {
+		until(j.t, "/ADMIN answers "+status, func() bool {
+			page, _ := visitHTTPS(transportToIngress(j.net, laptop, j.first.number, root), "https://shop.internal/ADMIN")
+			return strings.HasPrefix(page, status)
+		})
+	}
+	awaitStatus("503")
+	j.muster("deploy", j.shop.web, "--host", "shop.internal/admin,rate-limit=1/h")
+	awaitStatus("429")
+	j.muster("deploy", j.shop.web, "--remove-host", "shop.internal/admin")
 }

@@ -92,20 +92,32 @@ func Apply(
 	v View, w *Writes, a *model.App, release *model.Release, in *model.DeployAppInput,
 ) (changes []model.FieldChange, err error) {
 	own := map[string]*model.Host{}
-	for _, h := range Of(v, a.ID) {
-		if !removes(in, h) {
-			own[keyOf(h)] = h
-			continue
-		}
+	remove := func(h *model.Host) {
+		delete(own, keyOf(h))
 		storedHosts.Delete(v, w, keyOf(h), "removed from "+h.AppName)
 		changes = append(changes, model.FieldChange{Field: "host", From: describeSettings(h)})
+	}
+	for _, h := range Of(v, a.ID) {
+		own[keyOf(h)] = h
+		if removes(in, h) {
+			remove(h)
+		}
 	}
 	for _, given := range in.Hosts {
 		before := own[given.Host]
 		h, secrets := mergeHost(v, before, given, in.Replace)
 		h.AppID = a.ID
 		h.AppName = core.AppPath(a)
-		if err := checkFree(v, h, given.TakeFrom); err != nil {
+		if err := applyWaiver(before, h, given, in.Replace); err != nil {
+			return nil, err
+		}
+		if needsNoRoute(v, h, in, given.TakeFrom) {
+			if before != nil {
+				remove(before)
+			}
+			continue
+		}
+		if err := cmp.Or(checkFree(v, h, given.TakeFrom), checkRules(v, before, h, given)); err != nil {
 			return nil, err
 		}
 		own[given.Host] = h
@@ -138,9 +150,8 @@ func mergeHost(v View, before *model.Host, given model.HostInput, replace bool) 
 	h.RedirectTo = valueOr(given.RedirectTo, h.RedirectTo)
 	h.AllowHTTP = valueOr(given.AllowHTTP, h.AllowHTTP)
 	h.Pinned = valueOr(given.Pinned, h.Pinned)
-	if given.AllowFrom != nil {
-		h.AllowFrom = given.AllowFrom
-	}
+	h.AllowFrom = listOr(given.AllowFrom, h.AllowFrom)
+	mergeRules(h, given)
 	if given.Logins != nil {
 		secrets.Users = map[string]string{}
 		for _, login := range given.Logins {
@@ -183,7 +194,7 @@ func checkTargets(v View, own map[string]*model.Host, release *model.Release) er
 	}
 	for _, key := range slices.Sorted(maps.Keys(own)) {
 		h := own[key]
-		if h.RedirectTo == "" && cmp.Or(h.Port, release.Spec.Port) == 0 {
+		if h.RedirectTo == "" && len(h.Withheld) == 0 && cmp.Or(h.Port, release.Spec.Port) == 0 {
 			return model.InvalidField("hosts", "the app has no port to which %s could lead; give the app a port, "+
 				"or the host", key)
 		}
@@ -231,6 +242,14 @@ func describeSettings(h *model.Host) string {
 	add(h.AllowHTTP, "also plain HTTP")
 	add(len(h.Users) > 0, "login for "+strings.Join(h.Users, " "))
 	add(len(h.AllowFrom) > 0, "only from "+strings.Join(h.AllowFrom, " "))
+	add(len(h.Headers) > 0, fmt.Sprintf("headers %q", h.Headers))
+	add(len(h.Redirects) > 0, fmt.Sprintf("redirects %q", h.Redirects))
+	add(h.RateLimit != "", "at most "+h.RateLimit)
+	add(h.RateLimit != "" && h.RateBurst != 0, strconv.Itoa(h.RateBurst)+" at once")
+	add(h.ForwardAuth != "", "admitted by "+h.ForwardAuth)
+	add(h.ForwardAuth != "" && len(h.AuthHeaders) > 0, "identity in "+strings.Join(h.AuthHeaders, " "))
+	add(len(h.Withheld) > 0, "withheld for "+strings.Join(h.Withheld, " "))
+	add(len(h.Waived) > 0, "without "+strings.Join(h.Waived, " "))
 	add(h.Pinned, "pinned")
 	if parts == nil {
 		return keyOf(h)

@@ -51,6 +51,9 @@ func Prepare(v View, inputs ...*model.DeployAppInput) error {
 	for _, in := range inputs {
 		for k := range in.Hosts {
 			in.Hosts[k].TakeFrom = givenUp[in.Hosts[k].Host]
+			if h := &in.Hosts[k]; h.TakeFrom != "" {
+				InheritWaiver(h, inputOf(v, storedHosts.Get(v, h.Host)))
+			}
 		}
 	}
 	return nil
@@ -76,7 +79,11 @@ func normalizeInput(v View, in *model.DeployAppInput) error {
 		if err := normalizeHost(v, h); err != nil {
 			return model.InvalidField("hosts", "%v", err)
 		}
-		if named[h.Host] {
+		if h.Untranslated != nil && slices.Contains(in.RemoveHosts, h.Host) { // its labels stay, so it is withheld
+			in.RemoveHosts = slices.DeleteFunc(in.RemoveHosts, func(key string) bool { return key == h.Host })
+			h.Waive = []string{}
+			h.Pinned = new(false)
+		} else if named[h.Host] {
 			return model.InvalidField("hosts", "%s is given twice; set or remove it once", h.Host)
 		}
 		named[h.Host] = true
@@ -105,6 +112,11 @@ func normalizeHost(v View, h *model.HostInput) error {
 		h.RedirectTo = &target
 	}
 	if h.AllowFrom, err = normalizeNetworks(h.AllowFrom); err != nil {
+		return err
+	}
+	var rules model.Host
+	mergeRules(&rules, *h)
+	if err := cmp.Or(ruleTextsOf(&rules).Check(), checkWaiver(h)); err != nil {
 		return err
 	}
 	h.Logins, err = hashLogins(h.Logins, secretsOf(v, h.Host).Users)

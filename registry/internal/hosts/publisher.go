@@ -106,7 +106,8 @@ func routeOf(v View, h *model.Host) routing.Route {
 	}
 	if a := v.App(h.AppID); a != nil {
 		route.LogKey = a.AccessLogKey()
-		route.Stopped = a.Desired != model.WantRunning || a.Replicas == 0 || a.TargetRelease == 0
+		route.Stopped = isStopped(a)
 	}
+	addRules(v, &route, h)
 	return route
 }

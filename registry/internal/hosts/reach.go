@@ -142,7 +142,10 @@ func (t *trace) examineRoute(ctx context.Context) bool {
 			h = candidate
 		}
 	}
+	refusal, advice := t.whyRefused(cmp.Or(h, &model.Host{}))
 	switch {
+	case refusal != "":
+		return t.addBroken(model.LinkRoute, keyOf(h)+": "+refusal, advice)
 	case h == nil:
 		return t.addBroken(model.LinkRoute, t.name+" has only the paths "+joinSome(paths, ", "),
 			"give an app all other paths: muster deploy APP --host "+quoteHost(t.hosts[0].Name))

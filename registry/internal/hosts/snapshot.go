@@ -1,26 +1,49 @@
 package hosts
 
-import "github.com/muster-cloud/muster/model"
+import (
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+)
 
 // InputsOf returns the inputs that would give an app its present hosts. They have the hashes of passwords.
 func InputsOf(v View, app model.AppID) (all []model.HostInput) {
 	for _, h := range Of(v, app) {
-		in := model.HostInput{
-			Host:       keyOf(h),
-			Port:       new(h.Port),
-			Protocol:   new(h.Protocol),
-			StripPath:  new(h.StripPath),
-			RedirectTo: new(h.RedirectTo),
-			AllowHTTP:  new(h.AllowHTTP),
-			Logins:     []string{},
-			AllowFrom:  append([]string{}, h.AllowFrom...),
-			Pinned:     new(h.Pinned),
-		}
-		hashes := secretsOf(v, in.Host).Users
-		for _, user := range h.Users {
-			in.Logins = append(in.Logins, user+":"+hashes[user])
-		}
-		all = append(all, in)
+		all = append(all, inputOf(v, h))
 	}
 	return all
+}
+
+func inputOf(v View, h *model.Host) model.HostInput {
+	in := model.HostInput{
+		Host:       keyOf(h),
+		Port:       new(h.Port),
+		Protocol:   new(h.Protocol),
+		StripPath:  new(h.StripPath),
+		RedirectTo: new(h.RedirectTo),
+		AllowHTTP:  new(h.AllowHTTP),
+		Logins:     []string{},
+		AllowFrom:  append([]string{}, h.AllowFrom...),
+		Waive:      h.Waived,
+		Pinned:     new(h.Pinned),
+	}
+	// Unused settings stay nil, so that the stored versions of projects equal those of earlier releases.
+	in.Headers = slices.Concat(h.Headers)
+	in.Redirects = slices.Concat(h.Redirects)
+	if h.RateLimit != "" {
+		in.RateLimit = new(h.RateLimit)
+		in.RateBurst = new(h.RateBurst)
+	}
+	if h.ForwardAuth != "" {
+		in.ForwardAuth = new(h.ForwardAuth)
+		in.AuthHeaders = slices.Concat(h.AuthHeaders)
+	}
+	if names := slices.Concat(h.Withheld, h.Waived); len(names) > 0 {
+		in.Untranslated = &model.UntranslatedInput{Names: names}
+	}
+	hashes := secretsOf(v, in.Host).Users
+	for _, user := range h.Users {
+		in.Logins = append(in.Logins, user+":"+hashes[user])
+	}
+	return in
 }

@@ -131,9 +131,13 @@ func (s *survey) judgeHost(h *model.Host, c *certificate) (model.HostStatus, str
 	v := s.stock.view
 	row := storedHosts.Row(v, keyOf(h))
 	valid := c.validAt(s.stock.now)
-	switch problem, _ := s.certificateProblem(s.stock, h.Name); {
-	case row == nil || !isLive(v, h):
+	if row == nil || !isLive(v, h) {
 		return model.HostFailing, "it was removed"
+	}
+	refusal, _ := s.whyRefused(h)
+	switch problem, _ := s.certificateProblem(s.stock, h.Name); {
+	case refusal != "":
+		return model.HostFailing, refusal
 	case isConsole(h) && s.core.Keyless:
 		return model.HostFailing, keylessConsole
 	case s.ingressProblem() != "":

@@ -66,6 +66,7 @@ func (c *change) write(v View, w *Writes) error {
 	w.Require(c.chooseNodes)
 	w.Require(c.applyJobs)
 	w.Require(c.recordVersion)
+	c.require(w, slices.All(c.members), c.reviewHosts(v))
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
@@ -12,8 +13,63 @@ import (
 
 // hasHost reports whether an app has a host after an input has replaced its settings. before is nil for a new app.
 func hasHost(v View, in *model.DeployAppInput, before *model.App) bool {
-	stays := func(h *model.Host) bool { return h.Pinned && !slices.Contains(in.RemoveHosts, h.Name+h.Path) }
-	return len(in.Hosts) > 0 || before != nil && slices.ContainsFunc(hosts.Of(v, before.ID), stays)
+	stays := func(h *model.Host) bool {
+		key := h.Name + h.Path
+		return len(h.Withheld) == 0 && (h.Pinned || indexOfHost(in.Hosts, key) >= 0) &&
+			!slices.Contains(in.RemoveHosts, key)
+	}
+	return slices.ContainsFunc(in.Hosts, func(h model.HostInput) bool { return !h.LacksConsent() }) ||
+		before != nil && slices.ContainsFunc(hosts.Of(v, before.ID), stays)
+}
+
+// reviewHosts returns the last step of a change, which is no change of the project. before is the state at its start.
+func (c *change) reviewHosts(before View) memberStep {
+	former := map[*member][]*model.Host{}
+	for _, m := range c.members {
+		if a := c.app(before, m); a != nil {
+			former[m] = hosts.Of(before, a.ID)
+		}
+	}
+	return func(v View, w *Writes, m *member, _ *model.PlannedApp) error {
+		c.plan.Warnings = append(c.plan.Warnings, hosts.WaiverWarnings(v, c.app(v, m), &m.App, former[m])...)
+		if m.restores != nil { // a rollback reads no labels
+			return nil
+		}
+		return hosts.RecordReview(v, w, c.app(v, m))
+	}
+}
+
+// noRules returns the input that ends the settings which hosts.InputsOf omits if they are unused.
+func noRules() model.HostInput {
+	return model.HostInput{
+		Headers:     []string{},
+		Redirects:   []string{},
+		RateLimit:   new(""),
+		RateBurst:   new(0),
+		ForwardAuth: new(""),
+		AuthHeaders: []string{},
+	}
+}
+
+func isProtected(h model.HostInput) bool {
+	return len(h.Logins)+len(h.AllowFrom) > 0 || h.ForwardAuth != nil || hosts.IsWithheld(h)
+}
+
+// keepProtections returns a former host with the protections and the consent that it has now.
+func keepProtections(h, now model.HostInput) model.HostInput {
+	if len(now.Logins) > 0 {
+		h.Logins = now.Logins
+	}
+	if len(now.AllowFrom) > 0 {
+		h.AllowFrom = now.AllowFrom
+	}
+	if now.ForwardAuth != nil {
+		h.ForwardAuth = now.ForwardAuth
+		h.AuthHeaders = now.AuthHeaders
+	}
+	h.Untranslated = now.Untranslated
+	h.Waive = now.Waive
+	return h
 }
 
 func (t *target) prepareHosts(v View) error {
@@ -32,13 +88,18 @@ func encodeHosts(v View, version *model.ProjectVersion) []byte {
 	byApp := map[string][]model.HostInput{}
 	for _, a := range version.Apps {
 		byApp[a.Name] = hosts.InputsOf(v, a.AppID)
+		for k, h := range byApp[a.Name] {
+			if len(h.Waive) == 0 { // hosts.RecordReview makes no new version
+				byApp[a.Name][k].Waive = nil
+			}
+		}
 	}
 	text, _ := json.Marshal(byApp) // cannot fail for inputs
 	return text
 }
 
 // restoreHosts gives the members of a rollback the hosts of its version. Pinned hosts of existing apps stay as they
-// are, and no host loses its present logins or allowed networks.
+// are, and no host or path loses a present restriction of access.
 func (t *target) restoreHosts(v View, version *model.ProjectVersion, encoded []byte) error {
 	var former map[string][]model.HostInput
 	if err := json.Unmarshal(encoded, &former); err != nil {
@@ -51,7 +112,8 @@ func (t *target) restoreHosts(v View, version *model.ProjectVersion, encoded []b
 			present[h.Host] = h
 			stays[h.Host] = m != nil && *h.Pinned
 			had := slices.ContainsFunc(former[a.Name], func(old model.HostInput) bool { return old.Host == h.Host })
-			if m != nil && !had && !*h.Pinned {
+			guardsPath := isProtected(h) && strings.Contains(h.Host, "/") // a wider route would serve it
+			if m != nil && !had && !*h.Pinned && !guardsPath {
 				m.App.RemoveHosts = append(m.App.RemoveHosts, h.Host)
 			}
 		}
@@ -63,13 +125,12 @@ func (t *target) restoreHosts(v View, version *model.ProjectVersion, encoded []b
 			if stays[h.Host] || *h.Pinned && exists && !served {
 				continue
 			}
-			if len(now.Logins) > 0 {
-				h.Logins = now.Logins
+			if served {
+				h = keepProtections(h, now)
+			} else if h.Untranslated != nil && exists { // the consent may have been withdrawn
+				h.Waive = []string{}
 			}
-			if len(now.AllowFrom) > 0 {
-				h.AllowFrom = now.AllowFrom
-			}
-			m.App.Hosts = append(m.App.Hosts, h)
+			m.App.Hosts = append(m.App.Hosts, h.WithDefaults(noRules()))
 		}
 	}
 	return t.prepareHosts(v)

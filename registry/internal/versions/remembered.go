@@ -56,7 +56,7 @@ func (all rememberedApps) forgetApps(t *target) (warnings []model.Warning) {
 			continue
 		}
 		for _, h := range all[name].Hosts {
-			if !t.namesHost(h.Host) || len(h.Logins)+len(h.AllowFrom) > 0 {
+			if !t.namesHost(h.Host) || isProtected(h) {
 				warnings = append(warnings, model.Warning{
 					Code:        model.WarnHostDropped,
 					Message:     "the host " + h.Host + " of " + name + " is forgotten, with its logins and settings",
@@ -93,18 +93,8 @@ func (c *change) recallHosts(in *model.DeployAppInput) {
 // completeHost gives h the settings of a pinned host that it omits, unless it unpins the host.
 func completeHost(h *model.HostInput, old model.HostInput) {
 	h.Pinned = cmp.Or(h.Pinned, old.Pinned)
-	if !*h.Pinned {
-		return
-	}
-	h.Port = cmp.Or(h.Port, old.Port)
-	h.Protocol = cmp.Or(h.Protocol, old.Protocol)
-	h.StripPath = cmp.Or(h.StripPath, old.StripPath)
-	h.RedirectTo = cmp.Or(h.RedirectTo, old.RedirectTo)
-	h.AllowHTTP = cmp.Or(h.AllowHTTP, old.AllowHTTP)
-	if h.Logins == nil {
-		h.Logins = old.Logins
-	}
-	if h.AllowFrom == nil {
-		h.AllowFrom = old.AllowFrom
+	hosts.InheritWaiver(h, old)
+	if *h.Pinned {
+		*h = h.WithDefaults(old)
 	}
 }

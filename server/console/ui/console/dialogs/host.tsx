@@ -21,6 +21,13 @@ function readHost(form: FormData, before?: Host): api.HostInput {
     stripPath: changed(form.has('strip'), before?.stripPath ?? false),
     allowHttp: changed(form.has('http'), before?.allowHttp ?? false),
     logins: form.has('open') ? [] : changed(linesOf(form, 'logins'), []),
+    forwardAuth: changed(textOf(form, 'auth'), before?.forwardAuth ?? ''),
+    authHeaders: changed(wordsOf(form, 'identity'), before?.authHeaders ?? []),
+    rateLimit: changed(textOf(form, 'rate'), before?.rateLimit ?? ''),
+    rateBurst: changed(numberOf(form, 'burst') ?? 0, before?.rateBurst ?? 0),
+    headers: changed(linesOf(form, 'headers'), before?.headers ?? []),
+    redirects: changed(linesOf(form, 'redirects'), before?.redirects ?? []),
+    waive: before && form.has('waive') ? [...before.withheld, ...before.waived] : undefined,
     pinned: before ? undefined : true, // a Compose file that lacks the host would remove it
   };
 }
@@ -33,6 +40,54 @@ const Networks = ({ host }: { host?: Host }): ReactNode => (
     placeholder="All"
     hint="Addresses or networks, such as 192.0.2.0/24."
   />
+);
+
+const Rules = ({ host }: { host?: Host }): ReactNode => (
+  <>
+    <div className="fields">
+      <Input
+        label="Forward authentication"
+        name="auth"
+        defaultValue={host?.forwardAuth}
+        placeholder="None"
+        hint="Such as http://auth:9091/check."
+      />
+      <Input
+        label="Identity headers"
+        name="identity"
+        defaultValue={host?.authHeaders.join(', ')}
+        placeholder="None"
+        hint="Copied from its answer, such as Remote-User."
+      />
+    </div>
+    <div className="fields">
+      <Input
+        label="Rate limit"
+        name="rate"
+        defaultValue={host?.rateLimit}
+        placeholder="No limit"
+        hint="For each client, such as 100/1m."
+      />
+      <Input
+        label="Requests at once"
+        name="burst"
+        type="number"
+        min={1}
+        defaultValue={host?.rateBurst || ''}
+        placeholder="Those of one period"
+      />
+    </div>
+    <Field label="Response headers" hint="One NAME: VALUE a line.">
+      <textarea name="headers" rows={2} spellCheck={false} defaultValue={host?.headers.join('\n')} />
+    </Field>
+    <Field
+      label="Redirects by pattern"
+      hint="One PATTERN TARGET a line. The pattern is a regular expression for the URL."
+    >
+      <textarea name="redirects" rows={2} spellCheck={false} defaultValue={host?.redirects.join('\n')} />
+    </Field>
+    {host && host.withheld.length > 0 && <Check label={`Serve it without ${host.withheld.join(', ')}`} name="waive" />}
+  </>
 );
 
 export function HostDialog({ host, project, app }: { host?: Host; project?: string; app?: string }): ReactNode {
@@ -99,6 +154,7 @@ export function HostDialog({ host, project, app }: { host?: Host; project?: stri
         {users.length > 0 && <Check label="Remove all logins" name="open" />}
         <Check label="Remove the path from requests" name="strip" defaultChecked={host?.stripPath} />
         <Check label="Also serve plain HTTP" name="http" defaultChecked={host?.allowHttp} />
+        <Rules host={host} />
       </Advanced>
     </Ask>
   );

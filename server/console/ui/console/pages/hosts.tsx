@@ -125,12 +125,18 @@ export function HostsPage(): ReactNode {
   );
 }
 
-function Access({ users, allowFrom, allowHttp }: Host): ReactNode {
-  const limits = [users.length > 0 && 'Login', allowFrom.length > 0 && counted(allowFrom.length, 'network')];
+function Access({ users, allowFrom, allowHttp, forwardAuth, withheld, waived }: Host): ReactNode {
+  if (withheld.length > 0) return 'Withheld';
+  const limits = [
+    users.length > 0 && 'Login',
+    forwardAuth && 'Forward authentication',
+    allowFrom.length > 0 && counted(allowFrom.length, 'network'),
+  ];
   return (
     <>
       {limits.filter(Boolean).join(', ') || 'Public'}
       <Note>{allowHttp && 'Also plain HTTP'}</Note>
+      <Note>{waived.length > 0 && `Without ${waived.join(', ')}`}</Note>
     </>
   );
 }

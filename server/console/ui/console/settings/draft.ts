@@ -75,10 +75,11 @@ export function makeDrafts(stored?: Stored): Drafts {
     values.ports = [{ ...values.publish, target: stored?.effective.port }];
   }
   values.variables = stored?.envNames.map((name) => ({ name }));
-  values.hosts = stored?.hosts.map(({ name, path, users, port, ...others }) => ({
+  values.hosts = stored?.hosts.map(({ name, path, users, port, rateBurst, ...others }) => ({
     ...others,
     host: name + path,
     port: port || undefined,
+    rateBurst: rateBurst || undefined,
     logins: users.map((user) => `${user}:${hidden}`),
   }));
   return Object.fromEntries(names.map((name) => [name, makeDraft(settings[name], values[name])])) as Drafts;

@@ -15,13 +15,19 @@ export const variable = {
   value: content('Value'),
 };
 
-export const host: Fields<api.HostInput> = {
+export const host: Fields<api.HostInput, 'untranslated' | 'waive'> = {
   host: text('Host name', 'shop.example, or shop.example/api', required),
   port: number('Leads to port', 'Same as the app'),
   protocol: choice('The app speaks', { '': 'HTTP', H2C: 'HTTP/2 without TLS', HTTPS: 'HTTPS' }, rare),
   redirectTo: text('Redirect to', 'No redirect', rare),
   logins: lines('Logins', 'No login', { rare: true, hint: 'One USER:PASSWORD per line.' }),
   allowFrom: lines('Allowed networks', 'All', { rare: true, hint: 'One address or network per line.' }),
+  forwardAuth: text('Forward authentication', 'None', { rare: true, hint: 'Such as http://auth:9091/check.' }),
+  authHeaders: lines('Identity headers', 'None', { rare: true, hint: 'One name per line, such as Remote-User.' }),
+  rateLimit: text('Rate limit', 'No limit', { rare: true, hint: 'For each client, such as 100/1m.' }),
+  rateBurst: number('Requests at once', 'Those of one period', rare),
+  headers: lines('Response headers', 'None', { rare: true, hint: 'One NAME: VALUE per line.' }),
+  redirects: lines('Redirects by pattern', 'None', { rare: true, hint: 'One PATTERN TARGET per line.' }),
   stripPath: flag('Remove the path from requests', rare),
   allowHttp: flag('Serve plain HTTP too', rare),
   pinned: flag('Keep it when a file is applied', rare),

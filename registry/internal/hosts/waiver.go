@@ -1,0 +1,165 @@
+package hosts
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/internal/lazy"
+	"github.com/muster-cloud/muster/internal/routing"
+	"github.com/muster-cloud/muster/model"
+)
+
+const maxUntranslated = 64 // of a host
+
+var untranslatedName = lazy.Regexp(`^[\w.:@-]{1,100}$`)
+
+func checkWaiver(h *model.HostInput) error {
+	u := valueOr(h.Untranslated, model.UntranslatedInput{})
+	for _, names := range [][]string{h.Waive, u.Names, u.Overlooked} {
+		if len(names) > maxUntranslated {
+			return fmt.Errorf("%s has more than %d untranslated protections", h.Host, maxUntranslated)
+		}
+		for _, name := range names {
+			if !untranslatedName().MatchString(name) {
+				return fmt.Errorf("%.80q is not the name of a protection; copy it from the output of muster up", name)
+			}
+		}
+	}
+	return nil
+}
+
+// applyWaiver divides the untranslated protections of a host into Waived and Withheld. CONFLICT: they would withhold a
+// host that is served.
+func applyWaiver(before, h *model.Host, given model.HostInput, replace bool) error {
+	if before != nil && !replace && given.Untranslated == nil && given.Waive == nil {
+		return nil
+	}
+	former := valueOr(before, model.Host{Waived: []string{}})
+	u := valueOr(given.Untranslated, model.UntranslatedInput{})
+	if given.Untranslated == nil && !replace {
+		u.Names = slices.Concat(former.Withheld, former.Waived)
+	}
+	isServed := given.WasServed || before != nil && len(before.Withheld) == 0
+	consent := former.Waived
+	switch {
+	case given.Waive != nil:
+		consent = given.Waive
+	case u.Confirmed && !isServed, former.Waived == nil && (u.Confirmed || former.Pinned):
+		consent = u.Names
+	case former.Waived == nil:
+		consent = u.Overlooked
+	}
+	h.Withheld = without(u.Names, consent)
+	h.Waived = without(u.Names, h.Withheld)
+	withdraws := given.Waive != nil && len(given.Waive) == 0
+	if isServed && len(h.Withheld) > 0 && !withdraws {
+		return model.Errorf(model.Conflict, "%s would go offline, because %s: undo that change, or %s, "+
+			"or close the host with --remove-host %s", keyOf(h), describeUntranslated(h.Withheld),
+			adviseWaiver(h, u.Names), flagValueOf(h))
+	}
+	return nil
+}
+
+// InheritWaiver continues the consent of a host that was removed, or that another app gives up.
+func InheritWaiver(h *model.HostInput, former model.HostInput) {
+	switch {
+	case h.Untranslated == nil, IsWithheld(former):
+	case former.Waive == nil && valueOr(former.Pinned, false): // an earlier version has stored it
+		h.Waive = listOr(h.Waive, h.Untranslated.Names)
+	case len(former.Waive) > 0:
+		h.Waive = listOr(h.Waive, former.Waive)
+		h.WasServed = true
+	default:
+		h.WasServed = true
+	}
+}
+
+// IsWithheld reports whether a result of InputsOf describes a withheld host.
+func IsWithheld(h model.HostInput) bool {
+	return h.Untranslated != nil && len(h.Untranslated.Names) > len(h.Waive)
+}
+
+// without returns a sorted list that is not nil.
+func without(names, others []string) []string {
+	rest := slices.DeleteFunc(append([]string{}, names...), func(n string) bool { return slices.Contains(others, n) })
+	slices.Sort(rest)
+	return slices.Compact(rest)
+}
+
+// needsNoRoute reports whether a host is withheld, and no wider route would get its requests. It then takes neither
+// its name nor a certificate.
+func needsNoRoute(v View, h *model.Host, in *model.DeployAppInput, takeFrom model.AppID) bool {
+	if len(h.Withheld) == 0 {
+		return false
+	}
+	wildcard := routing.Wildcard(h.Name)
+	isCovered := h.Path != "" || hostsNamed(v, wildcard) != nil ||
+		slices.ContainsFunc(in.Hosts, func(other model.HostInput) bool { return other.Host == wildcard })
+	return !isCovered && !h.Pinned || checkFree(v, h, takeFrom) != nil
+}
+
+func describeUntranslated(names []string) string {
+	if slices.Equal(names, []string{routing.NotEnabled}) {
+		return "it lacks the label traefik.enable=true, so Traefik may hide it"
+	}
+	return "muster cannot translate " + strings.Join(names, ", ") + ", which may protect it under Traefik"
+}
+
+func flagValueOf(h *model.Host) string { return path.Base(h.AppName) + "=" + quoteHost(keyOf(h)) }
+
+func adviseWaiver(h *model.Host, names []string) string {
+	return "serve it anyway with --host " + flagValueOf(h) + ",waive=" + strings.Join(names, ",waive=") +
+		" (or waive in x-muster.hosts)"
+}
+
+// WaiverWarnings names the hosts of an applied input that are withheld, or have lost a protection since before.
+func WaiverWarnings(v View, app *model.App, in *model.DeployAppInput, before []*model.Host) (all []model.Warning) {
+	for _, given := range in.Hosts {
+		if given.Untranslated == nil {
+			continue
+		}
+		names := given.Untranslated.Names
+		h := cmp.Or(storedHosts.Get(v, given.Host),
+			&model.Host{Name: given.Host, AppName: app.Name, Withheld: without(names, given.Waive)})
+		waived := h.Waived
+		if k := slices.IndexFunc(before, func(old *model.Host) bool { return keyOf(old) == given.Host }); k >= 0 {
+			waived = without(waived, before[k].Waived)
+		}
+		switch {
+		case len(h.Withheld) > 0:
+			all = append(all, model.Warning{
+				Code:        model.WarnHostWithheld,
+				Message:     given.Host + " is not served, because " + describeUntranslated(h.Withheld),
+				Avoid:       "change its labels, or " + adviseWaiver(h, names),
+				Acknowledge: "remove its router, or set traefik.enable=false",
+			})
+		case len(waived) > 0 && h.AppID == app.ID:
+			all = append(all, model.Warning{
+				Code:        model.WarnProtectionWaived,
+				Message:     given.Host + " is served although " + describeUntranslated(waived),
+				Avoid:       "close it with muster up --remove-host " + flagValueOf(h),
+				Acknowledge: "do nothing",
+			})
+		}
+	}
+	return all
+}
+
+// RecordReview marks the hosts of an applied app that an earlier version has stored, so that a label which is added
+// later does not count as consented.
+func RecordReview(v View, w *Writes, app *model.App) error {
+	for _, h := range Of(v, app.ID) {
+		if h.Waived != nil {
+			continue
+		}
+		marked := new(*h)
+		marked.Waived = []string{}
+		if err := storedHosts.Put(w, keyOf(h), marked, seal(secretsOf(v, keyOf(h))), "labels reviewed"); err != nil {
+			return err
+		}
+	}
+	return nil
+}

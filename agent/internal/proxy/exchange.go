@@ -26,7 +26,11 @@ type exchange struct {
 	client  netip.Addr
 	secure  bool           // the client has used HTTPS, perhaps to a trusted proxy
 	route   *routing.Route // nil: none matches
+	user    string         // who has logged in
 	backend *backend       // nil: none was tried
+
+	identity http.Header // from forward authentication, for the request
+	cookies  []string    // likewise, for the response
 
 	status   int
 	latency  time.Duration // until the header of the response
@@ -40,6 +44,7 @@ type exchange struct {
 func (x *exchange) WriteHeader(status int) {
 	if status >= http.StatusOK {
 		x.setStatus(status)
+		x.setResponseHeaders(x.Header())
 		if x.proxy.draining.Load() {
 			x.Header().Set("Connection", "close") // GOAWAY in HTTP/2
 		}

@@ -17,15 +17,17 @@ export CGO_CFLAGS ?= -O2
 endif
 export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS 2>/dev/null)) $(BUILD_FLAGS)
 # Tests and checks are limited by processor time, so they trade memory for fewer garbage collections.
-test check: export GOGC ?= 400
+# The programs that tests start do not inherit this.
+test lint check-generated: export GOGC ?= 400
 # The commit is in the binary wherever git can tell it.
 VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 # Where goroutines matter; real instances are slow under the race detector and
 # have their own tests.
 # The detector also multiplies the CPU time that TestProbes limits.
 RACE := -skip='^TestProbes_' \
-	./agent/artifact ./agent/check ./agent/deploy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... \
-	./internal/test/simulation ./registration ./registry/... ./server
+	./agent ./agent/artifact ./agent/check ./agent/deploy ./agent/internal/ingress ./agent/internal/netd \
+	./agent/internal/proxy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... ./internal/nameserver \
+	./internal/test/simulation ./registration ./registry/... ./server ./server/internal/quorum
 
 .PHONY: help setup run build install package man test test-all test-v2 test-upgrade test-packages test-images test-console proof race fuzz soak bench bench-peers bench-growth lint generate check compat clean
 
@@ -96,9 +98,9 @@ proof: ## run the long proofs, or one of them with ONLY=NAME: minutes to hours, 
 	@internal/build/setup.sh ci
 	@TEST_LOAD=full internal/build/proof.sh $(ONLY)
 
-race: ## run the tests where goroutines matter under the race detector
+race: ## run the tests where goroutines matter under the race detector: as root
 	@internal/build/setup.sh ci
-	go test -race -timeout=15m $(RACE)
+	go test -race -count=1 -timeout=15m $(RACE)
 	go build -race -o bin/race/muster -ldflags=-X=github.com/muster-cloud/muster/server/internal/acmeclient.forTests=true ./cmd/muster
 	TEST_PROGRAM=$(CURDIR)/bin/race/muster GORACE=halt_on_error=1 go test -race -count=1 -timeout=15m -run='^Test(Watch|Server)_' ./internal/test/e2e
 
@@ -132,7 +134,7 @@ lint: ## formatting, vet, staticcheck and the rules of the house
 	go tool staticcheck ./...
 	go -C internal/test/bench/peers vet .
 	cd internal/test/bench/peers && "$$(go -C ../../../.. tool -n staticcheck)" .
-	go test ./internal/test/deptest
+	go test -count=1 ./internal/test/deptest
 
 generate: ## write the generated code anew: gqlgen, genqlient, muster-init, muster-shim, the console, the JavaScript clients of tests
 	@internal/build/setup.sh generate

@@ -2,8 +2,8 @@ package server_test
 
 import (
 	"bytes"
+	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,10 +15,26 @@ import (
 	"github.com/muster-cloud/muster/server"
 )
 
-// filesWith searches in another process, because closing a database's file would drop the locks of this one.
-func filesWith(text, dir string) string {
-	found, _ := exec.Command("grep", "-rlF", text, dir).Output()
-	return string(found)
+// filesWith keeps the files open until the test ends, because closing a database's file would drop its locks.
+func filesWith(t *testing.T, text, dir string) (found string) {
+	_ = filepath.WalkDir(dir, func(path string, entry os.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return nil
+		}
+		file, err := os.Open(path)
+		if os.IsNotExist(err) { // the server has removed it
+			return nil
+		}
+		check(t, err)
+		t.Cleanup(func() { _ = file.Close() })
+		content, err := io.ReadAll(file)
+		check(t, err)
+		if strings.Contains(string(content), text) {
+			found += path + "\n"
+		}
+		return nil
+	})
+	return found
 }
 
 func (c *several) setsSecret(value string, changed bool) {
@@ -42,7 +58,7 @@ func TestEncryption_OnSeveralServers(t *testing.T) {
 	isNowhere := func(text string) {
 		t.Helper()
 		for name := range c.all {
-			if found := filesWith(text, c.dir(name)); found != "" {
+			if found := filesWith(t, text, c.dir(name)); found != "" {
 				t.Errorf("%s is in %s", text, found)
 			}
 		}
@@ -51,7 +67,7 @@ func TestEncryption_OnSeveralServers(t *testing.T) {
 	check(t, err)
 	c.setsSecret("planted-secret", true)
 	deploy("planted-before")
-	eventually(t, "the voter has the variable", func() bool { return filesWith("planted-before", c.dir("v3")) != "" })
+	eventually(t, "the voter has the variable", func() bool { return filesWith(t, "planted-before", c.dir("v3")) != "" })
 	isNowhere("planted-secret")
 
 	c.stop("v3")
@@ -79,7 +95,7 @@ func TestEncryption_OnSeveralServers(t *testing.T) {
 	c.equalRows("s1", "s2", "s4")
 	isNowhere("planted-")
 	for name := range c.all {
-		if found := filesWith(strings.TrimSpace(string(key)), c.dir(name)); (found == "") != (name == "v3") {
+		if found := filesWith(t, strings.TrimSpace(string(key)), c.dir(name)); (found == "") != (name == "v3") {
 			t.Errorf("%s has the key in %q", name, found)
 		}
 	}

@@ -10,7 +10,7 @@ install() { # package, version, program, what needs it
 		return
 	fi
 	if ! command -v micromamba >/dev/null; then
-		echo "setup: left out without $package or micromamba, which installs it: $tests" >&2
+		echo "setup: install $package, or micromamba to get it: $tests fail without it" >&2
 		return
 	fi
 	echo "setup: installing $package $version" >&2

@@ -6,7 +6,7 @@
 #
 # As root it installs the packages that are missing. Otherwise it says which
 # those are and what is left out without them, and fails only when nothing can
-# be built at all.
+# be built at all, or for `ci` and `all`, which leave nothing out.
 set -euo pipefail
 
 want=${1:?say what for: run, package, generate, quick, ci or all}
@@ -161,6 +161,7 @@ install_or_tell() {
 			echo
 		} >&2
 	fi
+	[[ $want != @(ci|all) ]] || exit 1
 	tell_what_is_left_out "$@"
 }
 
@@ -173,11 +174,6 @@ tell_what_is_left_out() {
 			echo "setup: nothing can be built without a C compiler: SQLite is part of muster" >&2
 			exit 1
 			;;
-		caddy) echo "setup: left out without it: the tests behind reverse proxies" >&2 ;;
-		chromium-headless-shell) echo "setup: left out without it: the console's test in a browser" >&2 ;;
-		nats-server) echo "setup: left out without it: the discovery feed in Debian's NATS server" >&2 ;;
-		nginx | haproxy | prometheus) echo "setup: left out without $package: the templates of examples/templates" >&2 ;;
-		nodejs) echo "setup: left out without it: the tests with JavaScript clients" >&2 ;;
 		npm) echo "setup: left out without it: rebuilding the console and the JavaScript clients of the tests" >&2 ;;
 		restic) echo "setup: left out without it: backups of volumes" >&2 ;;
 		systemd-container) echo "setup: left out without it: real instances" >&2 ;;

@@ -90,6 +90,7 @@ func TestSetup(t *testing.T) {
 		"generate needs npm":  {what: "generate", calls: "nodejs npm"},
 		"ci needs both":       {what: "ci", calls: "curl nodejs npm"},
 		"a user is told":      {what: "quick", env: "ID=1000", says: []string{"sudo apt-get update", "-recommends " + missing}},
+		"ci omits nothing":    {what: "ci", env: "ID=1000", fails: true, says: []string{"sudo apt-get update"}},
 		"an old Go":           {what: "quick", env: "GO=1.19.8", fails: true, says: []string{"is Go 1.19.8", "https://go.dev/dl/"}},
 		"Go gets a newer one": {what: "run", env: "GO=1.24.4"},
 		"another distribution": {

@@ -16,6 +16,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -37,9 +38,20 @@ func homeIn(dir string) map[string]string {
 	}
 }
 
-func TestScripts(t *testing.T) {
+func TestScripts(t *testing.T) { runScripts(t, false) }
+
+func TestScripts_AsRoot(t *testing.T) { runScripts(t, true) }
+
+// rootScript matches the scripts for which a user namespace is not enough: they check the machine for an agent, or
+// need a second user.
+var rootScript = regexp.MustCompile(`/(dev|doctor|render)\.txtar$`)
+
+func runScripts(t *testing.T, asRoot bool) {
+	files, err := filepath.Glob("testdata/script/*.txtar")
+	check(t, err)
+	files = slices.DeleteFunc(files, func(file string) bool { return rootScript.MatchString(file) != asRoot })
 	testscript.Run(t, testscript.Params{
-		Dir:                 filepath.Join("testdata", "script"),
+		Files:               files,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){

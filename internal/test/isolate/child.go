@@ -29,14 +29,9 @@ func child(hostNetwork bool, flags ...string) *exec.Cmd {
 		return strings.HasPrefix(arg, "-test.testlogfile=") // without this file, go test caches no result
 	})
 	cmd := self(append(inherited, flags...)...)
-	cmd.Env = append(os.Environ(), childVariable+"=1")
-	cmd.SysProcAttr = &syscall.SysProcAttr{}
-	if os.Geteuid() == 0 {
-		cmd.SysProcAttr.Unshareflags = syscall.CLONE_NEWNS // Go makes all mounts private
-		if !hostNetwork {
-			cmd.SysProcAttr.Unshareflags |= syscall.CLONE_NEWNET
-		}
-	}
+	level := currentLevel()
+	cmd.Env = append(os.Environ(), childVariable+"=1", Variable+"="+string(level))
+	cmd.SysProcAttr = level.attributes(hostNetwork)
 	return cmd
 }
 
@@ -68,14 +63,17 @@ func runAsChild(m *testing.M, o Options) int {
 }
 
 func prepareNamespaces() error {
-	if os.Geteuid() != 0 {
+	level := currentLevel()
+	if level == None {
 		return nil
 	}
-	if err := os.MkdirAll("/run/netns", 0o755); err != nil {
-		return err
-	}
-	if err := syscall.Mount("tmpfs", "/run/netns", "tmpfs", 0, "mode=755"); err != nil {
-		return fmt.Errorf("mount /run/netns: %w", err)
+	if level == Privileged {
+		if err := os.MkdirAll("/run/netns", 0o755); err != nil {
+			return err
+		}
+		if err := syscall.Mount("tmpfs", "/run/netns", "tmpfs", 0, "mode=755"); err != nil {
+			return fmt.Errorf("mount /run/netns: %w", err)
+		}
 	}
 	loopback, err := netlink.LinkByName("lo")
 	if err != nil {

@@ -3,6 +3,7 @@ package isolate
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -148,6 +149,9 @@ func (r *run) runTest(name string) {
 	cmd := child(slices.Contains(r.o.HostNetwork, name), "-test.run="+pattern)
 	out, err := outputOf(cmd)
 	out = verdict.ReplaceAll(out, nil)
+	if err == nil && bytes.Contains(out, []byte("WARNING: DATA RACE")) {
+		err = errors.New("a process that the test started has a data race")
+	}
 	if err != nil {
 		r.failed.Store(true)
 		if !bytes.Contains(out, []byte("--- FAIL: "+name+" ")) { // it crashed or timed out

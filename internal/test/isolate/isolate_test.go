@@ -20,6 +20,8 @@ func TestRun_GivesNamespaces(t *testing.T) {
 		t.Error("as requested")
 	case "exit":
 		os.Exit(3)
+	case "race":
+		fmt.Fprintln(os.Stderr, "WARNING: DATA RACE")
 	}
 	if links, err := net.Interfaces(); err != nil || links[0].Flags&net.FlagUp == 0 {
 		t.Errorf("the interfaces are %v: %v", links, err)
@@ -33,7 +35,7 @@ func TestRun_GivesNamespaces(t *testing.T) {
 }
 
 func TestRun_ReportsFailures(t *testing.T) {
-	for _, fault := range []string{"error", "exit"} {
+	for _, fault := range []string{"error", "exit", "race"} {
 		t.Setenv("FAULT", fault)
 		out, err := exec.Command(os.Args[0], "-test.skip=Failures").CombinedOutput()
 		if err == nil || strings.Count(string(out), "--- FAIL: TestRun_GivesNamespaces") != 1 {

@@ -2,6 +2,8 @@
 //
 // It prints progress, the output of failed tests, the ten slowest tests and the tests that it left out. Tests never
 // skip themselves: rules.go alone decides, so a green run hides no test. All events go to bin/test/events.json.
+//
+// Packages that start no other program reuse their results from Go's test cache, unless a flag is -count=1.
 package main
 
 import (
@@ -16,6 +18,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/muster-cloud/muster/internal/test/isolate"
 	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/internal/test/program"
 )
@@ -39,11 +42,21 @@ func runTier(t tier, flags []string) error {
 	if err := errors.Join(setEnvironment(t), os.MkdirAll("bin/test", 0o755)); err != nil {
 		return err
 	}
-	tests, err := findTests()
+	m := inspectMachine()
+	if err := os.Setenv(isolate.Variable, string(m.isolation)); err != nil {
+		return err
+	}
+	tests, external, err := findTests()
 	if err != nil {
 		return err
 	}
-	p := newPlan(tests, t, machineLacks)
+	p, err := newPlan(tests, t, m.lacks)
+	if err != nil {
+		return err
+	}
+	if t == all {
+		flags = append([]string{"-count=1"}, flags...)
+	}
 	if t == quick {
 		flags = append(flags, "-short")
 		p.leftOut = append(p.leftOut, "the journey from its first reboot: in "+ci.command())
@@ -56,7 +69,7 @@ func runTier(t tier, flags []string) error {
 	if _, err := program.Path(); err != nil {
 		return err
 	}
-	err = runLanes(r, flags)
+	err = runLanes(r, flags, m.cacheKey(), external)
 	if !r.summarize() {
 		err = errors.New("not all tests passed")
 	}
@@ -78,28 +91,38 @@ func setEnvironment(t tier) error {
 
 // runLanes runs the two packages that start many instances one after the other, beside all other packages. The kernel
 // gives each instance as much processor time as all test processes together, so both at once would starve the tests.
-func runLanes(r *report, flags []string) error {
+func runLanes(r *report, flags []string, cacheKey string, external map[string]bool) error {
 	events, err := os.Create("bin/test/events.json")
 	if err != nil {
 		return err
 	}
 	defer events.Close()
-	run := func(includes func(pkg string) bool) error {
-		args := r.plan.arguments(includes)
+	run := func(includes func(pkg string) bool, more ...string) error {
+		args := r.plan.arguments(cacheKey, includes)
 		if args == nil {
 			return nil
 		}
-		return runGoTest(r, events, slices.Concat([]string{"-parallel=8"}, flags, args))
+		return runGoTest(r, events, slices.Concat([]string{"-parallel=8"}, more, flags, args))
 	}
-	only := func(name string) error { return run(func(pkg string) bool { return pkg == name }) }
+	runExternal := func(includes func(pkg string) bool) error {
+		// The compiler keeps the settings of the garbage collector. Programs under test have their defaults.
+		return run(includes, "-count=1", "-exec=env -u GOGC -u GOMEMLIMIT")
+	}
+	only := func(name string) error { return runExternal(func(pkg string) bool { return pkg == name }) }
 	var lanes errgroup.Group
 	lanes.Go(func() error { return errors.Join(only(e2e), only(driver)) })
-	lanes.Go(func() error { return run(func(pkg string) bool { return pkg != e2e && pkg != driver }) })
+	lanes.Go(func() error {
+		return errors.Join(
+			run(func(pkg string) bool { return !external[pkg] }),
+			runExternal(func(pkg string) bool { return external[pkg] && pkg != e2e && pkg != driver }),
+		)
+	})
 	return lanes.Wait()
 }
 
 func runGoTest(r *report, events io.Writer, args []string) error {
-	cmd := exec.Command("go", append([]string{"test", "-json", "-count=1", "-vet=off", "-timeout=90m"}, args...)...)
+	cmd := exec.Command("go", append([]string{"test", "-json", "-vet=off", "-timeout=90m"}, args...)...)
+	cmd.Env = append(os.Environ(), "PATH="+uniquePath())
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {

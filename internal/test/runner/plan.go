@@ -18,34 +18,39 @@ func (t test) String() string { return t.pkg + "." + t.name }
 
 var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w*)\(\w+ \*testing\.[TF]\)`)
 
-// findTests returns the tests of the module in the working directory.
-func findTests() ([]test, error) {
-	const format = `{{.ImportPath}} {{join .TestGoFiles " "}} {{join .XTestGoFiles " "}}`
+const module = "github.com/muster-cloud/muster"
+
+// findTests returns the tests of the module in the working directory, and the packages that start other programs.
+func findTests() (tests []test, external map[string]bool, err error) {
+	const format = `{{.ImportPath}} {{join .TestGoFiles " "}} {{join .XTestGoFiles " "}};` +
+		`{{join .Imports " "}} {{join .TestImports " "}} {{join .XTestImports " "}}`
 	list := exec.Command("go", "list", "-f", format, "./...")
 	list.Stderr = os.Stderr
 	out, err := list.Output()
 	if err != nil {
-		return nil, fmt.Errorf("list the packages: %w", err)
+		return nil, nil, fmt.Errorf("list the packages: %w", err)
 	}
-	var tests []test
+	external = map[string]bool{}
 	for line := range strings.Lines(string(out)) {
-		words := strings.Fields(line)
+		files, imports, _ := strings.Cut(line, ";")
+		words := strings.Fields(files)
 		pkg := folderOf(words[0])
+		external[pkg] = slices.ContainsFunc(strings.Fields(imports), startsPrograms)
 		for _, file := range words[1:] {
 			source, err := os.ReadFile(filepath.Join(pkg, file))
 			if err != nil {
-				return nil, err
+				return nil, nil, err
 			}
 			for _, found := range testFunction.FindAllSubmatch(source, -1) {
 				tests = append(tests, test{pkg, string(found[1])})
 			}
 		}
 	}
-	return tests, nil
+	return tests, external, nil
 }
 
 func folderOf(importPath string) string {
-	return filepath.Clean("./" + strings.TrimPrefix(importPath, "github.com/muster-cloud/muster"))
+	return filepath.Clean("./" + strings.TrimPrefix(importPath, module))
 }
 
 // plan divides the tests of the module.
@@ -54,8 +59,11 @@ type plan struct {
 	leftOut   []string // a line for each rule whose tests are skipped
 }
 
-func newPlan(tests []test, t tier, lacks func(need string) bool) plan {
+// newPlan leaves out the tests of higher tiers, and those whose needs the machine lacks. Above the quick tier, such a
+// lack is an error.
+func newPlan(tests []test, t tier, lacks func(need string) bool) (plan, error) {
 	var p plan
+	var unmet []string
 	rest := slices.Clone(tests)
 	for _, r := range rules() {
 		var matched []test
@@ -72,9 +80,17 @@ func newPlan(tests []test, t tier, lacks func(need string) bool) plan {
 			continue
 		}
 		p.skip = append(p.skip, matched...)
-		p.leftOut = append(p.leftOut, fmt.Sprintf("%s (%d): %s", r.what, len(matched), why))
+		line := fmt.Sprintf("%s (%d): %s", r.what, len(matched), why)
+		p.leftOut = append(p.leftOut, line)
+		if r.tier <= t {
+			unmet = append(unmet, line)
+		}
 	}
-	return p
+	if t > quick && len(unmet) > 0 {
+		return p, fmt.Errorf("%s leaves none of its tests out, and this machine cannot run these:\n  %s",
+			t.command(), strings.Join(unmet, "\n  "))
+	}
+	return p, nil
 }
 
 // obstacle says why the tests of the rule don't run, or returns "".
@@ -88,19 +104,8 @@ func (r rule) obstacle(t tier, lacks func(string) bool) string {
 	return ""
 }
 
-// machineLacks reports whether a program is neither in PATH nor where internal/build/conda.sh installs it.
-func machineLacks(need string) bool {
-	if need == "root" {
-		return os.Geteuid() != 0
-	}
-	cache, _ := os.UserCacheDir()
-	installed, _ := filepath.Glob(filepath.Join(cache, "muster-build", "*", "bin", need))
-	_, err := exec.LookPath(need)
-	return err != nil && len(installed) == 0
-}
-
 // arguments returns the arguments of go test for the planned tests of some packages, or nil if there are none.
-func (p plan) arguments(includes func(pkg string) bool) []string {
+func (p plan) arguments(cacheKey string, includes func(pkg string) bool) []string {
 	packages := map[string]bool{}
 	for _, t := range p.run {
 		if includes(t.pkg) {
@@ -110,7 +115,7 @@ func (p plan) arguments(includes func(pkg string) bool) []string {
 	if len(packages) == 0 {
 		return nil
 	}
-	var skip []string
+	skip := []string{cacheKey}
 	for _, t := range p.skip {
 		if packages["./"+t.pkg] {
 			skip = append(skip, t.name)

@@ -33,11 +33,19 @@ type report struct {
 	mu      sync.Mutex
 	output  map[test][]string // of the tests that run; without a name: of their package
 	causes  map[test][]string // of the tests that failed
+	cached  map[string]bool   // the packages whose results Go has reused
 	results []result
 }
 
 func newReport(out io.Writer, p plan) *report {
-	return &report{out: out, plan: p, began: time.Now(), output: map[test][]string{}, causes: map[test][]string{}}
+	return &report{
+		out:    out,
+		plan:   p,
+		began:  time.Now(),
+		output: map[test][]string{},
+		causes: map[test][]string{},
+		cached: map[string]bool{},
+	}
 }
 
 func (r *report) record(e event) {
@@ -48,6 +56,8 @@ func (r *report) record(e event) {
 	switch {
 	case e.Action == "build-output":
 		fmt.Fprint(r.out, e.Output)
+	case e.Test == "" && strings.HasPrefix(e.Output, "ok  \t"+e.Package+"\t(cached)"):
+		r.cached[t.pkg] = true
 	case e.Action == "output":
 		if !strings.HasPrefix(e.Output, "=== ") && !strings.Contains(e.Output, "--- PASS: ") &&
 			!strings.HasSuffix(e.Output, " CPU seconds\n") {
@@ -76,9 +86,13 @@ func (r *report) finish(ended result) {
 	if !ended.passed {
 		verdict = "FAIL"
 	}
+	took := fmt.Sprintf("%.1f s", ended.seconds)
+	if r.cached[ended.pkg] {
+		took = "cached"
+	}
 	if ended.name == "" || ended.pkg == e2e || !ended.passed {
-		fmt.Fprintf(r.out, "%4.0f s %5d/%d  %-4s  %s (%.1f s)\n", time.Since(r.began).Seconds(),
-			len(r.results), len(r.plan.run), verdict, strings.TrimSpace(ended.pkg+" "+ended.name), ended.seconds)
+		fmt.Fprintf(r.out, "%4.0f s %5d/%d  %-4s  %s (%s)\n", time.Since(r.began).Seconds(),
+			len(r.results), len(r.plan.run), verdict, strings.TrimSpace(ended.pkg+" "+ended.name), took)
 	}
 }
 
@@ -93,9 +107,10 @@ func failureLines(output []string) []string {
 
 // summarize prints the summary, and reports whether every planned test has run and passed.
 func (r *report) summarize() bool {
-	slices.SortFunc(r.results, func(a, b result) int { return cmp.Compare(b.seconds, a.seconds) })
+	ran := slices.DeleteFunc(slices.Clone(r.results), func(one result) bool { return r.cached[one.pkg] })
+	slices.SortFunc(ran, func(a, b result) int { return cmp.Compare(b.seconds, a.seconds) })
 	fmt.Fprintln(r.out, "\nslowest tests:")
-	for _, slow := range r.results[:min(10, len(r.results))] {
+	for _, slow := range ran[:min(10, len(ran))] {
 		fmt.Fprintf(r.out, "%6.1f s  %s\n", slow.seconds, slow.test)
 	}
 	fmt.Fprintln(r.out)
@@ -119,6 +134,7 @@ func (r *report) summarize() bool {
 		}
 		failed++
 	}
-	fmt.Fprintf(r.out, "%d passed, %d failed, %d skipped\n", len(r.plan.run)-failed, failed, len(r.plan.skip))
+	fmt.Fprintf(r.out, "%d passed, %d failed, %d skipped; %d results are from the cache\n",
+		len(r.plan.run)-failed, failed, len(r.plan.skip), len(r.results)-len(ran))
 	return failed == 0
 }

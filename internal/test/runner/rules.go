@@ -19,7 +19,7 @@ type rule struct {
 	what  string
 	tests *regexp.Regexp // matches PACKAGE.TestName
 	tier  tier
-	needs []string // programs, and "root"
+	needs []string // privileges and programs
 }
 
 func newRule(t tier, what, tests string, needs ...string) rule {
@@ -35,41 +35,48 @@ const (
 // rules returns the rules. The first match counts. internal/build/setup.sh installs the programs for each tier.
 func rules() []rule {
 	return []rule{
-		newRule(quick, "command scripts and the journey", e2e+`\.Test(Scripts|Journey)`, "root"),
-		newRule(ci, "an installed package", e2e+`\.TestPackages_Native`, "root"),
-		newRule(all, "upgrades from the first release and of three servers", e2e+`\.TestUpgrade_.*`, "root"),
-		newRule(all, "a change among 10,000 replicas", e2e+`\.TestDirectory_AmongManyReplicas`, "root"),
-		newRule(all, "the larger Compose stacks", e2e+`\.TestStack_(WordPress|APIWithWorker)`, "root"),
+		newRule(quick, "command scripts", e2e+`\.TestScripts`, namespaces),
+		newRule(quick, "the journey, and command scripts with agents", e2e+`\.Test(Scripts_AsRoot|Journey)`, root),
+		newRule(ci, "an installed package", e2e+`\.TestPackages_Native`, root),
+		newRule(all, "upgrades from the first release and of three servers", e2e+`\.TestUpgrade_.*`, root),
+		newRule(all, "a change among 10,000 replicas", e2e+`\.TestDirectory_AmongManyReplicas`, root),
+		newRule(all, "the larger Compose stacks", e2e+`\.TestStack_(WordPress|APIWithWorker)`, root),
 		newRule(all, "transfers of over a minute", `agent/internal/proxy\.TestSlowTransfers`),
-		newRule(all, "failures of paths, and the journey across NATs", e2e+`\.TestPaths_.*`, "root"),
-		newRule(all, "the cost of probes among 250 peers", `agent/network\.TestProbes_.*`, "root"),
-		newRule(all, "moves with kills, and recovery of projects", e2e+`\.TestProjectData_.*`, "root"),
-		newRule(all, "the memory of 50 apps", e2e+`\.TestFootprint`, "root"),
-		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, "root"),
-		newRule(ci, "backups of volumes in S3", e2e+`\.TestOCI_VolumeBackupsInS3`, "root", "weed"),
-		newRule(ci, "end-to-end scenarios", e2e+`\..*`, "root"),
+		newRule(all, "failures of paths, and the journey across NATs", e2e+`\.TestPaths_.*`, root),
+		newRule(all, "the cost of probes among 250 peers", `agent/network\.TestProbes_.*`, root),
+		newRule(all, "moves with kills, and recovery of projects", e2e+`\.TestProjectData_.*`, root),
+		newRule(all, "the memory of 50 apps", e2e+`\.TestFootprint`, root),
+		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, root),
+		newRule(ci, "backups of volumes in S3", e2e+`\.TestOCI_VolumeBackupsInS3`, root, "weed"),
+		newRule(ci, "end-to-end scenarios", e2e+`\..*`, root),
 
 		newRule(ci, "the playground in a browser", `server/console/browsertest\..*`, browser),
 		newRule(ci, "reverse proxies", `internal/test/proxytest\..*`, "nginx", "haproxy", "caddy", "traefik", browser),
 		newRule(ci, "templates in real programs", `cli/render/tooltest\..*`, "nginx", "haproxy", "promtool"),
 		newRule(ci, "backups in S3", `internal/backup/targettest\..*`, "weed"),
 		newRule(ci, "the feed in Debian's NATS", `registration/natstest\..*`, "nats-server"),
-		newRule(ci, "builds of Compose services", `cli/internal/stack\.TestBuild_.*`, "root", "buildah"),
+		newRule(ci, "builds of Compose services", `cli/internal/stack\.TestBuild_.*`, root, "buildah"),
 		newRule(ci, "JavaScript clients", `graph/transport/audit\..*`, "node"),
-		newRule(ci, "the hosts of the tests", `internal/test/testhost\..*`, "root"),
-		newRule(ci, "a comparison with runc", `agent/nspawn\.TestDocker_.*`, "root", "runc", "gcc"),
-		newRule(ci, "the driver on booted hosts", `agent/nspawn\.Test(Systemd.*|Payload_BootsSystemd)`, "root"),
+		newRule(ci, "the hosts of the tests", `internal/test/testhost\..*`, root),
+		newRule(ci, "a comparison with runc", `agent/nspawn\.TestDocker_.*`, root, "runc", "gcc"),
+		newRule(ci, "the driver on booted hosts", `agent/nspawn\.Test(Systemd.*|Payload_BootsSystemd)`, root),
 		newRule(quick, "a take-over", `server\.TestSeveral_AnotherTakesOver`),
 		newRule(ci, "elections in real time", `server\.TestSeveral.*|registration\.TestCluster_.*`),
 
 		newRule(quick, "backups with restic",
 			`internal/test/compat/data\.TestBackup_OfAVolume|agent/internal/restic\..*`, "restic"),
-		newRule(quick, "real instances, networks and file owners",
-			`(archive|registry/images|agent/(nspawn|nspawn/cgroup|network|image|internal/(netd|ingress))|`+
-				`internal/test/isolate)\..*`,
-			"root"),
-		newRule(quick, "mounted file systems",
-			`.*\.Test(Manager_MakesRoom|Store_CheckDisk|Servers_OfADynamicUser)`, "root"),
+		newRule(quick, "logic of the driver and the network",
+			`agent/(nspawn|network|internal/netd)\.Test(Signals_.*|Check_SaysWhatIsMissing|Resolver|SavedRulesets_.*|`+
+				`Sources_.*)`),
+		newRule(quick, "real instances, networks and cgroups",
+			`(agent/(nspawn|network|internal/netd)|internal/test/isolate)\..*|agent/nspawn/cgroup\.TestGroup_OnThisHost`,
+			root),
+		newRule(quick, "the ingress at its ports", `agent/internal/ingress\..*`, namespaces),
+		newRule(quick, "mounted file systems and trusted attributes",
+			`.*\.Test(Manager_MakesRoom|Store_CheckDisk|Servers_OfADynamicUser|(Store|Puller)_AFullDiskLeavesNothing)|`+
+				`archive\.TestRoundTrip`,
+			root),
+		newRule(quick, "the minimal image", `agent/image\.TestStore_BuildMinimal`, fileOwners, "busybox"),
 		newRule(quick, "in-process tests", `.*`),
 	}
 }

@@ -4,11 +4,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/isolate"
 )
 
 func TestPlan(t *testing.T) {
 	t.Chdir("../../..")
-	tests, err := findTests()
+	tests, external, err := findTests()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -18,16 +20,33 @@ func TestPlan(t *testing.T) {
 		}
 	}
 	nothing := func(string) bool { return false }
-	if p := newPlan(tests, all, nothing); len(p.run) != len(tests) {
+	if p, err := newPlan(tests, all, nothing); err != nil || len(p.run) != len(tests) {
 		t.Errorf("no tier runs %v", p.skip)
 	}
 	journey, kill := test{e2e, "TestJourney"}, test{e2e, "TestKill_AtEachStep"}
-	if p := newPlan(tests, quick, nothing); !slices.Contains(p.run, journey) || !slices.Contains(p.skip, kill) {
+	if p, _ := newPlan(tests, quick, nothing); !slices.Contains(p.run, journey) || !slices.Contains(p.skip, kill) {
 		t.Errorf("the quick tier leaves out %q", p.leftOut)
 	}
-	p := newPlan(tests, ci, func(need string) bool { return need == "root" })
-	if !slices.Contains(p.skip, journey) || !strings.HasSuffix(p.leftOut[0], "they need root") {
-		t.Errorf("without root, it leaves out %q", p.leftOut)
+	for name, m := range map[string]machine{
+		"a user":              {user: 1000, isolation: isolate.User},
+		"root in a container": {isolation: isolate.None, hasCgroups: true},
+		"read-only cgroups":   {isolation: isolate.Privileged},
+	} {
+		p, err := newPlan(tests, quick, m.lacks)
+		if err != nil || !slices.Contains(p.skip, journey) || !strings.Contains(strings.Join(p.leftOut, ""), root) {
+			t.Errorf("%s: it leaves out %q: %v", name, p.leftOut, err)
+		}
+	}
+	for _, missing := range []string{root, "restic", "traefik"} {
+		_, err := newPlan(tests, ci, func(need string) bool { return need == missing })
+		if err == nil || !strings.Contains(err.Error(), "they need "+missing) {
+			t.Errorf("CI without %s: %v", missing, err)
+		}
+	}
+	for pkg, want := range map[string]bool{e2e: true, driver: true, "internal/test/deptest": true, "registry": false} {
+		if external[pkg] != want {
+			t.Errorf("%s starts other programs: %t", pkg, external[pkg])
+		}
 	}
 }
 

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/test/isolate"
+)
+
+// The privileges that tests need, as the summary names them. Any other need is a program.
+const (
+	root       = "root with CAP_SYS_ADMIN, CAP_NET_ADMIN and writable cgroups"
+	fileOwners = "root with CAP_CHOWN, CAP_MKNOD and CAP_SYS_CHROOT"
+	namespaces = "namespaces, which take CAP_SYS_ADMIN and CAP_NET_ADMIN, or the right to create a user namespace"
+)
+
+// machine is the place where the tests run.
+type machine struct {
+	user         int
+	capabilities uint32 // the effective ones below 32
+	isolation    isolate.Level
+	hasCgroups   bool
+}
+
+func inspectMachine() machine {
+	var sets [2]unix.CapUserData
+	_ = unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &sets[0]) // an error leaves none
+	canWrite := func(hierarchy string) bool { return unix.Access(hierarchy+"/cgroup.procs", unix.W_OK) == nil }
+	return machine{
+		user:         os.Geteuid(),
+		capabilities: sets[0].Effective,
+		isolation:    isolate.BestLevel(),
+		hasCgroups:   canWrite("/sys/fs/cgroup") || canWrite("/sys/fs/cgroup/memory"),
+	}
+}
+
+// lacks reports whether a privilege is missing, or a program is neither in PATH nor where internal/build/conda.sh
+// installs it.
+func (m machine) lacks(need string) bool {
+	switch need {
+	case root:
+		return m.user != 0 || m.isolation != isolate.Privileged || !m.hasCgroups
+	case fileOwners:
+		const wanted = 1<<unix.CAP_CHOWN | 1<<unix.CAP_MKNOD | 1<<unix.CAP_SYS_CHROOT
+		return m.user != 0 || m.capabilities&wanted != wanted
+	case namespaces:
+		return m.isolation == isolate.None
+	}
+	cache, _ := os.UserCacheDir()
+	installed, _ := filepath.Glob(filepath.Join(cache, "muster-build", "*", "bin", need))
+	_, err := exec.LookPath(need)
+	return err != nil && len(installed) == 0
+}

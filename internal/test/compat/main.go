@@ -28,8 +28,14 @@ func main() {
 	flag.StringVar(&t.baseline, "baseline", "internal/test/compat/baseline", "directory of what the release offers")
 	flag.StringVar(&t.source, "source", ".", "directory of the Go module to check")
 	flag.StringVar(&t.binary, "muster", "", "its muster binary; default: the one that the tests share")
+	flag.BoolVar(&t.released, "released", false, "the source is a release: don't judge what it adds")
+	flag.StringVar(&t.only, "only", "", "check or record only the part with this name, such as 'Go API'")
 	record := flag.Bool("record", false, "write the baseline instead of checking it")
 	flag.Parse()
+	if len(t.parts()) == 0 {
+		fmt.Fprintf(os.Stderr, "compat: there is no part %q\n", t.only)
+		os.Exit(2)
+	}
 	if t.binary == "" {
 		var err error
 		if t.binary, err = testprogram.Path(); err != nil {
@@ -55,9 +61,9 @@ func main() {
 
 // check prints each broken promise and returns an error if there are any.
 func check(ctx context.Context, t *tree) error {
-	found := make([][]promise.Broken, len(parts()))
+	found := make([][]promise.Broken, len(t.parts()))
 	var group errgroup.Group
-	for n, part := range parts() {
+	for n, part := range t.parts() {
 		group.Go(func() (err error) {
 			began := time.Now()
 			if found[n], err = part.check(ctx, t); err != nil {
@@ -74,6 +80,9 @@ func check(ctx context.Context, t *tree) error {
 	for _, note := range t.notes {
 		fmt.Println("compat: new to clients of before:", note)
 	}
+	for _, name := range t.newNames {
+		fmt.Println("compat: new exported name, promised from the next release on:", name)
+	}
 	if len(broken) == 0 {
 		return nil
 	}
@@ -85,7 +94,7 @@ func check(ctx context.Context, t *tree) error {
 
 // writeBaseline records what the source tree offers.
 func writeBaseline(ctx context.Context, t *tree) error {
-	for _, part := range parts() {
+	for _, part := range t.parts() {
 		if err := part.record(ctx, t); err != nil {
 			return fmt.Errorf("%s: %w", part.name, err)
 		}

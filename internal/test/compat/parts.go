@@ -2,8 +2,11 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/vektah/gqlparser/v2"
 	"github.com/vektah/gqlparser/v2/ast"
@@ -17,7 +20,10 @@ import (
 // tree holds the paths of the baseline, of the source tree to check, and of the muster binary built from it.
 type tree struct {
 	baseline, source, binary string
+	only                     string   // name of the one part to handle; empty: all
+	released                 bool     // the tree is a release, whose additions can no longer be taken back
 	notes                    []string // schema additions that older clients can receive
+	newNames                 []string // exported Go names that the next release would promise
 }
 
 // part checks and records one kind of promise.
@@ -27,13 +33,14 @@ type part struct {
 	record func(context.Context, *tree) error
 }
 
-func parts() []part {
-	return []part{
+func (t *tree) parts() []part {
+	all := []part{
 		{"GraphQL", checkSchema, recordSchema},
 		{"Go API", checkGo, recordGo},
 		{"command line", checkCommands, recordCommands},
 		{"output and HTTP", checkSession, recordSession},
 	}
+	return slices.DeleteFunc(all, func(p part) bool { return t.only != "" && p.name != t.only })
 }
 
 const (
@@ -95,8 +102,10 @@ func recordSchema(_ context.Context, t *tree) error {
 	return nil
 }
 
+func (t *tree) loadModule() (*goapi.Module, error) { return goapi.Load(t.source, "client", "model") }
+
 func checkGo(_ context.Context, t *tree) ([]promise.Broken, error) {
-	module, err := goapi.Load(t.source)
+	module, err := t.loadModule()
 	if err != nil {
 		return nil, err
 	}
@@ -104,11 +113,17 @@ func checkGo(_ context.Context, t *tree) ([]promise.Broken, error) {
 	if err := module.CheckConsumer(files, "internal/test/compat/consumer"); err != nil {
 		return nil, err
 	}
-	return module.Breaks(files)
+	broken, err := module.Breaks(files)
+	if err != nil || t.released {
+		return broken, err
+	}
+	added, err := module.Additions(files)
+	t.newNames = added.Names
+	return append(broken, added.Exposed...), err
 }
 
 func recordGo(_ context.Context, t *tree) error {
-	module, err := goapi.Load(t.source)
+	module, err := t.loadModule()
 	if err != nil {
 		return err
 	}
@@ -154,6 +169,9 @@ func recordCommands(ctx context.Context, t *tree) error {
 		commands, err := b.Commands(ctx)
 		if err != nil {
 			return err
+		}
+		if omitted := program.Omitted(commands); len(omitted) > 0 {
+			return fmt.Errorf("add steps to program/session.txt for: %s", strings.Join(omitted, ", "))
 		}
 		if earlier, err := t.read(commandsFile); err == nil {
 			promised, err := program.ReadCommands(earlier)

@@ -39,9 +39,6 @@ func (m *Module) Breaks(files fs.FS) ([]promise.Broken, error) {
 		if err != nil {
 			return nil, err
 		}
-		if isInternal(path) {
-			continue // moves include the internal types that public names refer to
-		}
 		if !slices.Contains(m.packages, path) {
 			c.broken = append(c.broken, removedPackage(path))
 			continue
@@ -103,6 +100,9 @@ func (c *comparison) compare(before, now *types.Package, concern func(name strin
 	for _, change := range apidiff.Changes(before, now).Changes {
 		what, text, _ := strings.Cut(change.Message, ": ")
 		if change.Compatible || !concern(owner(what)) || c.isMove(before, text) || isRaisedLimit(what, text) {
+			continue
+		}
+		if strings.HasPrefix(text, "value changed") && c.module.isOperationText(now.Scope().Lookup(what)) {
 			continue
 		}
 		c.broken = append(c.broken, broken(before, what, text))

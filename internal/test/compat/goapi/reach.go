@@ -9,17 +9,24 @@ import (
 // reach collects the declarations that form the promised API of the module: the exported names of importable packages,
 // and all types that they refer to.
 type reach struct {
-	module    *Module
-	generated func(types.Object) bool
+	module *Module
 	// found holds the collected declarations. The value is false for a generated type that the API only refers to: the
 	// type must continue to exist, but its content may change.
 	found   map[types.Object]bool
 	visited map[types.Type]bool
+	// via holds the first declaration that was seen to refer to each type.
+	via     map[types.Object]types.Object
+	current types.Object
 }
 
-// promised returns the declarations of the API by package. The values mean the same as in reach.found.
-func (m *Module) promised() (map[*types.Package]map[types.Object]bool, error) {
-	r := &reach{module: m, generated: m.generated(), found: map[types.Object]bool{}, visited: map[types.Type]bool{}}
+// reachAPI collects the declarations of the module's API.
+func (m *Module) reachAPI() (*reach, error) {
+	r := &reach{
+		module:  m,
+		found:   map[types.Object]bool{},
+		visited: map[types.Type]bool{},
+		via:     map[types.Object]types.Object{},
+	}
 	for _, path := range m.packages {
 		if isInternal(path) {
 			continue
@@ -29,11 +36,16 @@ func (m *Module) promised() (map[*types.Package]map[types.Object]bool, error) {
 			return nil, err
 		}
 		for _, name := range pkg.Scope().Names() {
-			if object := pkg.Scope().Lookup(name); object.Exported() && !r.generated(object) {
+			if object := pkg.Scope().Lookup(name); object.Exported() && m.isPromised(object) {
 				r.object(object, true)
 			}
 		}
 	}
+	return r, nil
+}
+
+// byPackage groups r.found by package.
+func (r *reach) byPackage() map[*types.Package]map[types.Object]bool {
 	packages := map[*types.Package]map[types.Object]bool{}
 	for object, whole := range r.found {
 		if packages[object.Pkg()] == nil {
@@ -41,7 +53,7 @@ func (m *Module) promised() (map[*types.Package]map[types.Object]bool, error) {
 		}
 		packages[object.Pkg()][object] = whole
 	}
-	return packages, nil
+	return packages
 }
 
 // object adds a declaration and the types that it refers to. The argument whole states whether its content is promised.
@@ -52,6 +64,12 @@ func (r *reach) object(object types.Object, whole bool) {
 		return
 	}
 	r.found[object] = whole
+	user := r.current
+	if !known {
+		r.via[object] = user
+	}
+	r.current = object
+	defer func() { r.current = user }()
 	name, isType := object.(*types.TypeName)
 	switch {
 	case !isType:
@@ -120,7 +138,7 @@ func (r *reach) visit(t types.Type) {
 // mention adds a type that the API refers to by name.
 func (r *reach) mention(name *types.TypeName) {
 	if r.module.owns(pathOf(name)) {
-		r.object(name, !r.generated(name))
+		r.object(name, r.module.isPromised(name))
 	}
 }
 

@@ -27,6 +27,16 @@ func renamedOnMove(m move) promise.Broken {
 	}
 }
 
+func exposedType(internal, user types.Object) promise.Broken {
+	return promise.Broken{
+		What: "Go type " + pathOf(internal) + "." + internal.Name(),
+		Was:  "other modules can't reach it, so it may change",
+		Now:  "they reach it through " + pathOf(user) + "." + user.Name(),
+		Instead: "use it only in unexported fields and methods, and in functions of internal packages; " +
+			"give other packages a method with types of model",
+	}
+}
+
 // broken converts a message of apidiff to a report with an alternative.
 func broken(before *types.Package, what, text string) promise.Broken {
 	b := promise.Broken{What: "Go API " + before.Path() + ": " + what, Was: "it exists", Now: text, Instead: insteadOfChanging}
@@ -39,6 +49,9 @@ func broken(before *types.Package, what, text string) promise.Broken {
 	switch {
 	case text == "removed":
 		b.Instead = insteadOfRemoving
+	case strings.HasPrefix(text, "old is comparable"):
+		b.Was, b.Now = "values can be compared with == and be keys of maps", "they can't"
+		b.Instead = "put the new slice, map or function behind a pointer"
 	case strings.HasPrefix(text, "added"):
 		b.Was, b.Now, b.Instead = "an interface without this method", "whoever implements the interface has to add it", insteadOfExtending
 	}

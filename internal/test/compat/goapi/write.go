@@ -24,12 +24,12 @@ var unnamed = regexp.MustCompile(`#rv\d+ `)
 
 // WriteBaseline writes the promised API of the module to a directory, one file for each package.
 func (m *Module) WriteBaseline(dir string) error {
-	packages, err := m.promised()
+	api, err := m.reachAPI()
 	if err != nil {
 		return err
 	}
-	for pkg, objects := range packages {
-		text, err := source(pkg, objects)
+	for pkg, objects := range api.byPackage() {
+		text, err := m.source(pkg, objects)
 		if err != nil {
 			return fmt.Errorf("write the API of %s: %w", pkg.Path(), err)
 		}
@@ -52,12 +52,16 @@ type writer struct {
 }
 
 // source returns the declarations of a package as Go source without function bodies.
-func source(pkg *types.Package, objects map[types.Object]bool) ([]byte, error) {
+func (m *Module) source(pkg *types.Package, objects map[types.Object]bool) ([]byte, error) {
 	w := &writer{pkg: pkg, imports: map[string]string{}}
 	for _, object := range inOrder(objects) {
 		switch object := object.(type) {
 		case *types.Const:
-			fmt.Fprintf(w, "const %s %s = %s\n", object.Name(), w.constType(object), value(object))
+			text := value(object)
+			if m.isOperationText(object) {
+				text = `""`
+			}
+			fmt.Fprintf(w, "const %s %s = %s\n", object.Name(), w.constType(object), text)
 		case *types.Var:
 			fmt.Fprintf(w, "var %s %s\n", object.Name(), w.text(object.Type()))
 		case *types.Func:

@@ -164,6 +164,13 @@ func TestReadSession_WantsEachStep(t *testing.T) {
 	}
 }
 
+func TestOmitted(t *testing.T) {
+	got := program.Omitted([]program.Command{{Command: "muster job"}, {Command: "muster job run"}, {Command: "muster job r"}})
+	if !slices.Equal(got, []string{"muster job r"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestWriteCommands_ReadsBack(t *testing.T) {
 	want := []program.Command{
 		{Command: "muster"},

@@ -35,7 +35,8 @@ func (b *Binary) startCluster(ctx context.Context) (*cluster, error) {
 	b.env = append(b.env, "MUSTER_SERVER="+c.url)
 	// The start-up grace is the condition that `cluster health` shows. It has to outlast the session on a busy machine.
 	err = c.start(b.command(ctx, b.path, "server", "--data-dir", "data", "--listen", address,
-		"--unhealthy-after", "10m", "--prune-after", "20m", "--default-registry", "none"), "server.log")
+		"--unhealthy-after", "10m", "--prune-after", "20m", "--default-registry", "none",
+		"--acme-directory", "none"), "server.log")
 	if err == nil {
 		err = c.wait(ctx, func() bool { return c.isReady(ctx) })
 	}

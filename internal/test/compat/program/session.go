@@ -8,6 +8,8 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,6 +41,17 @@ func (b *Binary) Session(ctx context.Context) (results []Result, err error) {
 	return results, err
 }
 
+// Omitted returns the commands that no step of session.txt runs.
+func Omitted(commands []Command) (names []string) {
+	steps := regexp.MustCompile(`(?m)^[$~=] .*`).FindAllString(sessionSteps, -1)
+	for _, c := range commands {
+		if !slices.ContainsFunc(steps, func(step string) bool { return strings.Contains(step+" ", c.Command+" ") }) {
+			names = append(names, c.Command)
+		}
+	}
+	return names
+}
+
 // SessionBreaks repeats a session of an earlier release and returns the differences that break programs.
 func (b *Binary) SessionBreaks(ctx context.Context, promised []Result) (broken []promise.Broken, err error) {
 	err = b.inCluster(ctx, func(c *cluster) error {
@@ -55,6 +68,9 @@ func (b *Binary) SessionBreaks(ctx context.Context, promised []Result) (broken [
 }
 
 func (b *Binary) inCluster(ctx context.Context, use func(*cluster) error) error {
+	if err := b.writeCertificate(); err != nil {
+		return err
+	}
 	c, err := b.startCluster(ctx)
 	if err != nil {
 		return err
@@ -67,8 +83,8 @@ func (b *Binary) inCluster(ctx context.Context, use func(*cluster) error) error 
 	return err
 }
 
-// repeat runs a step and compares its result with the promised one. A step that begins with ~ is retried for up to 20 s
-// until the results match.
+// repeat runs a step and compares its result with the promised one. A step that begins with ~ is retried for up to a
+// minute, until the results match.
 func (b *Binary) repeat(ctx context.Context, c *cluster, was Result) ([]promise.Broken, error) {
 	for deadline := time.Now().Add(time.Minute); ; {
 		now, err := b.step(ctx, c, was.Step)

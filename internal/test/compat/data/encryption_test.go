@@ -11,7 +11,7 @@ import (
 // encrypt turns encryption on. Afterwards, only the copies that it names may have the recorded variables and keys.
 func (o *opened) encrypt(servers ...string) {
 	o.t.Helper()
-	if *record { // the releases have no encryption, and this step records no answer
+	if *record { // this step records no answer
 		return
 	}
 	search := func(server string) []string {
@@ -19,11 +19,16 @@ func (o *opened) encrypt(servers ...string) {
 		found, _ := exec.Command("grep", "-rlE", "--exclude=ca.pem", marked, filepath.Join(o.dir, server)).Output()
 		return strings.Fields(string(found))
 	}
+	status := o.ask([]byte(`{"query": "{ encryption { status } }"}`))["encryption"].(map[string]any)["status"]
+	if plain := search(servers[0]); (len(plain) == 0) != (status == "ON") {
+		o.t.Fatalf("encryption is %v, and plain values are in %v", status, plain)
+	}
 	answer := o.ask([]byte(`{"query": "mutation { enableEncryption(input: {}) { copies } }"}`))
 	for _, server := range servers {
-		left := search(server)
-		if len(left) != 1 || !strings.Contains(left[0], ".before-v") || !strings.Contains(fmt.Sprint(answer), left[0]) {
-			o.t.Errorf("plain values are in %v, and the answer is %v", left, answer)
+		for _, left := range search(server) {
+			if !strings.Contains(left, ".before-v") || !strings.Contains(fmt.Sprint(answer), left) {
+				o.t.Errorf("plain values are in %s, and the answer is %v", left, answer)
+			}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Writes the data set of a release to testdata/COMMIT: its program runs the scenario.sh there, then the directories are
-# packed, and its own code says what is in them. Needs root, systemd-nspawn, iproute2, busybox, curl, jq, restic and sqlite3.
+# packed, and its own code says what is in them. Needs root, systemd-nspawn, iproute2, busybox, curl, jq, openssl,
+# restic and sqlite3.
 #
 #   internal/test/compat/data/record.sh COMMIT [--answers]    --answers: keep the directories, and only ask again
 set -euo pipefail
@@ -19,12 +20,15 @@ if [ -z "${INNER:-}" ]; then
 	git -C "$top" archive "$commit" | tar x -C "$old" --exclude=internal/test/compat/data
 	tar c -C "$top" internal/test/compat/data internal/test/isolate | tar x -C "$old"
 	cd "$old/internal/test/compat/data"
-	[ "$commit" != fc9f5b7 ] || rm apps_test.go # it lacks what these tests use
+	case $commit in # these releases lack what the tests use
+	fc9f5b7) rm apps_test.go projects_test.go ;;
+	e1b7151) rm projects_test.go ;;
+	esac
 	# Without that clock, a release runs the jobs that are due by today: check the new answers for their results.
 	grep -rq RegistryNow "$old/server" || sed -i /RegistryNow/d server_test.go
 	rm -rf "testdata/$commit/said"
 	mkdir "testdata/$commit/said"
-	go test -trimpath -count=1 -run="/$commit" . -args -record
+	go test -vet=off -trimpath -count=1 -run="/$commit" . -args -record
 	rm -rf "$set/said"
 	cp -r "testdata/$commit/said" "$set"
 	exit
@@ -102,6 +106,10 @@ graphql() { # prints the answer to an operation
 	ask "$(jq -n --arg query "$1" '{$query}')" "${2:-}"
 }
 
+# A scenario that builds on an earlier one replaces these.
+extend_single_server() { :; }
+extend_three_servers() { :; }
+
 packed=(agent server)
 . "$set/scenario.sh"
 kill $(jobs -p) || true
@@ -113,4 +121,4 @@ find "$dir/agent" -name '*.json' -exec sed -i -E "s/$boot/00000000-0000-4000-800
 while IFS=: read -r _ _ group; do
 	[ "$group" = / ] || find "$dir/agent" -name '*.json' -exec sed -i "s#$group/$prefix#/$prefix#g" {} +
 done </proc/self/cgroup
-tar cS --sort=name --owner=0 --group=0 --numeric-owner -C "$dir" "${packed[@]}" | gzip -9 >"$set/cluster.tar.gz"
+tar cS --xattrs --xattrs-include='*.muster.*' --sort=name --owner=0 --group=0 --numeric-owner -C "$dir" "${packed[@]}" | gzip -9 >"$set/cluster.tar.gz"

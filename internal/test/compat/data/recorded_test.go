@@ -12,6 +12,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -32,13 +33,14 @@ func TestMain(m *testing.M) { os.Exit(isolate.Run(m, isolate.Options{})) }
 type release string
 
 const (
-	first    release = "fc9f5b7"
-	withApps release = "e1b7151"
+	first        release = "fc9f5b7"
+	withApps     release = "e1b7151"
+	withProjects release = "f542515"
 )
 
 // since runs a test for the data of a release and of each later one.
 func since(t *testing.T, oldest release, test func(*testing.T, release)) {
-	all := []release{first, withApps}
+	all := []release{first, withApps, withProjects}
 	for _, r := range all[slices.Index(all, oldest):] {
 		t.Run(string(r), func(t *testing.T) { test(t, r) })
 	}
@@ -101,10 +103,11 @@ func unpackFile(dir string, header *tar.Header, content io.Reader) error {
 		return os.MkdirAll(path, 0o700)
 	case tar.TypeSymlink:
 		return os.Symlink(strings.Replace(header.Linkname, recordedAt, dir, 1), path)
-	case tar.TypeGNUSparse:
-		return writeSparse(path, header, content)
 	case tar.TypeLink:
 		return os.Link(filepath.Join(dir, header.Linkname), path)
+	}
+	if header.Typeflag == tar.TypeGNUSparse || header.PAXRecords["GNU.sparse.major"] != "" {
+		return writeSparse(path, header, content)
 	}
 	text, err := io.ReadAll(content)
 	if err != nil {
@@ -216,7 +219,7 @@ func differ(at string, want, got any) []string {
 			found = append(found, differ(fmt.Sprintf("%s[%d]", at, i), want[i], got[i])...)
 		}
 	default:
-		if want != got {
+		if !reflect.DeepEqual(want, got) {
 			found = append(found, fmt.Sprintf("%s is %#v, want %#v", at, got, want))
 		}
 	}

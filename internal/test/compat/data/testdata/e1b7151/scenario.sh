@@ -50,6 +50,7 @@ verified() { [[ $(muster volume list-backups) == *restorable* ]]; }
 wait_for "the backup is verified" verified
 muster volume restore rows --as copy
 echo 'after the backup' >>"$dir/agent/volumes/rows/row"
+extend_single_server
 muster backup create "$dir/server.backup" --images
 end $agent
 end $server
@@ -68,6 +69,7 @@ token=$(muster token create --server --uses 2 --host 127.71.51.1:19000 -o json |
 for n in 2 3; do member $n --join-server "$token@127.71.51.1:19000"; done
 three_vote() { [ "$(muster server list | grep -c 'yes *CURRENT')" = 3 ]; }
 wait_for "three servers vote" three_vote
+extend_three_servers
 end "${members[3]}"
 muster deploy late --image tiny --replicas 0 --wait -- /bin/toy
 end "${members[2]}"

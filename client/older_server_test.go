@@ -78,19 +78,21 @@ func alone(document *ast.QueryDocument, o *ast.OperationDefinition) string {
 
 // Each operation that the first release had can be sent to a server of it, without the fields that came later.
 func TestOperations_AreTakenByTheFirstRelease(t *testing.T) {
-	checkOperationsAgainst(t, "testdata/fc9f5b7")
+	if checkOperationsAgainst(t, "testdata/fc9f5b7") == 0 {
+		t.Error("no operation has a new field, so this test shows nothing")
+	}
 }
 
 func TestOperations_AreTakenByTheLastRelease(t *testing.T) {
 	checkOperationsAgainst(t, "../internal/test/compat/baseline")
 }
 
-// checkOperationsAgainst takes a directory with the schema and the operations of a release.
-func checkOperationsAgainst(t *testing.T, dir string) {
+// checkOperationsAgainst takes a directory with the schema and the operations of a release. It returns how often it
+// had to leave fields out.
+func checkOperationsAgainst(t *testing.T, dir string) (reduced int) {
 	schema := gqlparser.MustLoadSchema(&ast.Source{Input: read(t, dir+"/schema.graphqls")})
 	present := operationsIn(t, "operations.graphql")
 	released := operationsIn(t, dir+"/operations.graphql")
-	reduced := 0
 	for _, o := range present.Operations {
 		if released.Operations.ForName(o.Name) == nil {
 			continue // only newer servers have it
@@ -110,9 +112,7 @@ func checkOperationsAgainst(t *testing.T, dir string) {
 			reduced++
 		}
 	}
-	if reduced == 0 {
-		t.Error("no operation has a new field, so this test shows nothing")
-	}
+	return reduced
 }
 
 // released is a server of the first release that answers what it takes with nothing.

@@ -12,7 +12,7 @@ import (
 
 // Additions describes how the API has grown since the baseline.
 type Additions struct {
-	// Names has the new exported names, fields and methods, such as "registry.Options.Clock", in lexical order. It leaves
+	// Names has the new exported names, fields and methods, such as "registry.Options.Clock", sorted. It leaves
 	// out generated code and the packages for users.
 	Names []string
 	// Exposed has the internal types that other modules could not reach before.

@@ -99,6 +99,8 @@ type execOutput struct {
 	kind byte
 }
 
+var _ interface{ CloseWrite() error } = execOutput{}
+
 func (o execOutput) Write(b []byte) (written int, err error) { return o.conn.send(o.kind, b) }
 
 // CloseWrite tells the caller that a forwarded port has ended its output.

@@ -19,6 +19,11 @@ type batchPublisher interface {
 	publishAll(ctx context.Context, jobs []job) []receipt
 }
 
+var (
+	_ batchPublisher = (*jetStream)(nil)
+	_ batchPublisher = permittedBatches{}
+)
+
 // receipt is the result of one message in a batch.
 type receipt struct {
 	seq uint64

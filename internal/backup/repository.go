@@ -34,6 +34,11 @@ type Repositories interface {
 	Delete(ctx context.Context, name string) error
 }
 
+var (
+	_ Repositories = directory{}
+	_ Repositories = (*bucket)(nil)
+)
+
 // OpenRepositories opens a place as OpenTarget does.
 func OpenRepositories(place string) (Repositories, error) {
 	target, err := OpenTarget(place)

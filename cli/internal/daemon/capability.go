@@ -4,11 +4,14 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/muster-cloud/muster/cli/internal/flagvalue"
 	"github.com/muster-cloud/muster/model"
 )
 
 // capabilitiesValue is a flag with Linux capabilities, separated by commas. It may be repeated.
 type capabilitiesValue struct{ set *model.CapabilitySet }
+
+var _ flagvalue.List = capabilitiesValue{}
 
 func (v capabilitiesValue) Type() string { return "names" }
 

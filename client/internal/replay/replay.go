@@ -25,6 +25,11 @@ type Content struct {
 	end    error // of the stream
 }
 
+var _ interface {
+	io.ReaderAt
+	io.Seeker
+} = (*os.File)(nil)
+
 // New takes over the rest of a stream. The caller must call Close, which does not close the stream.
 func New(stream io.Reader) *Content {
 	if file, ok := stream.(interface {

@@ -24,6 +24,8 @@ type objectStep interface {
 	save(rows *model.Batch)
 }
 
+var _ objectStep = (*edit[model.NodeUID, model.Node])(nil)
+
 // stepFunc is a step that changes no object.
 type stepFunc func(*Batch)
 

@@ -1,0 +1,22 @@
+package agent
+
+import (
+	"github.com/muster-cloud/muster/agent/artifact"
+	"github.com/muster-cloud/muster/agent/internal/restic"
+	"github.com/muster-cloud/muster/client"
+)
+
+// The optional abilities of a Registry. Those of the other parts are in optional_test.go.
+var (
+	_ Renewer          = (*client.Client)(nil)
+	_ Requests         = (*client.Client)(nil)
+	_ Sessions         = (*client.Client)(nil)
+	_ artifact.Uploads = (*client.Client)(nil)
+	_ copyRelay        = (*client.Client)(nil)
+	_ directorySource  = (*client.Client)(nil)
+	_ pathPlanner      = (*client.Client)(nil)
+	_ peerFollower     = (*client.Client)(nil)
+	_ restic.Transport = (*client.Client)(nil)
+	_ routeSource      = (*client.Client)(nil)
+	_ secretSource     = (*client.Client)(nil)
+)

@@ -1,0 +1,38 @@
+package server
+
+import (
+	"context"
+	"net"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
+	"github.com/muster-cloud/muster/registry/store"
+)
+
+// The registry finds these abilities by type assertions.
+var (
+	_ registry.Archive           = (*store.Store)(nil)
+	_ registry.Checkpointer      = (*store.Store)(nil)
+	_ registry.DiskChecker       = (*store.Store)(nil)
+	_ registry.SilenceKeeper     = (*store.Store)(nil)
+	_ registry.VolumeKeyKeeper   = (*store.Store)(nil)
+	_ registry.FeedUpdater       = (*discovery)(nil)
+	_ registry.MountedFileWriter = mountedFiles{}
+)
+
+// The registry doesn't export these interfaces. internal/test/deptest compares the copies with the originals.
+var (
+	_ interface {
+		BeginEpoch(ctx context.Context, reason string, fork *model.ServerStart) error
+	} = (*store.Store)(nil)
+	_ interface {
+		Inspect(ctx context.Context, reference string, login model.RegistryLogin, archs []string) (model.Image, error)
+	} = imageSource{}
+)
+
+// Wrapped connections can still be half-closed, and give access to their socket.
+var (
+	_ interface{ CloseWrite() error } = (*peekedConn)(nil)
+	_ interface{ CloseWrite() error } = (*tlsOrPlainConn)(nil)
+	_ interface{ NetConn() net.Conn } = (*tlsOrPlainConn)(nil)
+)

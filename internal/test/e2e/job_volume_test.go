@@ -12,10 +12,12 @@ func TestProjectData_AJobWaitsForABackupAndMovesAlong(t *testing.T) {
 	s := newMoveSite(t)
 	s.createKey()
 	s.mustCLI("job", "create", "shop/count", "--image", "minimal", "--volume", "log:/log:shared", "--volume", "runs:/runs",
-		"--", "sh", "-c", "echo >>/runs/all; echo runs: $(wc -l </runs/all); sleep $((2 * ($(wc -l </runs/all) == 2)))")
+		"--", "sh", "-c", "echo >>/runs/all; echo runs: $(wc -l </runs/all); sleep 3")
 	says(t, s.mustCLI("job", "run", "shop/count"), "runs: 1")
 
-	s.mustCLI("project", "backup", "shop", "--wait=false")
+	if _, err := s.api.BackUpProject(t.Context(), "shop"); err != nil {
+		t.Fatal(err)
+	}
 	groups := testGroups(s.net.id)
 	until(t, "a replica is paused", func() bool {
 		return slices.ContainsFunc(groups, func(dir string) bool {

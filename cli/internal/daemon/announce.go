@@ -15,14 +15,21 @@ import (
 // announceServer lets commands on this machine find the server and its ADMIN key, until withdraw is called. If the
 // announcement fails, users have to pass --key-file.
 func announceServer(cli *kit.CLI, s *server.Server, o server.Options, log *slog.Logger) (withdraw func()) {
-	if o.Keyless || s.OnlyVotes() {
+	if o.Keyless {
 		return func() {}
+	}
+	unlist := func() {}
+	if home := local.Home(local.Lookup(cli.Std.LookupEnv)); home != "" {
+		unlist = listServerPorts(serverPortsFile(home, s.ClusterUID()), s.Addr().String(), o, log)
+	}
+	if s.OnlyVotes() {
+		return unlist
 	}
 	remove, err := announcement(cli, s, o)
 	if err != nil {
 		log.Warn("commands here cannot find the access key; name it with --key-file",
 			"file", server.AdminKeyFile(o.DataDir), "err", err)
-		return func() {}
+		return unlist
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	var recording sync.WaitGroup
@@ -31,6 +38,7 @@ func announceServer(cli *kit.CLI, s *server.Server, o server.Options, log *slog.
 		stop()
 		recording.Wait()
 		remove()
+		unlist()
 	}
 }
 

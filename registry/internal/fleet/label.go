@@ -5,10 +5,11 @@ import (
 	"maps"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
 // LabelNode edits a node's labels. The edits apply on top of the labels that the agent registers with, and persist when
-// it registers again.
+// it registers again. FORBIDDEN: a key with a scope would turn the ingress on.
 func (r *Area) LabelNode(ctx context.Context, in model.LabelInput) (*model.Node, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
@@ -23,7 +24,14 @@ func (r *Area) LabelNode(ctx context.Context, in model.LabelInput) (*model.Node,
 		if err := model.CheckMap("set", after.Labels); err != nil {
 			return nil, err
 		}
-		if maps.Equal(after.Labels, n.Labels) {
+		const ingress = model.IngressLabel
+		if n.Labels[ingress] == model.IngressOff && after.Labels[ingress] != model.IngressOff {
+			if err := core.RequireWholeCluster(ctx); err != nil { // the node would get the private keys of all hosts
+				return nil, err
+			}
+		}
+		// An agent can drop its own label, so this edit counts even if it equals that.
+		if maps.Equal(after.Labels, n.Labels) && core.EqualPointees(after.LabelEdits[ingress], n.LabelEdits[ingress]) {
 			return n, nil
 		}
 		w.Node(after, "labelled by "+model.PrincipalOf(ctx).Name)

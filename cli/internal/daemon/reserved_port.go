@@ -1,0 +1,114 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/google/renameio/v2"
+
+	"github.com/muster-cloud/muster/agent/deploy"
+	"github.com/muster-cloud/muster/local"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server"
+)
+
+// serverPortsFile returns the file in which a running server lists its ports, such as 9000/TCP, for the agent on its
+// machine. Several clusters and network namespaces may share the directory.
+func serverPortsFile(home, cluster string) string {
+	namespace, _ := os.Readlink("/proc/thread-self/ns/net")
+	return filepath.Join(home, cluster+"-"+strings.Trim(namespace, "net:[]")+".ports")
+}
+
+// listServerPorts writes serverPortsFile, until withdraw is called. address is that of the API.
+func listServerPorts(file, address string, o server.Options, log *slog.Logger) (withdraw func()) {
+	var text []byte
+	add := func(address string, protocol model.PortProtocol) {
+		if _, port, err := net.SplitHostPort(address); err == nil {
+			text = fmt.Appendf(text, "%s/%s\n", port, protocol)
+		}
+	}
+	add(address, model.TCP)
+	add(o.Feed.Listen, model.TCP)
+	add(o.DNSListen, model.TCP)
+	add(o.DNSListen, model.UDP)
+	_ = os.MkdirAll(filepath.Dir(file), 0o755) // the next line fails too
+	if err := writePorts(file, text); err != nil {
+		log.Warn("an agent here may give this server's ports to a service while the server is down", "err", err)
+	}
+	return func() { _ = os.Remove(file) }
+}
+
+func writePorts(file string, text []byte) error {
+	return renameio.WriteFile(file, text, 0o644, renameio.WithTempDir(filepath.Dir(file)))
+}
+
+// reservingPorts refuses the ports that muster needs on this machine, also while nothing listens there.
+type reservingPorts struct {
+	deploy.Ports
+	readListed func() []byte // the ports of the server; empty while it does not run
+	stored     string        // the file with the last such list, which outlasts a boot
+	tunnel     int           // 0: the node has no tunnels
+
+	known []byte
+}
+
+func (f *agentFlags) reservePorts(ports deploy.Ports) *reservingPorts {
+	p := &reservingPorts{Ports: ports, readListed: f.readServerPorts, stored: filepath.Join(f.stateDir, "server-ports")}
+	if f.nodeRoutes {
+		p.tunnel = int(f.tunnelPort)
+	}
+	return p
+}
+
+func (f *agentFlags) readServerPorts() []byte {
+	if f.locator == nil {
+		return nil
+	}
+	text, err := os.ReadFile(serverPortsFile(local.Home(os.LookupEnv), f.credentials.Cluster()))
+	if here := f.locator.serverHere(); err != nil && here != nil { // it is older, or uses another directory
+		return fmt.Appendf(nil, "%d/%s\n", here.Addr.Port(), model.TCP)
+	}
+	return text
+}
+
+func (p *reservingPorts) serverPorts() []string {
+	stored, _ := os.ReadFile(p.stored)
+	if listed := p.readListed(); len(listed) > 0 {
+		p.known = listed
+	}
+	if p.known == nil {
+		p.known = stored
+	} else if !slices.Equal(p.known, stored) {
+		_ = writePorts(p.stored, p.known) // the next call retries
+	}
+	return strings.Fields(string(p.known))
+}
+
+// Publish forwards the ports that are not reserved. It is not safe for concurrent use.
+func (p *reservingPorts) Publish(ctx context.Context, ports []deploy.Port) (map[model.ServiceID]error, error) {
+	ofServer := p.serverPorts()
+	refused := map[model.ServiceID]error{}
+	var free []deploy.Port
+	for _, port := range ports {
+		switch name := fmt.Sprintf("%d/%s", port.Port, port.Protocol); {
+		case slices.Contains(ofServer, name):
+			refused[port.Owner] = model.Errorf(model.Conflict,
+				"port %s is reserved for muster's server on this node: publish another port", name)
+		case port.Protocol == model.UDP && port.Port == p.tunnel:
+			refused[port.Owner] = model.Errorf(model.Conflict, "port %s is reserved for muster's tunnel: "+
+				"publish another port, or start the agent with another --tunnel-port", name)
+		default:
+			free = append(free, port)
+		}
+	}
+	others, err := p.Ports.Publish(ctx, free)
+	maps.Copy(refused, others)
+	return refused, err
+}

@@ -53,6 +53,28 @@ func (a *Agent) owedPath(c backupCommand) string {
 	return filepath.Join(a.o.StateDir, strings.TrimSuffix(owedPrefix+"."+c.Volume, ".")+".json")
 }
 
+// commandError is the failure of a backupCommand. Its text ends in the command's output, in which the server hides the
+// secrets. The server finds that output by the words before it.
+type commandError struct {
+	setting string
+	cause   error
+}
+
+func (e commandError) Error() string {
+	return fmt.Sprintf("the app's %s has failed: %v", e.setting, e.cause)
+}
+func (e commandError) Unwrap() error { return e.cause }
+
+// withoutOutput returns an error for the agent's log. The agent does not keep the secrets that it would have to hide.
+func withoutOutput(err error) error {
+	failed, ok := errors.AsType[commandError](err)
+	if !ok || errors.Is(err, deploy.ErrNotRun) {
+		return err
+	}
+	status, _, _ := strings.Cut(failed.cause.Error(), ": ")
+	return commandError{failed.setting, errors.New(status)}
+}
+
 func (a *Agent) runCommand(ctx context.Context, c backupCommand) error {
 	if c.absent() {
 		return nil
@@ -60,7 +82,7 @@ func (a *Agent) runCommand(ctx context.Context, c backupCommand) error {
 	ctx, cancel := context.WithTimeout(ctx, commandLimit)
 	defer cancel()
 	if err := a.services.RunBeside(ctx, c.Service, c.Words); err != nil {
-		return fmt.Errorf("the app's %s has failed: %w", c.Setting, err)
+		return commandError{c.Setting, err}
 	}
 	return nil
 }
@@ -198,7 +220,8 @@ func (a *Agent) runOwedCommands(ctx context.Context, due func(backupCommand) boo
 			continue
 		}
 		if err := a.settleOwed(ctx, c); err != nil && ctx.Err() == nil {
-			a.o.Logger.Warn("the command after an interrupted backup has failed", "service", c.Service, "err", err)
+			a.o.Logger.Warn("the command after an interrupted backup has failed", "service", c.Service,
+				"err", withoutOutput(err))
 		}
 	}
 }

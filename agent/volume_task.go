@@ -117,7 +117,7 @@ func (a *Agent) runVolumeTask(ctx context.Context, t *volumeTask, backups chan s
 	err := a.doVolumeTask(ctx, t)
 	if err != nil {
 		t.result.Failure = model.Printable(err.Error(), model.MaxReasonBytes)
-		a.o.Logger.Warn("a volume task failed", "job", t.Job, "task", t.Kind, "err", err)
+		a.o.Logger.Warn("a volume task failed", "job", t.Job, "task", t.Kind, "err", withoutOutput(err))
 	} else {
 		a.o.Logger.Info("a volume task is done", "job", t.Job, "task", t.Kind, "took", time.Since(began))
 	}

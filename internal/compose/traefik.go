@@ -30,7 +30,7 @@ var (
 type traefik struct {
 	project     *Project
 	proxies     []*traefikProxy
-	routers     map[string]traefikLabels // nil for one that two services define differently, which Traefik drops
+	routers     map[string]traefikLabels // nil: two services define it differently, so Traefik drops it
 	middlewares map[string]traefikLabels // likewise
 	variables   map[string]string        // that messages hide
 	spent       int                      // see maxRouterBytes

@@ -109,6 +109,7 @@ func translateRateLimit(s traefikLabels) (h model.HostInput, ok bool) {
 // translateHeaders reports false if the middleware changes requests or refuses some.
 func translateHeaders(s traefikLabels) (headers []string, ok bool) {
 	ifOn := func(option, text string) string { return map[bool]string{true: text}[s.isOn(option)] }
+	xss := cmp.Or(s["custombrowserxssvalue"], ifOn("browserxssfilter", "1; mode=block"))
 	values := map[string]string{
 		"Content-Security-Policy":             s["contentsecuritypolicy"],
 		"Content-Security-Policy-Report-Only": s["contentsecuritypolicyreportonly"],
@@ -117,7 +118,7 @@ func translateHeaders(s traefikLabels) (headers []string, ok bool) {
 		"Referrer-Policy":                     s["referrerpolicy"],
 		"X-Content-Type-Options":              ifOn("contenttypenosniff", "nosniff"),
 		"X-Frame-Options":                     cmp.Or(s["customframeoptionsvalue"], ifOn("framedeny", "DENY")),
-		"X-Xss-Protection":                    cmp.Or(s["custombrowserxssvalue"], ifOn("browserxssfilter", "1; mode=block")),
+		"X-Xss-Protection":                    xss,
 	}
 	if cmp.Or(s["stsseconds"], "0") != "0" {
 		values["Strict-Transport-Security"] = "max-age=" + s["stsseconds"] +
@@ -159,7 +160,7 @@ func (p *Project) appURL(text string) string {
 	return ""
 }
 
-// protectionsOf returns the settings by which a host refuses requests. Those that it lacks are empty.
+// protectionsOf returns the settings by which a host refuses requests. Unused settings are empty.
 func protectionsOf(h model.HostInput) [4]string {
 	return [...]string{
 		strings.Join(h.Logins, " "), strings.Join(h.AllowFrom, " "), orZero(h.ForwardAuth), orZero(h.RateLimit),

@@ -33,7 +33,7 @@ type traefikProxy struct {
 	isInside bool // it uses the network of another container, such as that of a VPN
 }
 
-// findProxies returns at least one proxy. It includes those that an override or a profile removes.
+// findProxies returns at least one proxy. It includes services that an override or a profile removes.
 func (p *Project) findProxies() (all []*traefikProxy) {
 	for _, s := range p.Files.WrittenServices() {
 		commands := slices.Concat(s.Texts("entrypoint"), s.Texts("command"))

@@ -50,12 +50,12 @@ type Auth struct {
 	Headers []string `json:"headers,omitempty"`
 }
 
-// Nobody returns the value of Route.AllowFrom with which every version of the ingress refuses all requests.
-func Nobody() []netip.Prefix { return []netip.Prefix{{}} }
+// NoAddresses returns the value of Route.AllowFrom with which every version of the ingress refuses all requests.
+func NoAddresses() []netip.Prefix { return []netip.Prefix{{}} }
 
 type plainRoute Route
 
-// wireRoute is a Route as JSON. If it has rules, the field that older agents and ingresses read allows nobody.
+// wireRoute is a Route as JSON. If it has rules, the field that older agents and ingresses read allows no address.
 type wireRoute struct {
 	plainRoute
 	AllowFromWithRules []netip.Prefix `json:"allowFromWithRules,omitempty"`
@@ -66,7 +66,7 @@ func (r *Route) MarshalJSON() ([]byte, error) {
 	wire := wireRoute{plainRoute: plainRoute(*r)}
 	if !r.Rules.IsZero() {
 		wire.AllowFromWithRules = r.AllowFrom
-		wire.AllowFrom = Nobody()
+		wire.AllowFrom = NoAddresses()
 	}
 	return json.Marshal(wire)
 }

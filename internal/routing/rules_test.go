@@ -28,7 +28,7 @@ func TestRoute_IsClosedForReadersWithoutRules(t *testing.T) {
 		}
 		stored, _ := json.Marshal(older)
 		got, err := routing.Decode(stored)
-		if err != nil || !reflect.DeepEqual(got.Sites[0].Routes[0].AllowFrom, routing.Nobody()) {
+		if err != nil || !reflect.DeepEqual(got.Sites[0].Routes[0].AllowFrom, routing.NoAddresses()) {
 			t.Errorf("an older agent passes on %s: %v", stored, err)
 		}
 	}

@@ -66,7 +66,7 @@ func (x *exchange) callAuth(auth *routing.Auth) (status int, header http.Header,
 		return 0, nil, nil, err
 	}
 	for name, values := range x.request.Header {
-		// The app must judge this request, not one that the client describes.
+		// The app must judge this request, not the client's description of it.
 		isClaim := isIdentityHeader(name, auth.Headers) || strings.HasPrefix(dashed(name), "X-Original-")
 		if !isClaim && !routing.IsTransportHeader(name) {
 			r.Header[name] = values

@@ -26,7 +26,7 @@ type exchange struct {
 	client  netip.Addr
 	secure  bool           // the client has used HTTPS, perhaps to a trusted proxy
 	route   *routing.Route // nil: none matches
-	user    string         // who has logged in
+	user    string         // of basic authentication
 	backend *backend       // nil: none was tried
 
 	identity http.Header // from forward authentication, for the request

@@ -128,7 +128,7 @@ func (s WrittenService) Ports() (all []types.ServicePortConfig) {
 }
 
 // MountedFile returns the file that a mount or a config puts at a path. The error is fs.ErrNotExist if there is none,
-// and another one if there may be one that cannot be read here.
+// and another error if a file may exist but cannot be read here.
 func (s WrittenService) MountedFile(path string) ([]byte, error) {
 	for _, p := range slices.Backward(s.elements("configs")) {
 		source := cmp.Or(p.text(), p.textOf("source"))

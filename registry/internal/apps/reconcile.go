@@ -137,7 +137,7 @@ func (r *Area) failureOutput(ctx context.Context, o *observedApp) string {
 func (r *Area) LastOutputOf(ctx context.Context, s *model.Service) string {
 	var checks, log strings.Builder
 	for _, c := range r.fleet.CheckOutputs.FailedChecks(s.ID) {
-		fmt.Fprintf(&checks, "check %s: %s\n", c.Name, model.Printable(core.HideValues(c.Output, s.Env), 300))
+		fmt.Fprintf(&checks, "check %s: %s\n", c.Name, model.Printable(c.Output, 300))
 	}
 	ctx, cancel := context.WithTimeout(ctx, lastOutputTimeout)
 	defer cancel()
@@ -148,6 +148,6 @@ func (r *Area) LastOutputOf(ctx context.Context, s *model.Service) string {
 	if log.Len() > 0 {
 		fmt.Fprintf(&checks, "last lines of %s:\n", s.Name)
 	}
-	hidden := core.HideValues(log.String(), s.Env, core.SecretsToHide(r.View(), s))
+	hidden := core.HideOutput(r.View(), log.String(), r.View().AnyInstance(s.InstanceID))
 	return checks.String() + model.Storable(hidden, model.MaxOutputBytes)
 }

@@ -215,9 +215,7 @@ func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesIn
 				return nil
 			}
 			j = j.Clone()
-			for s := range v.ReplicasOf(j.AppID) { // it may quote a command that ran there
-				result.Failure = core.HideValues(result.Failure, core.SecretsToHide(v, s))
-			}
+			result.Failure = hideCommandOutput(v, j, result.Failure)
 			if j.Task == model.RenameTask && result.Failure != "" { // the node retries
 				if reason := "the node cannot rename yet: " + result.Failure; j.StatusReason != reason {
 					j.StatusReason = reason

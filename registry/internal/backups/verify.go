@@ -199,7 +199,8 @@ func (r *Area) judgeChecks(ctx context.Context, v View, j *model.VolumeJob) (dec
 	case reason == "":
 		return false, ""
 	}
-	return true, "the app does not run with the restored data: " + core.HideValues(reason, s.Env)
+	reason = core.HideOutput(v, reason, v.AnyInstance(s.InstanceID))
+	return true, "the app does not run with the restored data: " + reason
 }
 
 // noteVerification records how a verification has ended, and removes its replica.

@@ -2,6 +2,7 @@ package core
 
 import (
 	"maps"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -29,21 +30,50 @@ func hiddenParts(text string, envs []model.Map) map[string]string {
 			names[part[:min(len(part), hiddenPart)]] = name
 		}
 	}
+	addValue := func(name, value string) {
+		for line := range strings.SplitSeq(value, "\n") {
+			add(name, line)
+		}
+		for i := 0; i+hiddenPart <= len(value); i++ {
+			add(name, value[i:])
+		}
+	}
 	for _, env := range envs {
 		for _, name := range slices.Sorted(maps.Keys(env)) {
 			value := env[name]
-			for line := range strings.SplitSeq(value, "\n") {
-				add(name, line)
-			}
-			for i := 0; i+hiddenPart <= len(value); i++ {
-				add(name, value[i:])
-			}
+			addValue(name, value)
 			for _, match := range passwordInURL.FindAllStringSubmatch(value, -1) {
 				add(name, match[1])
+				if decoded, _ := url.PathUnescape(match[1]); decoded != match[1] {
+					addValue(name, decoded)
+				}
 			}
 		}
 	}
 	return names
+}
+
+// HideOutput removes from what programs in some instances have printed the variables and secrets of these instances
+// and of their services, and the password of any URL. All output passes it on its way into the state. An instance may
+// be nil.
+func HideOutput(v View, text string, instances ...*model.Instance) string {
+	if text == "" {
+		return text
+	}
+	var values []model.Map
+	for _, i := range instances {
+		if i == nil {
+			continue
+		}
+		values = append(values, i.Env)
+		for _, s := range v.ServicesOf(i.ID) {
+			values = append(values, s.Env, secretsToHide(v, s))
+		}
+	}
+	return passwordInURL.ReplaceAllStringFunc(HideValues(text, values...), func(match string) string {
+		user, _, _ := strings.Cut(match[len("://"):], ":")
+		return "://" + user + ":***@"
+	})
 }
 
 // HideValues replaces the values of variables in a text by their names.

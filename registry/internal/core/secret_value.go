@@ -29,11 +29,8 @@ func LoadSecret(v View, id string) (value []byte, found bool) {
 // hiddenSecretBytes limits the work of HideValues for each report of a node.
 const hiddenSecretBytes = 16 << 10
 
-// SecretsToHide returns the secrets of a service for HideValues. s may be nil.
-func SecretsToHide(v View, s *model.Service) (values model.Map) {
-	if s == nil {
-		return nil
-	}
+// secretsToHide returns the secrets of a service for HideValues.
+func secretsToHide(v View, s *model.Service) (values model.Map) {
 	for _, m := range s.Runtime.SecretMounts() {
 		if values == nil {
 			values = model.Map{}

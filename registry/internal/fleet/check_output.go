@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
 // checkOutputs holds the last output of each check. It is not part of the state, so an update is no change.
@@ -16,11 +15,11 @@ type checkOutputs struct {
 	bad map[model.ServiceID][]model.CheckResult
 }
 
-// Store stores the results of a service's checks, without the values of its variables.
-func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult, envs ...model.Map) {
+// Store stores the results of a service's checks, whose output has passed core.HideOutput.
+func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult) {
 	results = slices.Clone(results)
 	for k := range results {
-		results[k].Output = model.Storable(core.HideValues(results[k].Output, envs...), model.MaxOutputBytes)
+		results[k].Output = model.Storable(results[k].Output, model.MaxOutputBytes)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -76,7 +76,7 @@ func isStopped(a *model.App) bool {
 func addRules(v View, route *routing.Route, h *model.Host) {
 	rules, err := ruleTextsOf(h).Parse()
 	if err != nil || len(h.Withheld) > 0 {
-		route.AllowFrom = routing.Nobody()
+		route.AllowFrom = routing.NoAddresses()
 		return
 	}
 	if rules.Auth != nil {

@@ -81,12 +81,15 @@ func (r *Area) observeService(w *Writes, i *model.Instance, s *model.Service, m 
 	if m.Generation != s.Generation || !observable(m.Status) {
 		return // the agent has not applied the desired state yet, or has not noticed that the instance runs
 	}
-	secrets := core.SecretsToHide(r.View(), s)
-	r.fleet.CheckOutputs.Store(s.ID, m.Checks, i.Env, s.Env, secrets)
+	checks := slices.Clone(m.Checks)
+	for k := range checks {
+		checks[k].Output = core.HideOutput(r.View(), checks[k].Output, i)
+	}
+	r.fleet.CheckOutputs.Store(s.ID, checks)
 	next := s.Clone()
 	now := state.Stamp(r.Opts.Now())
 	next.Status = m.Status
-	reason := core.HideValues(m.Reason, i.Env, s.Env, secrets) // it quotes the log
+	reason := core.HideOutput(r.View(), m.Reason, i) // it quotes the log
 	next.StatusReason = model.Printable(withMemoryAdvice(r.View(), i, reason), model.MaxReasonBytes)
 	if reason == "" && m.Status == model.ServiceRestarting && s.Status == m.Status {
 		next.StatusReason = s.StatusReason // the agent no longer reports the crash while it starts the next process

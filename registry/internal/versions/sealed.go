@@ -50,13 +50,14 @@ func encodeSealed(v View, version *model.ProjectVersion, file *File) ([]byte, er
 		lines[1], _ = json.Marshal(inputs) // cannot fail for inputs
 	}
 	if file != nil {
-		lines[2], _ = json.Marshal(file) // only texts
+		lines[2], _ = json.Marshal(newStoredFile(v, version, file)) // only texts and numbers
 	}
 	return bytes.TrimRight(bytes.Join(lines, []byte("\n")), "\n"), err
 }
 
 func decodeSealed(v View, version *model.ProjectVersion) (parts sealedParts, err error) {
-	targets := []any{&parts.hosts, &parts.jobs, &parts.file}
+	var file *storedFile
+	targets := []any{&parts.hosts, &parts.jobs, &file}
 	for i, line := range bytes.SplitN(sealedOf(v, version), []byte("\n"), len(targets)) {
 		if len(line) == 0 {
 			continue
@@ -65,6 +66,7 @@ func decodeSealed(v View, version *model.ProjectVersion) (parts sealedParts, err
 			return parts, fmt.Errorf("read version %d: %w", version.Number, err)
 		}
 	}
+	parts.file = file.restoreFile(v)
 	return parts, nil
 }
 

@@ -56,7 +56,7 @@ type packing struct {
 }
 
 func statOf(info fs.FileInfo) *syscall.Stat_t {
-	return info.Sys().(*syscall.Stat_t) //nolint:forcetypeassert // on Linux it is nothing else
+	return info.Sys().(*syscall.Stat_t)
 }
 
 func (p *packing) add(file string, info fs.FileInfo) error {

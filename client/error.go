@@ -22,7 +22,7 @@ import (
 
 // fromCall converts any error of an HTTP call to a *model.Error.
 func (c *Client) fromCall(err error) error {
-	if known, ok := err.(*model.Error); ok { //nolint:errorlint // a wrapped one may come from the TLS handshake
+	if known, ok := err.(*model.Error); ok { // a wrapped error may come from the TLS handshake
 		return known
 	}
 	if distrusted := c.distrusted(err); distrusted != nil {
@@ -83,7 +83,7 @@ func (c *Client) unreachable(err error) error {
 			Message: fmt.Sprintf("%s gives no answer (%v); %s", at, bare(err), excuse),
 		}
 	}
-	if bare(err) == context.DeadlineExceeded { //nolint:errorlint // a dial that times out also matches errors.Is
+	if bare(err) == context.DeadlineExceeded { // a dial that times out also matches errors.Is
 		return &model.Error{Code: model.Unavailable, Err: err, Message: "the server at " + at +
 			" did not answer in time: it is unreachable, or still working on the call"}
 	}

@@ -122,7 +122,7 @@ func (n *noting) Read(p []byte) (int, error) {
 	read, err := n.from.Read(p)
 	n.sum.Write(p[:read])
 	switch {
-	case err == io.EOF: //nolint:errorlint // io.Reader's own contract
+	case err == io.EOF:
 		n.trailer.Set(contentDigest, "sha-256=:"+base64.StdEncoding.EncodeToString(n.sum.Sum(nil))+":")
 	case err != nil:
 		n.mu.Lock()

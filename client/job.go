@@ -59,6 +59,15 @@ func (c *Client) CreateJob(ctx context.Context, in model.JobInput, replace bool)
 	})
 }
 
+// JobWarnings returns the warnings about the volumes of the job [PROJECT/]NAME.
+func (c *Client) JobWarnings(ctx context.Context, name string) ([]model.Warning, error) {
+	answer, err := repeat(ctx, c,
+		func(ctx context.Context, api graphql.Client) (*operations.JobWarningsResponse, error) {
+			return operations.JobWarnings(ctx, api, name)
+		})
+	return orZero(orZero(answer).Job).Warnings, err
+}
+
 // RunJob creates a run that is due now, and does not wait for it. CONFLICT: the job runs, and allows no overlap.
 func (c *Client) RunJob(ctx context.Context, name string) (*model.JobRun, error) {
 	requestID := rand.Text()

@@ -24,6 +24,10 @@ func (r *jobResolver) Runs(ctx context.Context, j *model.Job) ([]*model.JobRun, 
 	return r.registry.Jobs().RunsOf(ctx, j), nil
 }
 
+func (r *jobResolver) Warnings(ctx context.Context, j *model.Job) ([]*model.Warning, error) {
+	return pointers(r.registry.Jobs().WarningsOf(ctx, j)), nil
+}
+
 func (r *jobChangeResolver) Job(_ context.Context, e *model.Event) (*model.Job, error) {
 	return r.registry.Jobs().ChangedJob(e.Change), nil
 }

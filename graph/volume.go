@@ -57,6 +57,11 @@ func (r *volumeResolver) Apps(ctx context.Context, o *model.Volume) ([]string, e
 	return r.at(ctx).Seen(ctx).VolumeApps(o), nil
 }
 
+// Jobs returns the jobs that use a volume.
+func (r *volumeResolver) Jobs(ctx context.Context, o *model.Volume) ([]string, error) {
+	return r.at(ctx).Jobs().PathsUsing(ctx, o.Name), nil
+}
+
 // Size returns the disk usage of a volume.
 func (r *volumeResolver) Size(ctx context.Context, o *model.Volume) (*int64, error) {
 	return r.at(ctx).VolumeSize(o), nil

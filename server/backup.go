@@ -173,7 +173,7 @@ func (b *snapshot) write(ctx context.Context, to io.Writer) error {
 
 // cancelable reads a file until a context ends.
 type cancelable struct {
-	ctx  context.Context //nolint:containedctx // used for a single call
+	ctx  context.Context // used for a single call
 	from io.Reader
 }
 

@@ -33,7 +33,7 @@ func (p *Probe) http(ctx context.Context, c model.Check) Outcome {
 	request.Header.Set("User-Agent", "muster-check")
 	transport := &http.Transport{
 		DialContext:            p.dial,
-		TLSClientConfig:        &tls.Config{InsecureSkipVerify: c.SkipVerify}, //nolint:gosec // as the check says
+		TLSClientConfig:        &tls.Config{InsecureSkipVerify: c.SkipVerify},
 		DisableKeepAlives:      true,
 		DisableCompression:     true, // a small response could expand to a huge one
 		MaxResponseHeaderBytes: headerLimit,

@@ -93,7 +93,7 @@ func copyAttributes(to, from string) error {
 	if err != nil {
 		return err
 	}
-	owner := info.Sys().(*syscall.Stat_t) //nolint:forcetypeassert // on Linux it is nothing else
+	owner := info.Sys().(*syscall.Stat_t)
 	return errors.Join(os.MkdirAll(to, 0o755), os.Chown(to, int(owner.Uid), int(owner.Gid)), os.Chmod(to, info.Mode()),
 		os.Chtimes(to, info.ModTime(), info.ModTime()))
 }

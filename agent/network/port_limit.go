@@ -57,7 +57,7 @@ func (n *Network) refuse(conn *transaction, l portLimit) ([]expr.Any, error) {
 		return nil, err
 	}
 	exprs := interfaceIs(expr.MetaKeyIIFNAME, n.Bridge())
-	exprs[len(exprs)-1].(*expr.Cmp).Op = expr.CmpOpNeq //nolint:forcetypeassert // interfaceIs ends with a comparison
+	exprs[len(exprs)-1].(*expr.Cmp).Op = expr.CmpOpNeq // interfaceIs ends with a comparison
 	if !l.at.IsLoopback() {
 		exprs = append(exprs,
 			&expr.Payload{DestRegister: wide, Base: expr.PayloadBaseNetworkHeader, Offset: 16, Len: 4},

@@ -93,7 +93,7 @@ func (w *walk) add(ctx context.Context, dir *os.File, name string, depth int) er
 	}
 	var info unix.Stat_t
 	if err := unix.Fstatat(int(dir.Fd()), name, &info, unix.AT_SYMLINK_NOFOLLOW); err != nil {
-		return nil //nolint:nilerr // it has just gone
+		return nil // it has just gone
 	}
 	if w.device == 0 {
 		w.device = info.Dev
@@ -108,7 +108,7 @@ func (w *walk) add(ctx context.Context, dir *os.File, name string, depth int) er
 	// The payload may have replaced the directory by a link: don't follow it.
 	fd, err := unix.Openat(int(dir.Fd()), name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 	if err != nil {
-		return nil //nolint:nilerr // it has just gone
+		return nil // it has just gone
 	}
 	return w.over(ctx, os.NewFile(uintptr(fd), name), depth+1)
 }

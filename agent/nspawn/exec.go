@@ -137,5 +137,5 @@ func controlPair() (*net.UnixConn, *os.File, error) {
 	if err != nil {
 		return nil, nil, errors.Join(err, theirs.Close())
 	}
-	return conn.(*net.UnixConn), theirs, nil //nolint:forcetypeassert // of a unix socket
+	return conn.(*net.UnixConn), theirs, nil
 }

@@ -41,7 +41,7 @@ func dialInit(path string, patience time.Duration) (*initChild, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &initChild{conn: conn.(*net.UnixConn), deadline: time.Now().Add(patience)} //nolint:forcetypeassert // unix
+	c := &initChild{conn: conn.(*net.UnixConn), deadline: time.Now().Add(patience)}
 	hello := make([]byte, 1)
 	_ = conn.SetDeadline(c.deadline)
 	if _, err := conn.Read(hello); err != nil || hello[0] != pid1.Hello {

@@ -83,10 +83,10 @@ func (m machine) findProgress(r record) (p progress, err error) {
 		return p, nil
 	}
 	if p.Leader, err = shim.Identify(pids[i]); err != nil {
-		return p, nil //nolint:nilerr // it has just ended
+		return p, nil // it has just ended
 	}
 	if p.Nspawn, err = parentOf(p.Leader); err != nil {
-		return p, nil //nolint:nilerr // as above
+		return p, nil // it has just ended
 	}
 	if p.Supervisor, err = m.findSupervisor(r, p.Nspawn); err != nil {
 		return p, err

@@ -74,8 +74,8 @@ type forked struct{ cmd *exec.Cmd }
 func (f forked) pid() int { return f.cmd.Process.Pid }
 
 func (f forked) wait() (syscall.WaitStatus, bool) {
-	_ = f.cmd.Wait()                                            // its status is read from ProcessState
-	return f.cmd.ProcessState.Sys().(syscall.WaitStatus), false //nolint:forcetypeassert // on Linux it is nothing else
+	_ = f.cmd.Wait() // its status is read from ProcessState
+	return f.cmd.ProcessState.Sys().(syscall.WaitStatus), false
 }
 
 // handOver writes an order to a file in memory, for a child process that inherits the file.

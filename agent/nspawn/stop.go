@@ -99,7 +99,7 @@ func (d *Driver) ask(ctx context.Context, m machine, r record) error {
 		}
 		p, err := m.progress()
 		if err != nil {
-			return false, nil //nolint:nilerr // it has not begun
+			return false, nil // it has not begun
 		}
 		return terminate(r, p.Leader)
 	})

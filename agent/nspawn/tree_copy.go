@@ -21,7 +21,7 @@ type treeCopy struct {
 }
 
 func statOf(info fs.FileInfo) *syscall.Stat_t {
-	return info.Sys().(*syscall.Stat_t) //nolint:forcetypeassert // on Linux it is nothing else
+	return info.Sys().(*syscall.Stat_t)
 }
 
 // copy copies an entry and everything below it.

@@ -98,7 +98,7 @@ func (b bind) openRoot() (*os.Root, error) {
 func (b bind) seed(ctx context.Context, image rootfs) error {
 	volume, err := b.openRoot()
 	if err != nil {
-		return nil //nolint:nilerr // the supervisor reports that it cannot be mounted
+		return nil // the supervisor reports that it cannot be mounted
 	}
 	defer volume.Close()
 	if info, err := volume.Lstat(seedComplete); err == nil && info.IsDir() {

@@ -1468,7 +1468,8 @@ func (v *CreateJobCreateJobCreateJobPayload) __premarshalJSON() (*__premarshalCr
 
 // CreateJobResponse is returned by CreateJob on success.
 type CreateJobResponse struct {
-	// Creates a job. CONFLICT: it exists with other settings, and `replace` is not set.
+	// Creates a job. CONFLICT: it exists with other settings, and `replace` is not set; or it would write to the volume of
+	// another project's job at the same path, and the mount is not `shared`.
 	CreateJob *CreateJobCreateJobCreateJobPayload `json:"createJob"`
 }
 
@@ -2053,7 +2054,7 @@ func (v *ForceRemoveVolumeRemoveVolumeRemoveVolumePayload) GetVolume() *Volume {
 
 // ForceRemoveVolumeResponse is returned by ForceRemoveVolume on success.
 type ForceRemoveVolumeResponse struct {
-	// Deletes a volume and its data. Fails with CONFLICT while an instance or an app uses it, even a stopped one.
+	// Deletes a volume and its data. Fails with CONFLICT while an instance, app or job uses it, even a stopped one.
 	RemoveVolume *ForceRemoveVolumeRemoveVolumeRemoveVolumePayload `json:"removeVolume"`
 }
 
@@ -3162,6 +3163,32 @@ type JobRunsResponse struct {
 
 // GetJob returns JobRunsResponse.Job, and is useful for accessing the field via an interface.
 func (v *JobRunsResponse) GetJob() *JobRunsJob { return v.Job }
+
+// JobWarningsJob includes the requested fields of the GraphQL type Job.
+// The GraphQL type's documentation follows.
+//
+// A command that runs on a schedule or on request, each time in a new instance.
+type JobWarningsJob struct {
+	// Its name, unique in the project.
+	Name string `json:"name"`
+	// A warning for each volume of another project that it mounts, and each of an app to which it can write.
+	Warnings []model.Warning `json:"warnings"`
+}
+
+// GetName returns JobWarningsJob.Name, and is useful for accessing the field via an interface.
+func (v *JobWarningsJob) GetName() string { return v.Name }
+
+// GetWarnings returns JobWarningsJob.Warnings, and is useful for accessing the field via an interface.
+func (v *JobWarningsJob) GetWarnings() []model.Warning { return v.Warnings }
+
+// JobWarningsResponse is returned by JobWarnings on success.
+type JobWarningsResponse struct {
+	// Returns a job. Null if it does not exist.
+	Job *JobWarningsJob `json:"job"`
+}
+
+// GetJob returns JobWarningsResponse.Job, and is useful for accessing the field via an interface.
+func (v *JobWarningsResponse) GetJob() *JobWarningsJob { return v.Job }
 
 // JoinNodeJoinNodeJoinNodePayload includes the requested fields of the GraphQL type JoinNodePayload.
 // The GraphQL type's documentation follows.
@@ -6058,7 +6085,7 @@ func (v *RemoveHostCertificateResponse) GetRemoveHostCertificate() *RemoveHostCe
 // RemoveImageResponse is returned by RemoveImage on success.
 type RemoveImageResponse struct {
 	// Removes the name of an image. Instances of the image continue to run; its archive is deleted when no instance needs
-	// it. To import an image, use `PUT /images/NAME`.
+	// it. To import an image, use `PUT /images/NAME`. CONFLICT: a job names the image.
 	RemoveImage *RemovedImage `json:"removeImage"`
 }
 
@@ -6285,7 +6312,7 @@ func (v *RemoveVolumeRemoveVolumeRemoveVolumePayload) GetVolume() *Volume { retu
 
 // RemoveVolumeResponse is returned by RemoveVolume on success.
 type RemoveVolumeResponse struct {
-	// Deletes a volume and its data. Fails with CONFLICT while an instance or an app uses it, even a stopped one.
+	// Deletes a volume and its data. Fails with CONFLICT while an instance, app or job uses it, even a stopped one.
 	RemoveVolume *RemoveVolumeRemoveVolumeRemoveVolumePayload `json:"removeVolume"`
 }
 
@@ -8618,10 +8645,12 @@ type Volume struct {
 	// Whether its node has its data.
 	Status model.VolumeStatus `json:"status"`
 	// The app that used it first, as `NAME` or `PROJECT/NAME`, which may have been removed since. Empty for none, and for a
-	// key that is limited to some nodes.
+	// key that is limited to some nodes. A job that owns it has the prefix `job:`.
 	Owner string `json:"owner"`
 	// The apps that mount it, including stopped ones, as `NAME` or `PROJECT/NAME`.
 	Apps []string `json:"apps"`
+	// The jobs without an app that mount it, as `NAME` or `PROJECT/NAME`.
+	Jobs []string `json:"jobs"`
 	// Its disk usage in bytes at the last measurement; null if there is none.
 	Size *int64 `json:"size"`
 	// Its newest backup; null for none.
@@ -8651,6 +8680,9 @@ func (v *Volume) GetOwner() string { return v.Owner }
 
 // GetApps returns Volume.Apps, and is useful for accessing the field via an interface.
 func (v *Volume) GetApps() []string { return v.Apps }
+
+// GetJobs returns Volume.Jobs, and is useful for accessing the field via an interface.
+func (v *Volume) GetJobs() []string { return v.Jobs }
 
 // GetSize returns Volume.Size, and is useful for accessing the field via an interface.
 func (v *Volume) GetSize() *int64 { return v.Size }
@@ -10588,6 +10620,14 @@ type __JobRunsInput struct {
 
 // GetName returns __JobRunsInput.Name, and is useful for accessing the field via an interface.
 func (v *__JobRunsInput) GetName() string { return v.Name }
+
+// __JobWarningsInput is used internally by genqlient
+type __JobWarningsInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __JobWarningsInput.Name, and is useful for accessing the field via an interface.
+func (v *__JobWarningsInput) GetName() string { return v.Name }
 
 // __JoinNodeInput is used internally by genqlient
 type __JoinNodeInput struct {
@@ -12612,6 +12652,7 @@ fragment Volume on Volume {
 	status
 	owner
 	apps
+	jobs
 	size
 	lastBackup {
 		id
@@ -13216,6 +13257,14 @@ fragment HostFields on Host {
 	url
 	status
 	statusReason
+	headers
+	redirects
+	rateLimit
+	rateBurst
+	forwardAuth
+	authHeaders
+	withheld
+	waived
 	certificate {
 		... CertificateFields
 	}
@@ -13470,6 +13519,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -13673,6 +13723,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -14616,6 +14667,7 @@ fragment Volume on Volume {
 	status
 	owner
 	apps
+	jobs
 	size
 	lastBackup {
 		id
@@ -14839,6 +14891,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -15049,6 +15102,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -15476,6 +15530,7 @@ fragment Volume on Volume {
 	status
 	owner
 	apps
+	jobs
 	size
 	lastBackup {
 		id
@@ -16446,6 +16501,46 @@ func JobRuns(
 	return data_, err_
 }
 
+// The query executed by JobWarnings.
+const JobWarnings_Operation = `
+query JobWarnings ($name: String!) {
+	job(name: $name) {
+		name
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
+	}
+}
+`
+
+func JobWarnings(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *JobWarningsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "JobWarnings",
+		Query:  JobWarnings_Operation,
+		Variables: &__JobWarningsInput{
+			Name: name,
+		},
+	}
+
+	data_ = &JobWarningsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by JoinNode.
 const JoinNode_Operation = `
 mutation JoinNode ($input: JoinNodeInput!) {
@@ -16929,6 +17024,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -17402,6 +17498,14 @@ fragment HostFields on Host {
 	url
 	status
 	statusReason
+	headers
+	redirects
+	rateLimit
+	rateBurst
+	forwardAuth
+	authHeaders
+	withheld
+	waived
 	certificate {
 		... CertificateFields
 	}
@@ -18588,6 +18692,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -18840,6 +18945,7 @@ fragment Volume on Volume {
 	status
 	owner
 	apps
+	jobs
 	size
 	lastBackup {
 		id
@@ -20553,6 +20659,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -21555,6 +21662,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -22398,6 +22506,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -22487,6 +22596,7 @@ fragment Volume on Volume {
 	status
 	owner
 	apps
+	jobs
 	size
 	lastBackup {
 		id
@@ -22752,6 +22862,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -23095,6 +23206,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -23396,6 +23508,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -24015,6 +24128,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -24788,6 +24902,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -24944,6 +25059,14 @@ fragment HostFields on Host {
 	url
 	status
 	statusReason
+	headers
+	redirects
+	rateLimit
+	rateBurst
+	forwardAuth
+	authHeaders
+	withheld
+	waived
 	certificate {
 		... CertificateFields
 	}
@@ -25461,6 +25584,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -25834,6 +25958,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -26802,6 +26927,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init
@@ -27491,6 +27617,7 @@ fragment RuntimeFields on Runtime {
 		ids
 		transient
 		dataId
+		afterFailure
 	}
 	internal
 	init

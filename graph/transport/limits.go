@@ -45,7 +45,7 @@ func (g *guard) MutateOperationParameters(_ context.Context, p *graphql.RawParam
 	}
 	doc, err := parser.ParseQuery(source)
 	if err != nil {
-		return nil //nolint:nilerr // gqlgen parses it again and reports the error
+		return nil // gqlgen parses it again and reports the error
 	}
 	m := measurer{doc: doc, fragments: map[string]*measure{}}
 	for _, operation := range doc.Operations {

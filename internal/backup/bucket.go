@@ -51,7 +51,7 @@ func OpenBucket(place string, keys Keys) (Repositories, error) {
 	if err != nil {
 		return nil, err
 	}
-	return target.(Repositories), nil //nolint:forcetypeassert // a bucket is
+	return target.(Repositories), nil
 }
 
 // openBucket opens s3://BUCKET/PREFIX?endpoint=URL&region=NAME. The endpoint defaults to AWS_ENDPOINT_URL_S3,

@@ -103,7 +103,7 @@ func (d decrypted) Read(p []byte) (int, error) {
 }
 
 func undecryptable(err error) error {
-	if err == nil || err == io.EOF { //nolint:errorlint // a wrapped one means that the file is truncated
+	if err == nil || err == io.EOF { // a wrapped error means that the file is truncated
 		return err
 	}
 	return model.Errorf(model.Invalid, "the backup cannot be decrypted: %v; copy it again, or use another one", err)

@@ -28,7 +28,7 @@ func WriteMarker(ctx context.Context, place, cluster string) (string, error) {
 		_ = target.Remove(ctx, marker.Name)
 	}
 	name := prefix + rand.Text()
-	files := target.(Repositories) //nolint:forcetypeassert // both kinds of targets are
+	files := target.(Repositories) // both kinds of targets implement it
 	return name, files.Put(ctx, name, int64(len(name)), strings.NewReader(name))
 }
 

@@ -45,7 +45,7 @@ func OpenRepositories(place string) (Repositories, error) {
 	if err != nil {
 		return nil, err
 	}
-	return target.(Repositories), nil //nolint:forcetypeassert // both kinds of targets are
+	return target.(Repositories), nil // both kinds of targets implement it
 }
 
 // missing returns nil if err says that something is missing in the directory, but not the directory itself, whose file
@@ -165,7 +165,7 @@ func (b *bucket) Get(ctx context.Context, name string) (io.ReadSeekCloser, error
 	if err != nil {
 		return nil, err
 	}
-	return object.(*minio.Object), nil //nolint:forcetypeassert // Open returns nothing else
+	return object.(*minio.Object), nil
 }
 
 func (b *bucket) Delete(ctx context.Context, name string) error { return b.Remove(ctx, name) }

@@ -59,7 +59,7 @@ func ScanMount(source string) (*Mount, error) {
 }
 
 func (m *Mount) addEntry(file, name string, info fs.FileInfo) (err error) {
-	stat := info.Sys().(*syscall.Stat_t) //nolint:forcetypeassert // on Linux it is nothing else
+	stat := info.Sys().(*syscall.Stat_t)
 	h := &tar.Header{
 		Name:    path.Join(mountTop, name),
 		Mode:    int64(stat.Mode & 0o7777),

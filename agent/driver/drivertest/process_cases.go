@@ -138,7 +138,7 @@ func checkEnd(t *testing.T, p driver.ProcessStatus, cause driver.Cause, reason s
 func (s *suite) awaitProcess(t *testing.T, ref driver.ProcessRef, ok func(driver.ProcessStatus) bool) (found driver.ProcessStatus) {
 	t.Helper()
 	s.eventually(t, func() bool {
-		all, err := s.driver.(driver.Processes).ListProcesses(t.Context()) //nolint:forcetypeassert // the caller has asked
+		all, err := s.driver.(driver.Processes).ListProcesses(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

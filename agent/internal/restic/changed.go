@@ -53,7 +53,7 @@ func mark(root *os.Root, name string, since time.Time) error {
 	if err != nil {
 		return err
 	}
-	stat := info.Sys().(*syscall.Stat_t) //nolint:forcetypeassert // on Linux it is nothing else
+	stat := info.Sys().(*syscall.Stat_t)
 	if info.Mode().IsRegular() && !time.Unix(stat.Ctim.Unix()).Before(since) {
 		return root.Chtimes(name, time.Unix(stat.Atim.Unix()), time.Time{})
 	}

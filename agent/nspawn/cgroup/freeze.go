@@ -56,7 +56,7 @@ func awaitFrozen(ctx context.Context, dir string) error {
 	for {
 		events, err := os.ReadFile(filepath.Join(dir, "cgroup.events"))
 		if err != nil || strings.Contains(string(events), "frozen 1") {
-			return nil //nolint:nilerr // the group was removed, so nothing runs in it
+			return nil // the group was removed, so nothing runs in it
 		}
 		select {
 		case <-ctx.Done():

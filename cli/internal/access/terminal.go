@@ -40,7 +40,7 @@ func readLine(ctx context.Context, terminal *os.File, out io.Writer, question st
 		switch {
 		case ctx.Err() != nil:
 			return "", ctx.Err()
-		case err == unix.EINTR || err == nil && ready == 0: //nolint:errorlint // as the kernel gives it
+		case err == unix.EINTR || err == nil && ready == 0:
 			continue
 		case err != nil:
 			return "", fmt.Errorf("read from the terminal: %w", err)

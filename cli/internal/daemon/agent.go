@@ -235,7 +235,7 @@ func (f *agentFlags) run(ctx context.Context, api *client.Client, log *slog.Logg
 			Role: model.NodeRole(strings.ToUpper(f.role)), Labels: f.labels, Version: buildversion.Current(),
 			Ready: ready, Logger: log, StartOfflineAfter: f.offlineAfter,
 			OtherServer: f.otherServer, Grace: f.grace, Reached: failpoint.FromEnvironment(),
-			Deploy:  deploy.Options{Fetch: f.artifacts(log), Ports: nodePorts{publisher, f.publishAt}},
+			Deploy:  deploy.Options{Fetch: f.artifacts(log), Ports: f.reservePorts(nodePorts{publisher, f.publishAt})},
 			Ingress: f.ingress.options(f.publishAt),
 		}
 		if f.locator != nil {

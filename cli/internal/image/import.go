@@ -204,7 +204,7 @@ type verified struct {
 func (v *verified) Read(p []byte) (int, error) {
 	n, err := v.ReadCloser.Read(p)
 	v.sum.Write(p[:n])
-	if err == io.EOF { //nolint:errorlint // io.Reader's own contract
+	if err == io.EOF {
 		if got := hex.EncodeToString(v.sum.Sum(nil)); got != v.want {
 			return 0, model.Errorf(model.Invalid,
 				"the tar file has the SHA-256 digest %s instead of %s, so it was not imported; download it again, or "+

@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/image"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/spec"
+	"github.com/muster-cloud/muster/cli/internal/volume"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/schedule"
 	"github.com/muster-cloud/muster/model"
@@ -55,9 +56,14 @@ func createCommand(cli *kit.CLI) *cobra.Command {
 				return err
 			}
 			create := func(api *client.Client, ctx context.Context, _ string) (*model.Job, error) {
-				return image.CallAfterPull(ctx, cli, api, in.Image, func() (*model.Job, error) {
+				j, err := image.CallAfterPull(ctx, cli, api, in.Image, func() (*model.Job, error) {
 					return api.CreateJob(ctx, in, flags.replace)
 				})
+				if err == nil && len(in.Volumes) > 0 {
+					warnings, _ := api.JobWarnings(ctx, j.Path()) // the job exists in any case
+					volume.PrintWarnings(cli, warnings)
+				}
+				return j, err
 			}
 			return nameFlag(printCall(c.Context(), cli, args[0], create, func(w io.Writer, j *model.Job) {
 				printSchedule(w, j)

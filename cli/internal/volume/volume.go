@@ -171,11 +171,14 @@ func printVolumes(cli *kit.CLI, w io.Writer, volumes []*client.Volume) {
 		for i, user := range v.Instances {
 			users[i] = string(user.ID)
 		}
-		owner := v.Owner
-		if owner != "" && !slices.Contains(v.Apps, owner) {
+		owner, others := v.Owner, slices.Clone(v.Apps)
+		for _, path := range v.Jobs {
+			others = append(others, "job:"+path)
+		}
+		if owner != "" && !slices.Contains(others, owner) {
 			owner += " (left behind)"
 		}
-		others := slices.DeleteFunc(slices.Clone(v.Apps), func(path string) bool { return path == v.Owner })
+		others = slices.DeleteFunc(others, func(path string) bool { return path == v.Owner })
 		var size, backup string
 		if v.Size != nil {
 			size = fmt.Sprintf("%.1f MiB", float64(*v.Size)/(1<<20))

@@ -14,6 +14,9 @@ func TestProjectData_AJobWaitsForABackupAndMovesAlong(t *testing.T) {
 	s.mustCLI("job", "create", "shop/count", "--image", "minimal", "--volume", "log:/log:shared", "--volume", "runs:/runs",
 		"--", "sh", "-c", "echo >>/runs/all; echo runs: $(wc -l </runs/all); sleep 3")
 	says(t, s.mustCLI("job", "run", "shop/count"), "runs: 1")
+	says(t, s.mustCLI("job", "create", "blog/read", "--image", "minimal", "--volume", "runs:/runs:ro", "--", "true"),
+		"can read the data of job:shop/count")
+	s.prints("job:shop/count job:blog/read", "volume", "list")
 
 	if _, err := s.api.BackUpProject(t.Context(), "shop"); err != nil {
 		t.Fatal(err)

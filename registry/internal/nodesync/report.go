@@ -186,7 +186,8 @@ func (r *Area) observe(w *Writes, n *model.Node, i *model.Instance, m *model.Ins
 		if (i.Status == model.Stopping || i.Status == model.Stopped) && m.Reason == driverStopped {
 			next.StatusReason = i.StatusReason // who stopped it, and why, is more useful
 		}
-		next.ExitCode, next.Output = m.ExitCode, m.Output
+		next.ExitCode = m.ExitCode
+		next.Output = model.Storable(core.HideOutput(r.View(), m.Output, i), model.MaxOutputBytes)
 		if i.Status != s {
 			next.EndedAt = &now
 		}

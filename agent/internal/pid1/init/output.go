@@ -66,7 +66,7 @@ func (o *output) copyOnce() error {
 func (o *output) write(b []byte) {
 	for len(b) > 0 {
 		n, err := syscall.Write(o.log, b)
-		if err != nil && err != syscall.EINTR { //nolint:errorlint // a bare Errno
+		if err != nil && err != syscall.EINTR {
 			return
 		}
 		b = b[max(n, 0):]

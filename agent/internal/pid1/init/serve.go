@@ -67,7 +67,7 @@ func serve() error {
 			s.reap()
 			heap.Trim()
 		case sig := <-signals:
-			s.forward(sig.(syscall.Signal)) //nolint:forcetypeassert // on Linux it is nothing else
+			s.forward(sig.(syscall.Signal))
 		}
 	}
 }

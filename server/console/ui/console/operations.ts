@@ -594,6 +594,7 @@ export type ApplyProjectInput = {
   takeOver?: InputMaybe<Scalars['Boolean']['input']>;
   close?: InputMaybe<Scalars['Boolean']['input']>;
   requestId?: InputMaybe<Scalars['String']['input']>;
+  checkout?: InputMaybe<CheckoutInput>;
 };
 
 export type ProjectAppInput = {
@@ -788,7 +789,7 @@ export type RevealVolumeBackupKeyInput = {
   reason?: InputMaybe<Scalars['String']['input']>;
 };
 
-export type VolumeJobKind = 'BACKUP' | 'RESTORE' | 'VERIFY' | 'SCAN' | 'SET_ASIDE' | 'SEND' | 'RECEIVE';
+export type VolumeJobKind = 'BACKUP' | 'RESTORE' | 'VERIFY' | 'SCAN' | 'SET_ASIDE' | 'SEND' | 'RECEIVE' | 'IMPORT';
 
 export type VolumeJobStatus = 'WAITING' | 'RUNNING' | 'SUCCEEDED' | 'FAILED';
 
@@ -1020,7 +1021,7 @@ export type VolumeBackupInput = {
   volumeId?: InputMaybe<Scalars['String']['input']>;
 };
 
-export type VolumeTaskKind = 'BACKUP' | 'FETCH' | 'RENAME' | 'LIST' | 'SEND' | 'RECEIVE' | 'RECEIVE_REST';
+export type VolumeTaskKind = 'BACKUP' | 'FETCH' | 'RENAME' | 'LIST' | 'SEND' | 'RECEIVE' | 'RECEIVE_REST' | 'IMPORT';
 
 export type VolumeTaskResultInput = {
   job: Scalars['ID']['input'];
@@ -1085,7 +1086,21 @@ export type HostInput = {
   allowHttp?: InputMaybe<Scalars['Boolean']['input']>;
   logins?: InputMaybe<Array<Scalars['String']['input']>>;
   allowFrom?: InputMaybe<Array<Scalars['String']['input']>>;
+  headers?: InputMaybe<Array<Scalars['String']['input']>>;
+  redirects?: InputMaybe<Array<Scalars['String']['input']>>;
+  rateLimit?: InputMaybe<Scalars['String']['input']>;
+  rateBurst?: InputMaybe<Scalars['Int']['input']>;
+  forwardAuth?: InputMaybe<Scalars['String']['input']>;
+  authHeaders?: InputMaybe<Array<Scalars['String']['input']>>;
+  untranslated?: InputMaybe<UntranslatedInput>;
+  waive?: InputMaybe<Array<Scalars['String']['input']>>;
   pinned?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type UntranslatedInput = {
+  names: Array<Scalars['String']['input']>;
+  overlooked?: InputMaybe<Array<Scalars['String']['input']>>;
+  confirmed?: Scalars['Boolean']['input'];
 };
 
 export type HostProtocol = 'HTTP' | 'H2C' | 'HTTPS';
@@ -1142,6 +1157,8 @@ export type VolumeFillInput = {
   volume: Scalars['String']['input'];
   checksums?: InputMaybe<Array<Scalars['String']['input']>>;
   ids?: InputMaybe<Array<Scalars['String']['input']>>;
+  transient?: InputMaybe<Scalars['Int']['input']>;
+  dataId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type FillCheckInput = {
@@ -1151,6 +1168,43 @@ export type FillCheckInput = {
 
 export type FillFileInput = {
   path: Scalars['String']['input'];
+  content: Scalars['String']['input'];
+};
+
+export type ImportVolumeInput = {
+  name: Scalars['String']['input'];
+  nodeId?: InputMaybe<Scalars['ID']['input']>;
+};
+
+export type CheckoutInput = {
+  id: Scalars['String']['input'];
+  repository?: InputMaybe<Scalars['String']['input']>;
+  variables?: InputMaybe<Array<CheckoutVariableInput>>;
+  envFiles?: InputMaybe<Array<Scalars['String']['input']>>;
+  paths?: InputMaybe<Array<CheckoutPathInput>>;
+  files?: InputMaybe<Array<CheckoutFileInput>>;
+};
+
+export type CheckoutVariableInput = {
+  name: Scalars['String']['input'];
+  envFile?: InputMaybe<Scalars['String']['input']>;
+  checksum?: InputMaybe<Scalars['String']['input']>;
+  empty?: InputMaybe<Scalars['Boolean']['input']>;
+  untracked?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type CheckoutPathInput = {
+  source: Scalars['String']['input'];
+  location?: InputMaybe<Scalars['String']['input']>;
+  identity?: InputMaybe<Scalars['String']['input']>;
+  fingerprint?: InputMaybe<Scalars['String']['input']>;
+  changedAt?: InputMaybe<Scalars['String']['input']>;
+  keepsData?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type CheckoutFileInput = {
+  source: Scalars['String']['input'];
+  checksum: Scalars['String']['input'];
   content: Scalars['String']['input'];
 };
 
@@ -2320,6 +2374,12 @@ export type AppSettingsQuery = {
       allowHttp: boolean;
       users: Array<string>;
       allowFrom: Array<string>;
+      headers: Array<string>;
+      redirects: Array<string>;
+      rateLimit: string;
+      rateBurst: number;
+      forwardAuth: string;
+      authHeaders: Array<string>;
       pinned: boolean;
     }>;
   } | null;
@@ -2831,6 +2891,14 @@ export type HostListQuery = {
         allowHttp: boolean;
         users: Array<string>;
         allowFrom: Array<string>;
+        headers: Array<string>;
+        redirects: Array<string>;
+        rateLimit: string;
+        rateBurst: number;
+        forwardAuth: string;
+        authHeaders: Array<string>;
+        withheld: Array<string>;
+        waived: Array<string>;
         url: string;
         status: HostStatus;
         statusReason: string;
@@ -3484,7 +3552,7 @@ export const AppTraffic: Operation<AppTrafficQuery, AppTrafficQueryVariables> = 
   role: 'VIEWER',
 };
 export const AppSettings: Operation<AppSettingsQuery, AppSettingsQueryVariables> = {
-  text: 'query AppSettings($id: ID!) {\n  appSettings(id: $id) {\n    version\n    given\n    effective\n    envNames\n    hosts {\n      name\n      path\n      port\n      protocol\n      stripPath\n      redirectTo\n      allowHttp\n      users\n      allowFrom\n      pinned\n    }\n  }\n}',
+  text: 'query AppSettings($id: ID!) {\n  appSettings(id: $id) {\n    version\n    given\n    effective\n    envNames\n    hosts {\n      name\n      path\n      port\n      protocol\n      stripPath\n      redirectTo\n      allowHttp\n      users\n      allowFrom\n      headers\n      redirects\n      rateLimit\n      rateBurst\n      forwardAuth\n      authHeaders\n      pinned\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -3644,7 +3712,7 @@ export const RegistryRemove: Operation<RegistryRemoveMutation, RegistryRemoveMut
   role: 'OPERATOR',
 };
 export const HostList: Operation<HostListQuery, HostListQueryVariables> = {
-  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        url\n        certificate {\n          notAfter\n        }\n        status\n        statusReason\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        headers\n        redirects\n        rateLimit\n        rateBurst\n        forwardAuth\n        authHeaders\n        withheld\n        waived\n        url\n        certificate {\n          notAfter\n        }\n        status\n        statusReason\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };

@@ -38,18 +38,25 @@ func homeIn(dir string) map[string]string {
 	}
 }
 
-func TestScripts(t *testing.T) { runScripts(t, false) }
+func TestScripts(t *testing.T)             { runScripts(t, "") }
+func TestScripts_WithBusybox(t *testing.T) { runScripts(t, "busybox") }
+func TestScripts_AsRoot(t *testing.T)      { runScripts(t, "root") }
 
-func TestScripts_AsRoot(t *testing.T) { runScripts(t, true) }
+// needOfScript returns what a script needs beyond a user namespace.
+func needOfScript(file string) string {
+	switch strings.TrimSuffix(filepath.Base(file), ".txtar") {
+	case "dev", "doctor", "render": // they check the machine for an agent, or use a second user
+		return "root"
+	case "image":
+		return "busybox"
+	}
+	return ""
+}
 
-// rootScript matches the scripts for which a user namespace is not enough: they check the machine for an agent, or
-// need a second user.
-var rootScript = regexp.MustCompile(`/(dev|doctor|render)\.txtar$`)
-
-func runScripts(t *testing.T, asRoot bool) {
+func runScripts(t *testing.T, need string) {
 	files, err := filepath.Glob("testdata/script/*.txtar")
 	check(t, err)
-	files = slices.DeleteFunc(files, func(file string) bool { return rootScript.MatchString(file) != asRoot })
+	files = slices.DeleteFunc(files, func(file string) bool { return needOfScript(file) != need })
 	testscript.Run(t, testscript.Params{
 		Files:               files,
 		RequireExplicitExec: true,

@@ -13,7 +13,7 @@ import (
 // The privileges that tests need, as the summary names them. Any other need is a program.
 const (
 	root       = "root with CAP_SYS_ADMIN, CAP_NET_ADMIN and writable cgroups"
-	fileOwners = "root with CAP_CHOWN, CAP_MKNOD and CAP_SYS_CHROOT"
+	chroot     = "root with CAP_SYS_CHROOT"
 	namespaces = "namespaces, which take CAP_SYS_ADMIN and CAP_NET_ADMIN, or the right to create a user namespace"
 )
 
@@ -43,9 +43,8 @@ func (m machine) lacks(need string) bool {
 	switch need {
 	case root:
 		return m.user != 0 || m.isolation != isolate.Privileged || !m.hasCgroups
-	case fileOwners:
-		const wanted = 1<<unix.CAP_CHOWN | 1<<unix.CAP_MKNOD | 1<<unix.CAP_SYS_CHROOT
-		return m.user != 0 || m.capabilities&wanted != wanted
+	case chroot:
+		return m.capabilities&(1<<unix.CAP_SYS_CHROOT) == 0
 	case namespaces:
 		return m.isolation == isolate.None
 	}

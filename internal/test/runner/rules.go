@@ -36,6 +36,7 @@ const (
 func rules() []rule {
 	return []rule{
 		newRule(quick, "command scripts", e2e+`\.TestScripts`, namespaces),
+		newRule(quick, "the command script of images", e2e+`\.TestScripts_WithBusybox`, namespaces, "busybox"),
 		newRule(quick, "the journey, and command scripts with agents", e2e+`\.Test(Scripts_AsRoot|Journey)`, root),
 		newRule(ci, "an installed package", e2e+`\.TestPackages_Native`, root),
 		newRule(all, "upgrades from the first release and of three servers", e2e+`\.TestUpgrade_.*`, root),
@@ -74,9 +75,10 @@ func rules() []rule {
 		newRule(quick, "the ingress at its ports", `agent/internal/ingress\..*`, namespaces),
 		newRule(quick, "mounted file systems and trusted attributes",
 			`.*\.Test(Manager_MakesRoom|Store_CheckDisk|Servers_OfADynamicUser|(Store|Puller)_AFullDiskLeavesNothing)|`+
-				`archive\.TestRoundTrip`,
+				`archive\.Test(RoundTrip|UnpacksWhatTarMakes|UnpackLayer)`,
 			root),
-		newRule(quick, "the minimal image", `agent/image\.TestStore_BuildMinimal`, fileOwners, "busybox"),
+		newRule(quick, "a shell in the minimal image", `agent/image\.TestStore_BuildMinimal`, chroot, "busybox"),
+		newRule(quick, "failed builds of the minimal image", `agent/image\.TestStore_BuildMinimalRefuses`, "busybox"),
 		newRule(quick, "in-process tests", `.*`),
 	}
 }

@@ -39,7 +39,7 @@ func rules() []rule {
 		newRule(quick, "the command script of images", e2e+`\.TestScripts_WithBusybox`, namespaces, "busybox"),
 		newRule(quick, "the journey, and command scripts with agents", e2e+`\.Test(Scripts_AsRoot|Journey)`, root),
 		newRule(ci, "an installed package", e2e+`\.TestPackages_Native`, root),
-		newRule(all, "upgrades from the first release and of three servers", e2e+`\.TestUpgrade_.*`, root),
+		newRule(all, "upgrades from older releases and of three servers", e2e+`\.TestUpgrade_.*`, root),
 		newRule(all, "a change among 10,000 replicas", e2e+`\.TestDirectory_AmongManyReplicas`, root),
 		newRule(all, "the larger Compose stacks", e2e+`\.TestStack_(WordPress|APIWithWorker)`, root),
 		newRule(all, "transfers of over a minute", `agent/internal/proxy\.TestSlowTransfers`),
@@ -72,7 +72,7 @@ func rules() []rule {
 		newRule(quick, "real instances, networks and cgroups",
 			`(agent/(nspawn|network|internal/netd)|internal/test/isolate)\..*|agent/nspawn/cgroup\.TestGroup_OnThisHost`,
 			root),
-		newRule(quick, "the ingress at its ports", `agent/internal/ingress\..*`, namespaces),
+		newRule(quick, "the ingress, with its ports and its user", `agent/internal/ingress\..*`, root),
 		newRule(quick, "mounted file systems and trusted attributes",
 			`.*\.Test(Manager_MakesRoom|Store_CheckDisk|Servers_OfADynamicUser|(Store|Puller)_AFullDiskLeavesNothing)|`+
 				`archive\.Test(RoundTrip|UnpacksWhatTarMakes|UnpackLayer)`,

@@ -10,11 +10,12 @@ import (
 	"github.com/muster-cloud/muster/internal/test/isolate"
 )
 
-// The privileges that tests need, as the summary names them. Any other need is a program.
+// The needs of tests that are not programs, as the summary names them.
 const (
-	root       = "root with CAP_SYS_ADMIN, CAP_NET_ADMIN and writable cgroups"
-	chroot     = "root with CAP_SYS_CHROOT"
-	namespaces = "namespaces, which take CAP_SYS_ADMIN and CAP_NET_ADMIN, or the right to create a user namespace"
+	root         = "root with CAP_SYS_ADMIN, CAP_NET_ADMIN and writable cgroups"
+	chroot       = "root with CAP_SYS_CHROOT"
+	namespaces   = "namespaces, which take CAP_SYS_ADMIN and CAP_NET_ADMIN, or the right to create a user namespace"
+	sharedMemory = "256 MiB of room in /dev/shm"
 )
 
 // machine is the place where the tests run.
@@ -37,14 +38,16 @@ func inspectMachine() machine {
 	}
 }
 
-// lacks reports whether a privilege is missing, or a program is neither in PATH nor where internal/build/conda.sh
-// installs it.
+// lacks reports whether a need is unmet. A program may be in PATH or where internal/build/conda.sh installs it.
 func (m machine) lacks(need string) bool {
 	switch need {
 	case root:
 		return m.user != 0 || m.isolation != isolate.Privileged || !m.hasCgroups
 	case chroot:
 		return m.capabilities&(1<<unix.CAP_SYS_CHROOT) == 0
+	case sharedMemory:
+		var fs unix.Statfs_t
+		return unix.Statfs("/dev/shm", &fs) != nil || fs.Bavail*uint64(fs.Bsize) < 256<<20
 	case namespaces:
 		return m.isolation == isolate.None
 	}

@@ -19,7 +19,7 @@ type rule struct {
 	what  string
 	tests *regexp.Regexp // matches PACKAGE.TestName
 	tier  tier
-	needs []string // privileges and programs
+	needs []string // programs, and the constants of machine.go
 }
 
 func newRule(t tier, what, tests string, needs ...string) rule {
@@ -79,6 +79,8 @@ func rules() []rule {
 			root),
 		newRule(quick, "a shell in the minimal image", `agent/image\.TestStore_BuildMinimal`, chroot, "busybox"),
 		newRule(quick, "failed builds of the minimal image", `agent/image\.TestStore_BuildMinimalRefuses`, "busybox"),
+		newRule(quick, "a copy to another file system",
+			`agent/internal/volumecopy\.TestUpdate_NoticesWritesToAMappedFile`, sharedMemory),
 		newRule(quick, "in-process tests", `.*`),
 	}
 }

@@ -136,7 +136,7 @@ func (f *Fetcher) nameless() (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create the artifact cache: %w", err)
 	}
-	file, err := os.OpenFile(dir, os.O_RDWR|unix.O_TMPFILE, 0o600)
+	file, err := createUnnamed(dir)
 	if err != nil {
 		return nil, fmt.Errorf("create a file in %s: %w", dir, err)
 	}

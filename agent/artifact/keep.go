@@ -175,8 +175,7 @@ func (f *Fetcher) name(got *Fetched) error {
 	if err := os.Remove(made); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	self := fmt.Sprintf("/proc/self/fd/%d", got.Fd())
-	if err := unix.Linkat(unix.AT_FDCWD, self, unix.AT_FDCWD, made, unix.AT_SYMLINK_FOLLOW); err != nil {
+	if err := linkUnnamed(got.File, made); err != nil {
 		return fmt.Errorf("add an artifact to the cache: %w", err)
 	}
 	if err := os.Rename(made, f.place(got.SHA256)); err != nil {

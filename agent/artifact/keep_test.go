@@ -152,6 +152,26 @@ func TestKeep_AsksOnce(t *testing.T) {
 	}
 }
 
+// Without O_TMPFILE, a download is a file whose name was removed.
+func TestKeep_AFileThatLostItsName(t *testing.T) {
+	o := newOrigin(t)
+	f := o.open(10 * size)
+	o.get(f, "a", sum("a"))
+	file, err := os.CreateTemp(t.TempDir(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	_, err = file.Write(contentOf("b"))
+	got := &artifact.Fetched{File: file, SHA256: sum("b"), Size: size}
+	if err := errors.Join(err, os.Remove(file.Name()), f.Keep(got, uses())); err != nil {
+		t.Fatal(err)
+	}
+	if asked := o.get(f, "b", sum("b")); asked != 0 {
+		t.Errorf("the origin was asked %d times", asked)
+	}
+}
+
 func TestKeep_WhatWasUsedLastGoesLast(t *testing.T) {
 	o := newOrigin(t)
 	f := o.open(3)

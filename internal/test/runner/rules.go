@@ -19,7 +19,7 @@ type rule struct {
 	what  string
 	tests *regexp.Regexp // matches PACKAGE.TestName
 	tier  tier
-	needs []string // privileges and programs
+	needs []string // programs, and the constants of machine.go
 }
 
 func newRule(t tier, what, tests string, needs ...string) rule {
@@ -36,9 +36,10 @@ const (
 func rules() []rule {
 	return []rule{
 		newRule(quick, "command scripts", e2e+`\.TestScripts`, namespaces),
+		newRule(quick, "the command script of images", e2e+`\.TestScripts_WithBusybox`, namespaces, "busybox"),
 		newRule(quick, "the journey, and command scripts with agents", e2e+`\.Test(Scripts_AsRoot|Journey)`, root),
 		newRule(ci, "an installed package", e2e+`\.TestPackages_Native`, root),
-		newRule(all, "upgrades from the first release and of three servers", e2e+`\.TestUpgrade_.*`, root),
+		newRule(all, "upgrades from older releases and of three servers", e2e+`\.TestUpgrade_.*`, root),
 		newRule(all, "a change among 10,000 replicas", e2e+`\.TestDirectory_AmongManyReplicas`, root),
 		newRule(all, "the larger Compose stacks", e2e+`\.TestStack_(WordPress|APIWithWorker)`, root),
 		newRule(all, "transfers of over a minute", `agent/internal/proxy\.TestSlowTransfers`),
@@ -71,12 +72,15 @@ func rules() []rule {
 		newRule(quick, "real instances, networks and cgroups",
 			`(agent/(nspawn|network|internal/netd)|internal/test/isolate)\..*|agent/nspawn/cgroup\.TestGroup_OnThisHost`,
 			root),
-		newRule(quick, "the ingress at its ports", `agent/internal/ingress\..*`, namespaces),
+		newRule(quick, "the ingress, with its ports and its user", `agent/internal/ingress\..*`, root),
 		newRule(quick, "mounted file systems and trusted attributes",
 			`.*\.Test(Manager_MakesRoom|Store_CheckDisk|Servers_OfADynamicUser|(Store|Puller)_AFullDiskLeavesNothing)|`+
-				`archive\.TestRoundTrip`,
+				`archive\.Test(RoundTrip|UnpacksWhatTarMakes|UnpackLayer)`,
 			root),
-		newRule(quick, "the minimal image", `agent/image\.TestStore_BuildMinimal`, fileOwners, "busybox"),
+		newRule(quick, "a shell in the minimal image", `agent/image\.TestStore_BuildMinimal`, chroot, "busybox"),
+		newRule(quick, "failed builds of the minimal image", `agent/image\.TestStore_BuildMinimalRefuses`, "busybox"),
+		newRule(quick, "a copy to another file system",
+			`agent/internal/volumecopy\.TestUpdate_NoticesWritesToAMappedFile`, sharedMemory),
 		newRule(quick, "in-process tests", `.*`),
 	}
 }

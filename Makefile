@@ -78,7 +78,7 @@ test-v2: ## run the tests of instances on pure cgroup v2, in a virtual machine: 
 
 E2E := go test -count=1 -timeout=30m ./internal/test/e2e
 
-test-upgrade: ## upgrade running clusters of both releases in place, agents first and server first: as root
+test-upgrade: ## upgrade running clusters of all releases in place, agents first and server first: as root
 	@internal/build/setup.sh ci
 	TEST_LOAD=full $(E2E) -run='^TestUpgrade'
 

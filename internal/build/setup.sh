@@ -20,7 +20,7 @@ quick_packages=(curl dbus postgresql restic systemd-sysv)
 ci_packages=(buildah caddy chromium-headless-shell docker-registry haproxy libnss3-tools musl-tools nats-server nginx
 	prometheus redis-server runc skopeo strace xfsprogs)
 all_packages=(default-jdk-headless libapache2-mod-php mariadb-server-core mmdebstrap openssh-server qemu-user-static rpm
-	sudo wordpress wordpress-theme-twentytwentyone)
+	node-express sudo wordpress wordpress-theme-twentytwentyone)
 
 installed() {
 	if command -v dpkg-query >/dev/null; then

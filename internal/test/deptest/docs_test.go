@@ -235,7 +235,7 @@ func TestDocs_SourceFilesExist(t *testing.T) {
 // The reference of conditions has a row for the code of each condition and warning, and no others.
 func TestDocs_ConditionsAreComplete(t *testing.T) {
 	var declared []byte
-	for _, name := range []string{"cluster", "warning", "host", "path", "ingress", "alert"} {
+	for _, name := range []string{"cluster", "warning", "host", "path", "ingress", "alert", "checkout"} {
 		text, err := os.ReadFile(filepath.Join(root, "model", name+".go"))
 		if err != nil {
 			t.Fatal(err)

@@ -67,7 +67,10 @@ func (d *Driver) observedService(ctx context.Context, at machine) (driver.Proces
 	status, lost, err := observeService(at)
 	if err == nil && lost {
 		if err = d.recoverService(ctx, at); err == nil {
+			d.unrecovered.forget(at.name)
 			status, _, err = observeService(at)
+		} else {
+			d.unrecovered.record(at.name, err)
 		}
 	}
 	if err == nil && status.State == driver.Exited {

@@ -88,7 +88,9 @@ export const secretVariable: Fields<api.SecretVariableInput, 'id'> = {
   name: secret,
 };
 
-export const fill: Fields<api.VolumeFillInput, 'ids' | 'checksums'> = { volume: text('Filled volume', '', required) };
+export const fill: Fields<api.VolumeFillInput, 'ids' | 'checksums' | 'transient' | 'dataId'> = {
+  volume: text('Filled volume', '', required),
+};
 
 const http = { kinds: ['HTTP'], rare: true };
 

@@ -6,6 +6,6 @@ func downloadingTests() []string {
 	return []string{
 		"TestPackages_ARM", "TestPackages_Debian", "TestPackages_MachineAdd", "TestPackages_Native",
 		"TestPackages_OwnVersion", "TestPackages_RPM", "TestPackages_Version",
-		"TestUpgrade", "TestUpgrade_FromFirstRelease", "TestUpgrade_ThreeServers",
+		"TestUpgrade", "TestUpgrade_FromFirstRelease", "TestUpgrade_FromSecondRelease", "TestUpgrade_ThreeServers",
 	}
 }

@@ -26,9 +26,14 @@ func (u *upgrade) keepApps() func() {
 		u.succeeds(u.api.SetVolumeBackupKey(ctx, "", false))
 		u.awaitJob(u.api.BackUpVolume(ctx, "running"))
 	}
-	u.awaitLog("running-1 | up")
+	const stamped = "Z up"
+	oldLine, keptLines := stamped, 1
+	if u.release == secondRelease { // its lines have no time, and end with their replica
+		oldLine, keptLines = "running-1 | up", 0
+	}
+	u.awaitLog(oldLine, 1)
 	return func() {
-		u.awaitLog("running-1 | up")
+		u.awaitLog(oldLine, 1)
 		for _, a := range []*client.App{u.awaitApp(running, model.AppRunning), u.awaitApp(stopped, model.AppStopped)} {
 			if starts := u.startsIn(a.Name); starts != 1 || a.LatestRelease != 1 {
 				u.t.Fatalf("the %s app has %d starts and %d releases, want one of each", a.Name, starts, a.LatestRelease)
@@ -38,7 +43,7 @@ func (u *upgrade) keepApps() func() {
 		u.succeeds(u.api.StartApp(ctx, stopped.ID))
 		u.awaitStarts(running, 2)
 		u.awaitStarts(stopped, 2)
-		u.awaitLog("Z up")
+		u.awaitLog(stamped, keptLines+1)
 		if load.IsFull() {
 			u.awaitJob(u.api.RestoreVolume(ctx, model.RestoreVolumeInput{Name: "running", As: "restored"}))
 			if starts := u.startsIn("restored"); starts != 1 {
@@ -51,11 +56,11 @@ func (u *upgrade) keepApps() func() {
 }
 
 // awaitLog reads the log of the running app with the command line of this version.
-func (u *upgrade) awaitLog(want string) {
+func (u *upgrade) awaitLog(want string, times int) {
 	u.t.Helper()
 	until(u.t, "the log has "+want, func() bool {
 		out, _ := u.cli("logs", "running", "--timestamps")
-		return strings.Contains(out, want)
+		return strings.Count(out, want) >= times
 	})
 }
 

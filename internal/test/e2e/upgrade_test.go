@@ -16,6 +16,9 @@ import (
 // firstRelease has neither apps nor several servers.
 const firstRelease = "fc9f5b7"
 
+// secondRelease has no Compose projects.
+const secondRelease = "e1b7151"
+
 // lastRelease stands for the commit of the baseline of internal/test/compat.
 const lastRelease = ""
 
@@ -29,11 +32,12 @@ func releasedProgram(t *testing.T, commit string) string {
 // upgrade is a cluster of an earlier version that is upgraded in place while it is used.
 type upgrade struct {
 	*hosts
-	server *exec.Cmd
-	joined []*exec.Cmd  // further servers
-	phase  atomic.Value // what is being upgraded, for messages
-	kept   []*kept
-	made   map[string]string // what each request made, by its requestId
+	release string
+	server  *exec.Cmd
+	joined  []*exec.Cmd  // further servers
+	phase   atomic.Value // what is being upgraded, for messages
+	kept    []*kept
+	made    map[string]string // what each request made, by its requestId
 }
 
 // TestUpgrade upgrades a cluster of the last release in place, in both orders.
@@ -42,21 +46,43 @@ func TestUpgrade(t *testing.T) {
 		u := newUpgrade(t, lastRelease)
 		checkApps := u.keepApps()
 		checkConnections := u.keepConnections()
-		u.runUnderLoad(u.upgradeAgents, u.upgradeServer)
+		project := u.keepProject()
+		u.runUnderLoad(u.upgradeAgents, project.checkUnchanged, u.upgradeServer)
 		checkConnections()
+		project.checkUpdates()
 		checkApps()
 	})
 	t.Run("server first", func(t *testing.T) {
 		u := newUpgrade(t, lastRelease)
 		checkApps := u.keepApps()
 		checkConnections := u.keepConnections()
-		u.runUnderLoad(u.upgradeServer, u.upgradeAgents)
+		project := u.keepProject()
+		u.runUnderLoad(u.upgradeServer, project.checkUnchanged, u.upgradeAgents)
 		checkConnections()
+		project.checkUpdates()
 		checkApps()
 	})
 }
 
-// TestUpgrade_FromFirstRelease skips a release, in both orders. One upgraded server then becomes the first of three.
+// TestUpgrade_FromSecondRelease skips a release, in both orders.
+func TestUpgrade_FromSecondRelease(t *testing.T) {
+	for _, order := range []string{"agents first", "server first"} {
+		t.Run(order, func(t *testing.T) {
+			u := newUpgrade(t, secondRelease)
+			checkApps := u.keepApps()
+			checkConnections := u.keepConnections()
+			if order == "agents first" {
+				u.runUnderLoad(u.upgradeAgents, u.upgradeServer)
+			} else {
+				u.runUnderLoad(u.upgradeServer, u.upgradeAgents)
+			}
+			checkConnections()
+			checkApps()
+		})
+	}
+}
+
+// TestUpgrade_FromFirstRelease skips two releases, in both orders. One upgraded server then becomes the first of three.
 func TestUpgrade_FromFirstRelease(t *testing.T) {
 	t.Run("agents first", func(t *testing.T) {
 		u := newUpgrade(t, firstRelease)
@@ -102,6 +128,7 @@ func newUpgrade(t *testing.T, commit string) *upgrade {
 		t.Setenv("MUSTER_VOLUME_BACKUP_TO", t.TempDir())
 	}
 	u := &upgrade{made: map[string]string{}, hosts: &hosts{t: t, net: newNetwork(t, heavyHost-1), dir: t.TempDir(), log: newLogs(t)}}
+	u.release = commit
 	u.phase.Store("before the upgrade")
 	sweepInstances()
 	u.serve(old)

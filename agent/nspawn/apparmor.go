@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/agent/internal/pid1"
+	"github.com/muster-cloud/muster/internal/thread"
 )
 
 // appArmorProfile allows everything, and is inherited by all programs. Without a profile, AppArmor would attach those
@@ -19,7 +20,7 @@ const appArmorProfile = "profile " + pid1.Profile + ` flags=(attach_disconnected
 // loadAppArmorProfile loads the profile of machines if necessary, and reports whether the kernel has it.
 func loadAppArmorProfile() bool {
 	loaded, err := os.ReadFile("/sys/kernel/security/apparmor/profiles")
-	own, _ := os.ReadFile("/proc/thread-self/attr/apparmor/current")
+	own, _ := thread.ReadFile("/proc/thread-self/attr/apparmor/current")
 	if err != nil || !strings.Contains(string(own), "unconfined") { // a confined agent passes on its own profile
 		return false
 	}

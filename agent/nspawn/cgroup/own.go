@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/agent/internal/cgroupfs"
+	"github.com/muster-cloud/muster/internal/thread"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -71,11 +72,11 @@ func locate(proc string) (*Own, error) {
 		proc = "/proc"
 	}
 	// Read the whole files at once: they would change between two reads if the process moved.
-	groups, err := os.ReadFile(filepath.Join(proc, "thread-self/cgroup"))
+	groups, err := thread.ReadFile(filepath.Join(proc, "thread-self/cgroup"))
 	if err != nil {
 		return nil, fmt.Errorf("read the agent's cgroups: %w", err)
 	}
-	mounts, err := os.ReadFile(filepath.Join(proc, "thread-self/mountinfo"))
+	mounts, err := thread.ReadFile(filepath.Join(proc, "thread-self/mountinfo"))
 	if err != nil {
 		return nil, fmt.Errorf("mounts: %w", err)
 	}

@@ -67,7 +67,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/artifact", []string{"model", "internal/replace"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/thread"}, "it runs a program, and knows neither jobs nor instances"},
 	{"agent/internal/netd", []string{"model", "internal/directory", "internal/nameserver", "internal/textfile", "internal/thread", "agent/internal/companion"}, "it outlives the agent, and knows instances only as network namespaces"},
-	{"agent/nspawn/cgroup", []string{"model", "agent/internal/cgroupfs", "agent/internal/rawfile"}, "it knows groups, and no instance"},
+	{"agent/nspawn/cgroup", []string{"model", "agent/internal/cgroupfs", "agent/internal/rawfile", "internal/thread"}, "it knows groups, and no instance"},
 	{"agent/internal/shim", []string{"agent/internal/pid1", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "internal/applog/logfile"}, "it runs beside every instance, and its binaries must not change with the API"},
 	{"agent/internal/shim/supervisor", []string{"agent/internal/shim", "internal/thread"}, "it is only the main function of muster-shim"},
 	{"agent/internal/cgroupfs", nil, "it is a part of muster-shim"},

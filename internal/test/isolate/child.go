@@ -75,6 +75,13 @@ func prepareNamespaces() error {
 			return fmt.Errorf("mount /run/netns: %w", err)
 		}
 	}
+	// A driver looks for records here, and a user cannot read the directory that a real agent has left.
+	const agentDir = "/run/muster-agent"
+	if _, err := os.Stat(agentDir); err == nil && level == User {
+		if err := syscall.Mount("tmpfs", agentDir, "tmpfs", 0, "mode=700"); err != nil {
+			return fmt.Errorf("mount %s: %w", agentDir, err)
+		}
+	}
 	loopback, err := netlink.LinkByName("lo")
 	if err != nil {
 		return err

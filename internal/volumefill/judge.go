@@ -65,7 +65,8 @@ func judge(s *state, m *manifest, live map[string]entry) (v verdict) {
 		dir := path.Dir(name)
 		written := s.Written[dir] || s.Record.Entries[dir].Content == "" && live[dir].Content != ""
 		replaces := now.Content != "" && wanted.Content != ""
-		touched := now.Content != last.Content || replaces && (now.Content == directory) != (wanted.Content == directory)
+		touched := now.Content != last.Content ||
+			replaces && (now.Content == directory) != (wanted.Content == directory)
 		// A manifest of version 0.3 does not say what is text, and its client would not learn of a refusal.
 		binary := now.isBinary() || wanted.isBinary() && (m.ID != "" || databaseOf(name) != "")
 		switch {

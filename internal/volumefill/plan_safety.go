@@ -107,8 +107,8 @@ func (p *Plan) judgeUnseen(ctx context.Context, server Server, obstacle string) 
 			return err
 		}
 		if len(found) > 0 {
-			return model.Errorf(model.Conflict, "%q has changed both here and in the volume %s: undo the local change. "+
-				"There is no other way, because %s", found[0], p.remote.volume, obstacle)
+			return model.Errorf(model.Conflict, "%q has changed both here and in the volume %s: undo the local "+
+				"change. There is no other way, because %s", found[0], p.remote.volume, obstacle)
 		}
 	}
 	return nil

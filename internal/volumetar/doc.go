@@ -2,5 +2,6 @@
 //
 // It keeps owners, modes, times, symbolic and hard links, pipes, holes and extended attributes, also those of the top
 // directory. It never leaves that directory, and refuses a stream that lacks its end. Unlike package archive, which
-// reads images, it has no limits but the room on the disk. It does NOT copy devices or sockets, and sends holes as zeros.
+// reads images, it has no limits but the room on the disk. It does NOT copy devices or sockets, and sends holes as
+// zeros.
 package volumetar

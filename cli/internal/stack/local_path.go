@@ -150,9 +150,9 @@ func (u *up) explainConflict(b *compose.Bind, outcome string, err error) error {
 	if from := u.base.Source; from != "" && from != u.input().Source {
 		origin = fmt.Sprintf(". %s was deployed from %s; -p chooses another project", u.result.Project, from)
 	}
-	return model.Errorf(model.Conflict, "%s: services have written to the volume %s, and the local changes of %s would "+
-		"overwrite their data or mix with it. --keep-data %s keeps the live data; --replace-data %[4]s replaces all of "+
-		"it by the local copy, and sets it aside; muster cp sends a single file%s",
+	return model.Errorf(model.Conflict, "%s: services have written to the volume %s, and the local changes of %s "+
+		"would overwrite their data or mix with it. --keep-data %s keeps the live data; --replace-data %[4]s sets "+
+		"all of it aside, and uses the local copy; muster cp sends a single file%s",
 		outcome, b.Volume, nameFiles(b, conflict.Paths), b.Source, origin)
 }
 
@@ -172,8 +172,8 @@ func (u *up) pathQuestions() (all []Question) {
 	for _, b := range u.project.Binds {
 		fill := cmp.Or(u.fills[b], &volumefill.Plan{})
 		if fill.Bytes > largeCopyBytes {
-			all = append(all,
-				Question{codeLargeCopy, output.FormatSize(fill.Bytes) + " of " + b.Source + " would be copied to the cluster"})
+			size := output.FormatSize(fill.Bytes)
+			all = append(all, Question{codeLargeCopy, size + " of " + b.Source + " would be copied to the cluster"})
 		}
 		if len(fill.Doubtful) > 0 && !fill.Source.KeepsData {
 			all = append(all, Question{codeIgnoredFile, fmt.Sprintf("git ignores %s, which may be data, and would be "+

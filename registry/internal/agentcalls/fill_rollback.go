@@ -69,7 +69,8 @@ func quoteFiles(paths []string) string {
 	if paths[0] == "." {
 		return "the file"
 	}
-	text := core.JoinFunc(paths[:min(len(paths), named)], ", ", func(p string) string { return fmt.Sprintf("%.200q", p) })
+	text := core.JoinFunc(paths[:min(len(paths), named)], ", ",
+		func(p string) string { return fmt.Sprintf("%.200q", p) })
 	if len(paths) > named {
 		text += fmt.Sprintf(" and %d more", len(paths)-named)
 	}

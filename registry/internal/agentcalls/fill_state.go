@@ -27,7 +27,8 @@ func (r *Area) FillState(ctx context.Context, volume string, question []byte) (*
 	case n == nil || !volumes.HasIDs(n): // a simulated node has no files
 		return &model.FillState{Obstacle: obstacle}, nil
 	case !slices.Contains(n.Features, model.FeatureVolumeFiles):
-		return &model.FillState{Obstacle: "the agent of node " + string(n.ID) + " needs an upgrade", Outdated: true}, nil
+		obstacle = "the agent of node " + string(n.ID) + " needs an upgrade"
+		return &model.FillState{Obstacle: obstacle, Outdated: true}, nil
 	default:
 		return r.collectState(ctx, n, model.FillStateRequest{Volume: volume, Question: question, Key: rand.Text()})
 	}
@@ -49,7 +50,9 @@ func readableNode(v View, volume string) (_ *model.Node, obstacle string) {
 	return nil, ""
 }
 
-func (r *Area) collectState(ctx context.Context, n *model.Node, first model.FillStateRequest) (*model.FillState, error) {
+func (r *Area) collectState(
+	ctx context.Context, n *model.Node, first model.FillStateRequest,
+) (*model.FillState, error) {
 	var whole []byte
 	for {
 		request := first

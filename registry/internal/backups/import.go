@@ -67,7 +67,8 @@ func importNode(v View, in model.ImportVolumeInput) (*model.Node, error) {
 		reason = "it is " + string(n.Status)
 	}
 	if reason != "" {
-		return nil, model.Errorf(model.Conflict, "node %s cannot take the volume: %s; --node chooses another", n.ID, reason)
+		return nil, model.Errorf(model.Conflict, "node %s cannot take the volume: %s; --node chooses another",
+			n.ID, reason)
 	}
 	return n, nil
 }

@@ -84,7 +84,8 @@ func (r *Area) comparePath(ctx context.Context, t *target, other *model.Project,
 			Code: model.WarnDirectoryRenamed,
 			Message: fmt.Sprintf("%s was copied for project %s before, whose volume %s has newer data; %s would "+
 				"start without that", ours.Source, other.Name, former, t.Name),
-			Avoid:       fmt.Sprintf("run muster up -p %s if this is that project, or add name: %[1]s to the file", other.Name),
+			Avoid: fmt.Sprintf("run muster up -p %s if this is that project, or add name: %[1]s to the file",
+				other.Name),
 			Acknowledge: "do nothing",
 		})
 	}

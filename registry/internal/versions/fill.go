@@ -35,8 +35,9 @@ func (c *change) checkOtherWriters(v View) error {
 			}
 			stays := func(u state.User) bool { return u.Kind == state.InstanceUser && c.keepsWriting(v, u.Instance, f) }
 			if u, found := state.FindUser(v, state.Volume, f.Volume, stays); found {
-				return model.Errorf(model.Conflict, "%s (%s) can write to files that would be replaced in the volume %s: "+
-					"wait for its end, or stop it; for a job, use muster job cancel", u.Instance.Name, u.Name(), f.Volume)
+				return model.Errorf(model.Conflict, "%s (%s) can write to files that would be replaced in the "+
+					"volume %s: wait for its end, or stop it; for a job, use muster job cancel",
+					u.Instance.Name, u.Name(), f.Volume)
 			}
 		}
 	}
@@ -50,7 +51,8 @@ func (c *change) keepsWriting(v View, i *model.Instance, f model.VolumeFill) boo
 	}
 	if s := core.ReplicaIn(v, i); s != nil && s.Replica.Number > 0 {
 		a := v.App(s.Replica.AppID)
-		if a == nil || slices.Contains(c.removed, a) || strings.EqualFold(a.Project, c.Name) && c.member(a.Name) != nil {
+		if a == nil || slices.Contains(c.removed, a) ||
+			strings.EqualFold(a.Project, c.Name) && c.member(a.Name) != nil {
 			return false
 		}
 	}

@@ -14,7 +14,8 @@ func ChosenFill(v View, volume string) (chosen *model.VolumeFill) {
 	var newest int64
 	for u := range state.UsersOf(v, state.Volume, volume) {
 		a := u.App
-		if a == nil || a.Member == nil || a.Desired == model.WantTerminated || a.Member.Fills[volume].Revision <= newest {
+		if a == nil || a.Member == nil || a.Desired == model.WantTerminated ||
+			a.Member.Fills[volume].Revision <= newest {
 			continue
 		}
 		for _, f := range fillsOf(v.Release(a.ID, a.TargetRelease)) {
@@ -43,7 +44,8 @@ func ChooseFills(v View, a *model.App, from, to *model.Release) {
 	choices := map[string]model.FillChoice{}
 	for _, f := range fillsOf(to) {
 		choices[f.Volume] = a.Member.Fills[f.Volume]
-		if !slices.ContainsFunc(fillsOf(from), func(old model.VolumeFill) bool { return slices.Equal(old.IDs, f.IDs) }) {
+		same := func(old model.VolumeFill) bool { return slices.Equal(old.IDs, f.IDs) }
+		if !slices.ContainsFunc(fillsOf(from), same) {
 			failed := from != nil && from.Status == model.ReleaseFailed
 			choices[f.Volume] = model.FillChoice{Revision: v.Head().Revision, AfterFailure: failed}
 		}

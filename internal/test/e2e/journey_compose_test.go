@@ -31,7 +31,7 @@ func (j *journey) tryComposeFile() {
 func (j *journey) protectLocalPath() {
 	dir := j.t.TempDir()
 	command(j.t, "sh", "-ec", `cd "$0"; mkdir data; echo first >data/rows; echo "$1" >compose.yaml`, dir,
-		`{name: notes, services: {app: {image: minimal, command: sleep 1d, stop_grace_period: 1s,
+		`{name: notes, services: {app: {image: minimal, user: root, command: sleep 1d, stop_grace_period: 1s,
   volumes: ["./data:/data"], x-muster: {stable_for: 0s}}}}`)
 	file := "--file=" + dir + "/compose.yaml"
 	j.muster("up", file, "--wait")

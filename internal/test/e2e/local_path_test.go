@@ -86,7 +86,7 @@ func TestLocalPath_WithPostgreSQL(t *testing.T) {
 	l.run(0, "muster down -p ledger")
 }
 
-const sharedPathFile = `x-base: &base {image: minimal, restart: "no", stop_grace_period: 1s, volumes: ["./data:/data"]}
+const sharedPathFile = `x-base: &base {image: minimal, user: root, restart: "no", stop_grace_period: 1s, volumes: ["./data:/data"]}
 services:
   worker:
     <<: *base
@@ -94,7 +94,7 @@ services:
     x-muster: {stable_for: 0s}
   app:
     <<: *base
-    command: [sh, -c, "date >>/data/log; ! grep bad /data/*.yml && exec sleep 1d"]
+    command: [sh, -c, "date >>/data/log && ! grep bad /data/*.yml && exec sleep 1d"]
     depends_on: [worker]
     healthcheck: {test: "! grep bad /data/*.yml", interval: 1s}
     x-muster: {stable_for: 0s}

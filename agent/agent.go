@@ -230,6 +230,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.watchNetwork(ctx) })
 	group.Go(func() error { return a.followDirectory(ctx) })
 	group.Go(func() error { return a.retryDirectory(ctx) })
+	group.Go(func() error { return a.reportDirectory(ctx) })
 	group.Go(func() error { return a.runIngress(ctx) })
 	group.Go(func() error { return a.reconcile(ctx) })
 	group.Go(func() error { return a.runVolumeTasks(ctx) })

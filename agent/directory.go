@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,18 +38,22 @@ type directoryConsumer interface {
 
 // directoryCopy is the node's copy of the directory.
 type directoryCopy struct {
-	consumers     []directoryConsumer
-	due, retryDue signal
+	consumers                []directoryConsumer
+	due, retryDue, reportDue signal
 
 	mu       sync.Mutex
 	records  *directory.Directory // nil: the node has never had any
 	journal  directory.Journal    // its owner is the uid of the node
 	upToDate map[int]bool         // by the index of the consumer
 	changed  chan struct{}        // closed when the consumers have got the next update
+
+	receivedMark string // becomes appliedMark once the journal and all consumers have its update
+	appliedMark  string
 }
 
 func newDirectoryCopy(o Options) *directoryCopy {
 	c := &directoryCopy{due: newSignal(), retryDue: newSignal(), upToDate: map[int]bool{}, changed: make(chan struct{})}
+	c.reportDue = newSignal()
 	c.journal.Path = filepath.Join(o.StateDir, directoryName)
 	for _, part := range []any{o.Router, o.Driver} {
 		if consumer, ok := part.(directoryConsumer); ok {
@@ -112,13 +117,17 @@ func (a *Agent) updateDirectory(ctx context.Context, node model.NodeUID, u *dire
 		c.journal = directory.Journal{Path: c.journal.Path, Owner: string(node)}
 		clear(c.upToDate)
 	}
+	c.receivedMark = cmp.Or(u.Mark, c.receivedMark)
 	u = c.records.Difference(u)
 	changesFilter := slices.ContainsFunc(u.Members, func(m *directory.Member) bool {
 		before := c.records.Member(m.ID)
-		return m.Closed && m.Node == string(node) && (before == nil || !slices.Equal(before.Accepts, m.Accepts))
+		if m.Node != string(node) || before == nil {
+			return m.Node == string(node) && m.Closed
+		}
+		return !slices.Equal(before.Accepts, m.Accepts) || !slices.Equal(before.Outsiders, m.Outsiders)
 	})
 	c.records.Apply(u)
-	a.passOnDirectory(ctx, u, c.storeUpdate(u, changesFilter))
+	a.passOnDirectory(ctx, u, c.storeUpdate(u, changesFilter || u.Cluster != nil))
 }
 
 // storeUpdate leaves the names of temporary files out of its error: each new text of a condition costs a commit.
@@ -149,6 +158,10 @@ func (a *Agent) passOnDirectory(ctx context.Context, u *directory.Update, failur
 	close(c.changed)
 	c.changed = make(chan struct{})
 	if failure == nil {
+		if c.receivedMark != "" {
+			c.appliedMark, c.receivedMark = c.receivedMark, ""
+			c.reportDue.raise()
+		}
 		a.setConditions("directory", nil)
 		return
 	}

@@ -114,3 +114,31 @@ func TestDirectory_ALaunchWaitsBrieflyForItsRecord(t *testing.T) {
 		w.wantRunning(known, unknown)
 	})
 }
+
+// confirmingCloud collects the marks that a node reports.
+type confirmingCloud struct {
+	directoryCloud
+	marks chan string
+}
+
+func (c confirmingCloud) ReportDirectory(_ context.Context, _ model.NodeUID, _ int64, mark string) error {
+	c.marks <- mark
+	return nil
+}
+
+func TestDirectory_IsConfirmedOnlyOnceApplied(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		c := confirmingCloud{directoryCloud{w.cloud, make(chan *directory.Update)}, make(chan string, 100)}
+		w.registry, w.router = c, &directoryRouter{failures: 10}
+		w.start()
+		c.updates <- &directory.Update{Complete: true, Mark: "first"}
+		pass(5 * time.Second)
+		if len(c.marks) > 0 {
+			t.Fatal("the node confirms an update that its router has refused")
+		}
+		pass(time.Minute)
+		if len(c.marks) != 1 || <-c.marks != "first" {
+			t.Error("the node has not confirmed the update exactly once")
+		}
+	})
+}

@@ -36,7 +36,7 @@ type taskID struct {
 
 // features returns the features of this agent on its node.
 func (a *Agent) features() []string {
-	features := model.Features()
+	features := append(model.Features(), a.networkFeatures()...)
 	if _, ok := a.o.Driver.(volumeHost); ok {
 		features = append(features, model.FeatureVolumeIDs, model.FeatureProjectData, model.FeatureVolumeFiles)
 		if restic.Installed() {

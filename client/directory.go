@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/Khan/genqlient/graphql"
+
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 )
@@ -15,6 +17,14 @@ func (c *Client) FollowDirectory(
 ) error {
 	variables := map[string]any{"uid": uid, "incarnation": incarnation, "known": known}
 	return c.followUpdates(ctx, operation{"Directory", operations.Directory_Operation, variables, ""}, each)
+}
+
+// ReportDirectory confirms the update of the directory that has a mark, for a node's agent.
+func (c *Client) ReportDirectory(ctx context.Context, uid model.NodeUID, incarnation int64, mark string) error {
+	_, err := once(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.ReportDirectoryResponse, error) {
+		return operations.ReportDirectory(ctx, api, string(uid), incarnation, mark)
+	})
+	return err
 }
 
 // followUpdates joins the parts of each update of a subscription.

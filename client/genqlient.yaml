@@ -223,6 +223,10 @@ bindings:
     type: github.com/muster-cloud/muster/model.HostCertificate
   HostCertificateConnection:
     type: github.com/muster-cloud/muster/model.HostCertificateConnection
+  Forwarding:
+    type: github.com/muster-cloud/muster/model.Forwarding
+  SetForwardingInput:
+    type: github.com/muster-cloud/muster/model.SetForwardingInput
   Ingress:
     type: github.com/muster-cloud/muster/model.Ingress
   ReportIngressInput:

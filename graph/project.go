@@ -91,3 +91,27 @@ func (r *subscriptionResolver) Directory(
 		return r.registry.Traffic().ServeNode(ctx, model.NodeUID(uid), incarnation, known, yield)
 	}), nil
 }
+
+func (r *mutationResolver) ReportDirectory(
+	ctx context.Context, input generated.ReportDirectoryInput,
+) (*generated.ReportDirectoryPayload, error) {
+	revision, err := r.registry.Traffic().Report(ctx, model.NodeUID(input.UID), input.Incarnation, input.Mark)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.ReportDirectoryPayload{Revision: revision}, nil
+}
+
+func (r *queryResolver) Forwarding(ctx context.Context) (*model.Forwarding, error) {
+	return r.registry.Traffic().Forwarding(ctx)
+}
+
+func (r *mutationResolver) SetForwarding(
+	ctx context.Context, input model.SetForwardingInput,
+) (*generated.SetForwardingPayload, error) {
+	f, revision, err := r.registry.Traffic().SetForwarding(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.SetForwardingPayload{Forwarding: f, Revision: revision}, nil
+}

@@ -21,7 +21,7 @@ type Project struct {
 	Name string `json:"name"`
 	// Closed reports that its instances accept connections only from their own networks and from Allowed.
 	Closed bool `json:"closed"`
-	// Allowed lists other projects as PROJECT, and single apps as PROJECT/APP. It is sorted.
+	// Allowed lists other projects as PROJECT, single apps as PROJECT/APP, and IPv4 networks. It is sorted.
 	Allowed []string `json:"allowed"`
 	// Applied is nil unless the project is deployed as a whole.
 	Applied *AppliedProject `json:"applied,omitempty"`
@@ -64,9 +64,13 @@ func (in *AllowProjectInput) checkCallers(field string, callers []string) error 
 		return InvalidField(field, "there are %d, at most %d are allowed", len(callers), MaxAllowed)
 	}
 	for _, caller := range callers {
+		if _, ok := CallerNetwork(caller); ok {
+			continue
+		}
 		project, app, isApp := strings.Cut(caller, "/")
 		if CheckProjectName(field, project) != nil || isApp && checkAppName(field, app) != nil {
-			return InvalidField(field, "%.80q is not a project or an app; use PROJECT or PROJECT/APP", caller)
+			return InvalidField(field, "%.80q is not a project or an app; use PROJECT or PROJECT/APP, "+
+				"or an IPv4 network such as 192.168.1.0/24", caller)
 		}
 		if strings.EqualFold(project, in.Name) {
 			return InvalidField(field, "%q is in the project itself, where apps connect if they share a network",

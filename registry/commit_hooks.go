@@ -49,6 +49,7 @@ func (h commitHooks) Committed(b *state.Batch) {
 		r.network.PeerLog.Add(r.network.PeersTag(r.View()), b.Peers)
 	}
 	r.network.UpdatePaths(b.Changes)
+	r.network.Followers.Update(b.Changes)
 	if b.KeysChanged() {
 		r.keysChanged()
 	}

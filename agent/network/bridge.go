@@ -86,7 +86,10 @@ func (n *Network) repairBridge(link netlink.Link) error {
 // forward enables forwarding for instances. While ports are published, it also enables routing from the node's
 // loopback.
 func (n *Network) forward() error {
-	settings := []string{"ip_forward", "conf/" + n.Bridge() + "/forwarding"}
+	if err := n.enableForwarding(); err != nil {
+		return err
+	}
+	settings := []string{"conf/" + n.Bridge() + "/forwarding"}
 	if len(n.want.ports) > 0 {
 		settings = append(settings, "conf/"+n.Bridge()+"/route_localnet")
 	}

@@ -44,5 +44,6 @@ func (n *Network) Discard() error {
 	defer n.mu.Unlock()
 	n.want, n.done = desired{knowsMasquerade: true, knowsPorts: true}, settled{}
 	_, err := ruleset.NewWriter(n.table().Name).Write(nil, nil)
-	return errors.Join(tunnelErr, err, n.settleRules())
+	_, transitErr := n.transitWriter().Write(nil, nil)
+	return errors.Join(tunnelErr, err, transitErr, n.settleRules())
 }

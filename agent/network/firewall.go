@@ -147,17 +147,12 @@ func (n *Network) wellKnown(program string, chains []string) (Dropper, bool) {
 	ufw := slices.ContainsFunc(chains, func(c string) bool { return strings.HasPrefix(c, "ufw-") }) && ufwEnabled()
 	switch {
 	case ufw:
-		return Dropper{Name: "ufw", Fix: fmt.Sprintf("ufw route allow in on %[1]s && ufw route allow out on %[1]s", n.Bridge())}, true
+		return Dropper{Name: "ufw", Fix: strings.Join(append([]string{"ufw route allow in on " + n.Bridge()},
+			n.ufwPeerCommands(nil)...), " && ")}, true
 	case slices.Contains(chains, "DOCKER-USER"):
 		return Dropper{Name: "Docker", Fix: fmt.Sprintf("%[1]s -I DOCKER-USER -i %[2]s -j ACCEPT && %[1]s -I DOCKER-USER -o %[2]s -j ACCEPT", program, n.Bridge())}, true
 	}
 	return Dropper{}, false
-}
-
-// ufwEnabled reports whether ufw is enabled. The chains of a disabled ufw remain until the machine restarts.
-func ufwEnabled() bool {
-	text, err := os.ReadFile("/etc/ufw/ufw.conf")
-	return err == nil && strings.Contains(strings.ToLower(string(text)), "\nenabled=yes")
 }
 
 // firewalld returns commands that can be repeated after an interruption. The policy accepts packets to instances, and

@@ -76,7 +76,7 @@ func (r *reachability) close() {
 }
 
 // unreachable returns a condition for the first port of each service that does not answer other hosts. dropped has the
-// conditions of firewalls: their fix applies here as well.
+// conditions of firewalls: their fix applies here as well, except for ufw, which opens each port separately.
 func (r *Router) unreachable(address string, dropped []model.NodeConditionInput) (conditions []model.NodeConditionInput) {
 	if r.o.Publisher == nil {
 		return nil
@@ -86,10 +86,6 @@ func (r *Router) unreachable(address string, dropped []model.NodeConditionInput)
 		r.o.Logger.Debug("node ports could not be probed", "err", err)
 		return nil
 	}
-	fix := ""
-	if len(dropped) > 0 {
-		fix = dropped[0].Fix
-	}
 	reported := map[string]bool{}
 	for _, one := range shut {
 		// The owner of a shared port ends with its number.
@@ -98,6 +94,12 @@ func (r *Router) unreachable(address string, dropped []model.NodeConditionInput)
 			continue
 		}
 		reported[service] = true
+		fix := ""
+		if ufwEnabled() {
+			fix = r.network.ufwPortCommand(one)
+		} else if len(dropped) > 0 {
+			fix = dropped[0].Fix
+		}
 		conditions = append(conditions, model.NodeConditionInput{
 			Code: model.PortUnreachable, Object: one.Owner, Notice: true, Fix: fix,
 			Message: strings.TrimSpace(fmt.Sprintf("the node port %d of %s does not answer other hosts, although the service works: a firewall on this node blocks it, perhaps on purpose", one.Port, one.Owner)),

@@ -75,6 +75,7 @@ func NewRouter(n *Network, o RouterOptions) *Router {
 		plan:       traffic.NewPlan(),
 		writer:     writer,
 		fallback:   n.newFallback(),
+		transit:    n.loadTransit(),
 		redirected: map[netip.Addr]bool{},
 	}
 	r := &Router{network: n, o: o, made: map[netip.Prefix]bool{}, told: map[string]string{}}
@@ -127,12 +128,16 @@ func (r *Router) Repair(ctx context.Context, address string) []model.NodeConditi
 	defer r.mu.Unlock()
 	repaired, err := r.network.Repair()
 	dropped := r.dropped(ctx) // before repairTraffic, which depends on the firewalls
-	restored, trafficErr := r.network.repairTraffic(SavedRulesets(r.o.FirewallFile))
+	restored, trafficErr := r.network.repairTraffic(address, SavedRulesets(r.o.FirewallFile))
 	if restored {
 		repaired = append(repaired, "the rules for apps and projects")
 	}
 	broken := r.reportRepair(repaired, errors.Join(err, trafficErr))
-	return slices.Concat(broken, dropped, r.unreachable(address, dropped))
+	unreachable := r.unreachable(address, dropped)
+	if len(dropped) == 0 {
+		dropped = r.network.ufwConditions()
+	}
+	return slices.Concat(broken, dropped, unreachable)
 }
 
 // dropped returns a condition for the firewalls that drop forwarded packets; nil: there are none.

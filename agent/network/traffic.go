@@ -22,6 +22,11 @@ type trafficState struct {
 	plan     *traffic.Plan
 	writer   *ruleset.Writer
 	fallback fallback
+	transit  transitGuard
+
+	node          string       // its uid
+	address       netip.Addr   // with which it has registered
+	peerAddresses []netip.Addr // the same for each of peers
 
 	hasDirectory bool
 	subnet       netip.Prefix   // of this node; zero: the peers are not known yet
@@ -37,7 +42,7 @@ type trafficState struct {
 
 // ApplyDirectory updates the translation of app addresses and the filter of closed projects. The first update must be
 // complete. After an error the update is not lost: Repair writes it.
-func (r *Router) ApplyDirectory(ctx context.Context, _ string, u *directory.Update) error {
+func (r *Router) ApplyDirectory(ctx context.Context, node string, u *directory.Update) error {
 	n := r.network
 	if u.Complete {
 		_, _ = n.Droppers(ctx) // for keepsBridging; Repair retries
@@ -47,9 +52,13 @@ func (r *Router) ApplyDirectory(ctx context.Context, _ string, u *directory.Upda
 	for _, app := range n.traffic.plan.Apply(u) {
 		n.traffic.redirected[app] = true
 	}
-	n.traffic.hasDirectory = true
+	n.traffic.hasDirectory, n.traffic.node = true, node
+	var transitErr error
+	if u.Cluster != nil {
+		transitErr = n.traffic.writeTransit()
+	}
 	_ = n.holdBridge() // Repair retries and reports the error
-	return n.settleTraffic()
+	return errors.Join(transitErr, n.settleTraffic())
 }
 
 // Refused reports whether this node's filter has refused a connection from one instance to a TCP or UDP port of another
@@ -70,18 +79,20 @@ func (r *Router) Refused(_ context.Context, from, to netip.Addr, port int) (bool
 	return slices.ContainsFunc(all, func(e nftables.SetElement) bool { return string(e.Key) == key }), nil
 }
 
-// setSubnets records the subnets of all nodes.
+// setSubnets records the subnets and addresses of all nodes.
 func (n *Network) setSubnets(own netip.Prefix, nodes []*model.Peer) {
 	var peers []netip.Prefix
+	var addresses []netip.Addr
 	for _, peer := range nodes {
 		if subnet, err := netip.ParsePrefix(peer.Subnet); err == nil && subnet.Addr().Is4() {
-			peers = append(peers, subnet.Masked())
+			addr, _ := netip.ParseAddr(peer.Addr) // zero for a name
+			peers, addresses = append(peers, subnet.Masked()), append(addresses, addr)
 		}
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	t := n.traffic
-	if t.subnet == own && slices.Equal(t.peers, peers) {
+	if t.subnet == own && slices.Equal(t.peers, peers) && slices.Equal(t.peerAddresses, addresses) {
 		return
 	}
 	// Repair retries each step, and reports its error.
@@ -89,13 +100,13 @@ func (n *Network) setSubnets(own netip.Prefix, nodes []*model.Peer) {
 		_ = n.releaseBridge()
 	}
 	t.subnet = own
-	t.peers = peers
+	t.peers, t.peerAddresses = peers, addresses
 	_ = n.holdBridge()
 	_ = n.settleTraffic()
 }
 
 // repairTraffic restores the tables and the routes of app addresses, and renames an anchor that a saved ruleset has.
-func (n *Network) repairTraffic(saved []SavedRuleset) (repaired bool, err error) {
+func (n *Network) repairTraffic(address string, saved []SavedRuleset) (repaired bool, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	t := n.traffic
@@ -111,7 +122,9 @@ func (n *Network) repairTraffic(saved []SavedRuleset) (repaired bool, err error)
 			t.redirected[app.Address] = true
 		}
 	}
-	err = errors.Join(n.holdBridge(), n.settleTraffic())
+	repaired = t.transit.writer.DetectDamage() || repaired
+	t.address, _ = netip.ParseAddr(address) // zero for a name
+	err = errors.Join(t.transit.store(), t.writeTransit(), n.holdBridge(), n.settleTraffic())
 	return repaired, errors.Join(err, t.blocks.err)
 }
 
@@ -185,12 +198,14 @@ func (n *Network) describeNode(bridge netlink.Link) (traffic.Node, error) {
 		err = n.findMachines()
 	}
 	node := traffic.Node{
-		Bridge:       n.Bridge(),
-		MAC:          bridge.Attrs().HardwareAddr,
-		Subnets:      subnets,
-		Peers:        t.peers,
-		Blocks:       t.blocks.usable,
-		KeepBridging: n.keepsBridging(),
+		Bridge:        n.Bridge(),
+		MAC:           bridge.Attrs().HardwareAddr,
+		Subnets:       subnets,
+		Peers:         t.peers,
+		Blocks:        t.blocks.usable,
+		Address:       t.address,
+		PeerAddresses: t.peerAddresses,
+		KeepBridging:  n.keepsBridging(),
 	}
 	for machine := range t.machines {
 		node.Ports = append(node.Ports, traffic.Port{Name: n.Veth(machine), Machine: machine, MACs: t.macsOf(machine)})

@@ -68,7 +68,7 @@ func (n *Network) withFallback(plain []ruleset.Table, subnets []netip.Prefix) []
 	f := n.traffic.fallback
 	f.setPorts(n.want.ports)
 	tables[0].Sets = slices.Concat(tables[0].Sets, []*ruleset.Set{f.all, f.public, f.limited})
-	tables[0].Chains = slices.Concat(tables[0].Chains, n.fallbackChains(subnets))
+	tables[0].Chains = slices.Concat(tables[0].Chains, n.fallbackChains(subnets), n.traffic.transitChains())
 	return tables
 }
 

@@ -40,6 +40,7 @@ type site struct {
 type siteNode struct {
 	number   int
 	name     string // of the namespace
+	stateDir string
 	firewall string // path of the saved ruleset
 	network  *network.Network
 	router   *network.Router
@@ -89,6 +90,7 @@ func newSite(t *testing.T) *site {
 	s := &site{t: t, prefix: fmt.Sprintf("mts%d-%x-", os.Getpid(), crc32.ChecksumIEEE([]byte(t.Name())))}
 	for k := range 2 {
 		n := &siteNode{number: k, name: fmt.Sprint(s.prefix, k), firewall: filepath.Join(t.TempDir(), "nftables.conf")}
+		n.stateDir = t.TempDir()
 		ip(t, "netns", "add", n.name)
 		t.Cleanup(func() {
 			s.stopAgent(n)
@@ -114,7 +116,7 @@ func (s *site) shell(namespace, script string) string {
 
 // startAgent does what an agent does before it has a directory.
 func (s *site) startAgent(n *siteNode) {
-	n.network = network.New(n.name)
+	n.network = network.New(n.stateDir)
 	n.router = network.NewRouter(n.network, network.RouterOptions{Keeper: n, FirewallFile: n.firewall})
 	s.repair(n)
 	other := 1 - n.number

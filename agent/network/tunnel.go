@@ -51,7 +51,7 @@ func (n *Network) settleTunnel(exists bool) error {
 		return err
 	}
 	// Without the table, senders learn the MTU from their own node, after one lost packet.
-	return errors.Join(enable("ip_forward"), enable("conf/"+n.Tunnel()+"/forwarding"))
+	return errors.Join(n.enableForwarding(), enable("conf/"+n.Tunnel()+"/forwarding"))
 }
 
 // clampRule is `oifname TUNNEL tcp flags syn tcp option maxseg size set rt mtu`.

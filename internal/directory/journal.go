@@ -77,3 +77,17 @@ func (j *Journal) appendLine(line []byte, durable bool) error {
 	}
 	return errors.Join(err, f.Close())
 }
+
+// SyncJournal waits until the journal at a path is on disk, also if it was just rewritten.
+func SyncJournal(path string) error {
+	for _, name := range []string{path, filepath.Dir(path)} {
+		f, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -39,6 +39,8 @@ type Member struct {
 	// Closed reports that the instance accepts connections only from instances with one of the groups in Accepts.
 	Closed  bool     `json:"closed,omitempty"`
 	Accepts []string `json:"accepts,omitempty"`
+	// Outsiders lists the networks outside the cluster that the instance accepts although the cluster is Guarded.
+	Outsiders []netip.Prefix `json:"outsiders,omitempty"`
 	// Routes reports that the instance may configure its network, and so may send from other addresses than its own.
 	Routes bool `json:"routes,omitempty"`
 }
@@ -77,6 +79,12 @@ type Cluster struct {
 	Blocks []netip.Prefix `json:"blocks,omitempty"`
 	// Filtered reports that at least one project is closed.
 	Filtered bool `json:"filtered,omitempty"`
+	// Guarded reports that machines outside the cluster reach neither closed projects nor the other networks of a node.
+	// With GuardsOpen, they do not reach open projects either.
+	Guarded    bool `json:"guarded,omitempty"`
+	GuardsOpen bool `json:"guardsOpen,omitempty"`
+	// Routers has the uids of the nodes that forward between their networks nevertheless.
+	Routers []string `json:"routers,omitempty"`
 }
 
 // Update is a change of a directory.
@@ -88,6 +96,8 @@ type Update struct {
 	Members     []*Member `json:"members,omitempty"`
 	GoneApps    []string  `json:"goneApps,omitempty"`
 	GoneMembers []string  `json:"goneMembers,omitempty"`
+	// Mark is set if the server waits to reuse addresses. A node reports it once it has stored and applied the update.
+	Mark string `json:"mark,omitempty"`
 }
 
 // Len returns the number of records in the update. Cluster counts as one.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/host"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/service"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
@@ -25,7 +26,7 @@ func printAddresses(w io.Writer, o outcome) {
 	for _, h := range o.Hosts {
 		_, _ = fmt.Fprintf(w, "address: %s\n", host.Describe(h))
 	}
-	text := describeAddresses(o.Deployment, o.Addresses)
+	text := describeAddresses(o.Deployment, o.described)
 	if text != "" && (len(o.Hosts) == 0 || !strings.HasSuffix(text, onlyInside)) {
 		_, _ = fmt.Fprintf(w, "address: %s\n", output.OneLine(text))
 	}
@@ -34,10 +35,11 @@ func printAddresses(w io.Writer, o outcome) {
 	}
 }
 
-// readAddresses returns the published addresses of a deployment's replicas that get requests.
-func readAddresses(ctx context.Context, api *client.Client, d *client.Deployment) []string {
+// readAddresses returns the published addresses of a deployment's replicas that get requests: alone for programs, and
+// with who reaches them for people.
+func readAddresses(ctx context.Context, api *client.Client, d *client.Deployment) (addresses, described []string) {
 	services, _ := api.AppServices(ctx, d.App.ID) // the deployment has succeeded in any case
-	addresses := []string{}
+	addresses = []string{}
 	for _, s := range services {
 		if s.Node == nil || s.Status != model.ServiceRunning || !s.Replica.Serving ||
 			s.Replica.Release != d.Release.Number {
@@ -45,17 +47,19 @@ func readAddresses(ctx context.Context, api *client.Client, d *client.Deployment
 		}
 		published := model.Service{Port: s.Port, Publish: s.Publish, Runtime: s.Runtime}
 		for _, m := range published.Ports() {
-			if address := formatAddress(s, m); !slices.Contains(addresses, address) {
+			at, audience := service.Listener(s, m.Address)
+			if address := formatAddress(s, m, at); !slices.Contains(addresses, address) {
 				addresses = append(addresses, address)
+				described = append(described, address+" ("+audience+")")
 			}
 		}
 	}
-	return addresses
+	return addresses, described
 }
 
 // formatAddress returns a URL if the port is known to speak HTTP, and HOST:PORT otherwise.
-func formatAddress(s *client.Service, m model.PortMapping) string {
-	address := net.JoinHostPort(new(m.Published()).At(s.Node.Addr), formatNodePorts(m))
+func formatAddress(s *client.Service, m model.PortMapping, at string) string {
+	address := net.JoinHostPort(at, formatNodePorts(m))
 	if m.Protocol == model.UDP || m.Size() > 1 {
 		return address
 	}
@@ -88,12 +92,12 @@ func describeAddresses(d *client.Deployment, addresses []string) string {
 	spec := &d.Release.Spec
 	ports := spec.Runtime.Ports
 	if p := spec.Publish; p != nil && len(ports) == 0 {
-		ports = []model.PortMapping{{Port: p.Port, Protocol: p.Protocol}}
+		ports = []model.PortMapping{{Port: p.Port, Protocol: p.Protocol, Address: p.Address}}
 	}
 	var fixed []string
 	for _, m := range ports {
 		if m.Fixed() {
-			fixed = append(fixed, formatNodePorts(m))
+			fixed = append(fixed, strings.TrimPrefix(m.Address+":"+formatNodePorts(m), ":"))
 		}
 	}
 	switch {

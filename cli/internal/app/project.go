@@ -53,7 +53,7 @@ func projectOfDirectory(ctx context.Context, cli *kit.CLI) string {
 // PrintTable prints apps as `muster app list` does.
 func PrintTable(cli *kit.CLI, w io.Writer, apps []*client.App) { printApps(cli, w, apps) }
 
-// Addresses returns the published addresses of an app's current release.
-func Addresses(ctx context.Context, api *client.Client, o *client.App) []string {
+// Addresses returns the published addresses of an app's current release, alone and with who reaches them.
+func Addresses(ctx context.Context, api *client.Client, o *client.App) (addresses, described []string) {
 	return readAddresses(ctx, api, &client.Deployment{App: o, Release: &client.Release{Number: o.CurrentRelease}})
 }

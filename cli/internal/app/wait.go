@@ -44,6 +44,8 @@ type outcome struct {
 	Unchanged bool         `json:"unchanged,omitempty"`
 	Addresses []string     `json:"addresses"`
 	Hosts     []model.Host `json:"hosts,omitempty"`
+
+	described []string // Addresses, each with who reaches it
 }
 
 // finishDeployment is finishOutcome for a rollback or a restart.
@@ -75,7 +77,7 @@ func finishOutcome(ctx context.Context, cli *kit.CLI, api *client.Client, o outc
 			_, _ = fmt.Fprintf(cli.Std.Err, "  the whole log: muster logs %s --release %d\n", name, d.Release.Number)
 		}
 	}
-	o.Addresses = readAddresses(ctx, api, d)
+	o.Addresses, o.described = readAddresses(ctx, api, d)
 	if w.Wanted && failure == nil {
 		o.Hosts = host.Await(ctx, api, d.App.ID)
 	} else {

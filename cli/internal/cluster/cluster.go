@@ -29,7 +29,7 @@ a problem are listed too, but only with --apps do they make the exit code 8.`
 
 // Command returns `muster cluster`.
 func Command(cli *kit.CLI) *cobra.Command {
-	return kit.NewGroup("cluster", "Health of the cluster", clusterHealthCommand(cli))
+	return kit.NewGroup("cluster", "Health and settings of the cluster", clusterHealthCommand(cli), forwardingCommand(cli))
 }
 
 func clusterHealthCommand(cli *kit.CLI) *cobra.Command {
@@ -63,7 +63,10 @@ func showHealth(ctx context.Context, cli *kit.CLI, countApps bool) error {
 	if err != nil && (countApps || model.CodeOf(err) != model.Invalid) { // the oldest servers have no apps
 		return err
 	}
-	known := &clusterHealth{h, last, servers, apps}
+	known := &clusterHealth{ClusterHealth: h, LastBackup: last, Servers: servers, appHealth: apps}
+	if f, err := c.Forwarding(ctx); err == nil { // older servers lack the setting
+		known.Notice = f.Notice
+	}
 	if err := cli.PrintResult(known, func(w io.Writer) { printHealth(cli, w, known) }); err != nil {
 		return err
 	}
@@ -78,6 +81,7 @@ type clusterHealth struct {
 	*client.ClusterHealth
 	LastBackup *model.Backup   `json:"lastBackup"`
 	Servers    []*model.Server `json:"servers,omitempty"`
+	Notice     string          `json:"notice,omitempty"`
 	appHealth
 }
 
@@ -121,6 +125,9 @@ func printHealth(cli *kit.CLI, w io.Writer, h *clusterHealth) {
 		"brake", brakeText(now, &h.Brake), "revision", strconv.FormatInt(h.Revision, 10),
 		"last backup", backupText(now, h.LastBackup),
 	)
+	if h.Notice != "" {
+		shown = append(shown, "notice", h.Notice)
+	}
 	output.PrintFields(w, cli.Painter(), shown...)
 	if len(h.Conditions) > 0 {
 		_, _ = fmt.Fprintln(w)

@@ -55,17 +55,24 @@ type reservingPorts struct {
 	readListed func() []byte // the ports of the server; empty while it does not run
 	stored     string        // the file with the last such list, which outlasts a boot
 	tunnel     int           // 0: the node has no tunnels
+	address    string        // of ports that name none; empty: all
 
 	known []byte
 }
 
 func (f *agentFlags) reservePorts(ports deploy.Ports) *reservingPorts {
 	p := &reservingPorts{Ports: ports, readListed: f.readServerPorts, stored: filepath.Join(f.stateDir, "server-ports")}
+	p.address = f.publishAt
 	if f.nodeRoutes {
 		p.tunnel = int(f.tunnelPort)
 	}
 	return p
 }
+
+var _ interface{ DefaultAddress() string } = (*reservingPorts)(nil)
+
+// DefaultAddress lets the agent tell the server who reaches its ports.
+func (p *reservingPorts) DefaultAddress() string { return p.address }
 
 func (f *agentFlags) readServerPorts() []byte {
 	if f.locator == nil {

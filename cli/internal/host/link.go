@@ -35,12 +35,12 @@ func Await(ctx context.Context, api *client.Client, app model.AppID) (hosts []mo
 	}
 }
 
-// Describe returns the link of a host, with the reason if it does not work yet.
+// Describe returns the link of a host, with the reason if it does not work yet or not on all nodes.
 func Describe(h model.Host) string {
-	switch h.Status {
-	case model.HostReady:
+	switch {
+	case h.Status == model.HostReady && h.StatusReason == "":
 		return h.URL
-	case model.HostPending:
+	case h.Status == model.HostPending:
 		return fmt.Sprintf("%s (%s)", h.URL, output.OneLine(h.StatusReason))
 	}
 	return fmt.Sprintf("%s (%s; see muster why %[1]s)", h.URL, output.OneLine(h.StatusReason))

@@ -19,13 +19,15 @@ import (
 )
 
 const closeLong = `Close a project: its instances accept connections only from apps in the same network of the
-project, and from the callers that muster project allow has named. Nodes, other hosts and
+project, and from the callers that muster project allow has named. Nodes and
 published ports still get through, and open connections continue. Nothing is restarted.
-A project can be closed before its first app is deployed.`
+A project can be closed before its first app is deployed. For machines outside the cluster,
+see muster cluster forwarding.`
 
 const allowLong = `Let other projects or single apps connect to all apps of a project while it is closed.
 A caller is PROJECT or PROJECT/APP, and need not exist yet. It uses full names, such as
-db.shop.internal. Services and instances outside of apps belong to the project main.`
+db.shop.internal. Services and instances outside of apps belong to the project main.
+An IPv4 address or network, such as 192.168.1.0/24, admits machines outside the cluster.`
 
 // Command returns `muster project`.
 func Command(cli *kit.CLI) *cobra.Command {
@@ -104,7 +106,7 @@ func allowCommand(cli *kit.CLI) *cobra.Command {
 	var remove bool
 	c := &cobra.Command{
 		Use:     "allow PROJECT CALLER...",
-		Short:   "Let other projects or apps connect to a closed project",
+		Short:   "Let other projects, apps or networks connect to a closed project",
 		Long:    allowLong,
 		Example: "  muster project allow shop monitoring blog/web\n  muster project allow shop blog/web --remove",
 		Args:    kit.MinimumArgs(2, "a project, and the projects or apps that may connect to it"),
@@ -138,6 +140,9 @@ func allowCommand(cli *kit.CLI) *cobra.Command {
 
 // isUnknownCaller reports whether the server says that it has no such PROJECT or PROJECT/APP.
 func isUnknownCaller(ctx context.Context, api *client.Client, caller string) bool {
+	if _, isNetwork := model.CallerNetwork(caller); isNetwork {
+		return false
+	}
 	var err error
 	if strings.Contains(caller, "/") {
 		_, err = api.App(ctx, model.AppID(caller))
@@ -161,6 +166,11 @@ func printProject(cli *kit.CLI, w io.Writer, p *client.Project) {
 	callers := []string{"every instance of the cluster"}
 	if p.Closed {
 		callers = append([]string{"its own apps, within their networks"}, p.Allowed...)
+	}
+	for _, caller := range p.Allowed {
+		if _, isNetwork := model.CallerNetwork(caller); isNetwork && !p.Closed {
+			callers = append(callers, caller)
+		}
 	}
 	_, _ = fmt.Fprintf(w, "%s is %s. It accepts connections from:\n", p.Name, access(p))
 	for _, caller := range append(callers, p.Exceptions...) {

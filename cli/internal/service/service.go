@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -161,7 +162,8 @@ func NodeOf(s *client.Service) string {
 	return string(s.Node.ID)
 }
 
-// PublishedAddress returns the first address of a service outside its instance; empty if it has none.
+// PublishedAddress returns the first address of a service outside its instance, and who reaches it; empty if it has
+// none.
 func PublishedAddress(s *client.Service) string {
 	p := s.Publish
 	if p == nil && len(s.Runtime.Ports) > 0 {
@@ -170,11 +172,25 @@ func PublishedAddress(s *client.Service) string {
 	if p == nil || p.Port == 0 || s.Node == nil || s.Status == model.ServiceRemoved {
 		return ""
 	}
-	at := net.JoinHostPort(p.At(s.Node.Addr), strconv.Itoa(p.Port))
+	host, audience := Listener(s, p.Address)
+	at := net.JoinHostPort(host, strconv.Itoa(p.Port))
 	if p.Protocol != model.TCP {
 		at += "/" + strings.ToLower(string(p.Protocol))
 	}
-	return at
+	return at + " (" + audience + ")"
+}
+
+// Listener returns an address at which a published port of a placed service answers, and who reaches that port. given
+// is the address that the port names, or "".
+func Listener(s *client.Service, given string) (host, audience string) {
+	switch at := cmp.Or(given, s.Node.PublishAddress); {
+	case at == "", at == "0.0.0.0":
+		return s.Node.Addr, "public: all addresses"
+	case strings.HasPrefix(at, "127."):
+		return at, "its machine only"
+	default:
+		return at, "whoever reaches this address"
+	}
 }
 
 // ReasonOf returns the observed problem, or else the status reason.

@@ -32,7 +32,8 @@ type up struct {
 	fills    map[*compose.Bind]*volumefill.Plan
 	result   Result
 
-	bypasses []string // of the restrictions of hosts
+	bypasses  []string            // of the restrictions of hosts
+	addresses map[string][]string // those of the result, with who reaches each port
 }
 
 // Result is the output of up and down.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -95,7 +96,7 @@ func (u *up) finish(ctx context.Context) error {
 	return errors.Join(u.judge(state), u.checkFills(ctx), u.PrintResult(r, func(w io.Writer) {
 		app.PrintTable(u.CLI, w, r.Apps)
 		for _, o := range r.Apps {
-			if addresses := r.Addresses[o.Name]; len(addresses) > 0 {
+			if addresses := u.addresses[o.Name]; len(addresses) > 0 {
 				printLine(u.Std.Err, "address of %s: %s", o.Name, strings.Join(addresses, ", "))
 			}
 		}
@@ -109,14 +110,17 @@ func (u *up) finish(ctx context.Context) error {
 func (u *up) readApps(ctx context.Context, state *model.AppliedProject) (err error) {
 	r := &u.result
 	r.Status = state.Status
-	r.Addresses = map[string][]string{}
+	r.Addresses, u.addresses = map[string][]string{}, map[string][]string{}
 	r.Apps, err = kit.Collect(u.api.AllApps(ctx, &model.AppFilter{Project: &r.Project}))
 	for _, o := range r.Apps {
 		o.StatusReason = u.project.HideSecrets(o.StatusReason)
 		if state.Status != model.ProjectRunning {
 			u.printFailedRelease(ctx, o)
-		} else if addresses := append(u.awaitHosts(ctx, o), app.Addresses(ctx, u.api, o)...); len(addresses) > 0 {
-			r.Addresses[o.Name] = addresses
+			continue
+		}
+		urls := u.awaitHosts(ctx, o)
+		if ports, described := app.Addresses(ctx, u.api, o); len(urls)+len(ports) > 0 {
+			r.Addresses[o.Name], u.addresses[o.Name] = slices.Concat(urls, ports), slices.Concat(urls, described)
 		}
 	}
 	return err

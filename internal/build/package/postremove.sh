@@ -16,6 +16,7 @@ remove_network() {
 	ip link delete "$bridge" 2>/dev/null || true
 	ip link delete "mw${bridge#mb}" 2>/dev/null || true
 	nft delete table ip "muster-$bridge-tunnel" 2>/dev/null || true
+	nft delete table ip "muster-$bridge-transit" 2>/dev/null || true
 	nft delete table ip "muster-$bridge" 2>/dev/null || true
 	nft delete table ip "muster-$bridge-ports" 2>/dev/null || true
 	nft delete table ip "muster-$bridge-apps" 2>/dev/null || true

@@ -306,7 +306,8 @@ func (l *lightNode) left() string {
 	bridges, _ := l.on("ip", "-brief", "link", "show", "type", "bridge").Output()
 	var left []string
 	for line := range strings.Lines(string(links) + string(tables) + string(bridges)) {
-		if !strings.HasPrefix(line, "eth0@") {
+		// The guard of forwarding lasts as long as the setting of the kernel.
+		if !strings.HasPrefix(line, "eth0@") && !strings.HasSuffix(line, "-transit\n") {
 			left = append(left, strings.TrimSpace(line))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
@@ -173,8 +174,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	if review.Refusal != nil {
 		return nil, review.Refusal
 	}
-	review.Warnings = append(review.Warnings, release.PortWarnings()...)
-	review.Warnings = append(review.Warnings, a.AddressWarnings()...)
+	review.Warnings = append(review.Warnings, networkWarnings(v, a, base, release, from.project)...)
 	out.Volumes, out.Warnings = review.Volumes, review.WarningsExcept(in.Acknowledge)
 	if !isNew {
 		r.keepRelease(v, w, before, base, out)
@@ -185,6 +185,15 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 		r.WriteChangedApp(w, a, fmt.Sprintf("rolling out release %d", release.Number))
 	}
 	return out, nil
+}
+
+// networkWarnings returns the warnings about ports and addresses. A whole project has one for the discovery feed.
+func networkWarnings(v View, a *model.App, base, release *model.Release, wholeProject bool) []model.Warning {
+	all := slices.Concat(release.PortWarnings(), a.AddressWarnings(), projects.PublicPortWarnings(v, a, base, release))
+	if !wholeProject && projects.RegistersInstances(release) && !projects.RegistersInstances(base) {
+		all = append(all, projects.FeedWarnings(v, projects.SettingsOf(v, a.Project), a.Name)...)
+	}
+	return all
 }
 
 // keepRelease writes a deployment whose replicas equal those of base.

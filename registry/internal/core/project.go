@@ -31,8 +31,17 @@ func PlacementFeatures(v View, i *model.Instance, services ...*model.Service) []
 	features := RequiredFeatures(i, services...)
 	v.Scope = state.Scope{} // it also applies to callers who cannot see the project
 	name, _ := OwnerOf(v, i)
-	if p := Projects.Get(v, name); p != nil && p.Closed {
+	p := Projects.Get(v, name)
+	return append(features, FilterFeatures(v, p != nil && p.Closed)...)
+}
+
+// FilterFeatures returns what a node needs to protect the instances of a closed or an open project.
+func FilterFeatures(v View, closed bool) (features []string) {
+	if closed {
 		features = append(features, model.FeatureFilter)
+	}
+	if RefusesOutsiders(v, closed) {
+		features = append(features, model.FeatureForwarding)
 	}
 	return features
 }

@@ -17,7 +17,9 @@ func (r *Area) CollectGarbage(v View, w *Writes, now time.Time) {
 		next.Status, next.StatusReason, next.EndedAt = model.Failed, "no node fitted before its deadline", &at
 		w.Instance(next, next.StatusReason)
 	}
-	for _, i := range r.outlivedInstances(v, now) {
+	outlived := r.outlivedInstances(v, now)
+	r.network.KeepHeldAddresses(v, w, outlived)
+	for _, i := range outlived {
 		w.Forget(i, "terminated a while ago") // its services are deleted with it
 		for _, s := range v.ServicesOf(i.ID) {
 			r.CheckOutputs.Forget(s.ID)

@@ -23,7 +23,7 @@ func (r *Area) PendingBecause(scope state.Scope, i *model.Instance, first *int) 
 				return reason
 			}
 		}
-		if r.network.FreeAddress(v, n, nil) == "" {
+		if r.network.FreeAddress(v, n, i.AppPath, nil) == "" {
 			return noAddress
 		}
 		return ""

@@ -20,7 +20,7 @@ import (
 const listedRefusals = 100
 
 // noAddress is the reason of a node whose free addresses still belong to instances that were terminated recently.
-const noAddress = "all of its addresses are in use or were in use until recently"
+const noAddress = "all of its addresses are in use or were in use until recently, or an absent node still knows them"
 
 // CandidateNodes walks the nodes that the scheduler considers.
 func (r *Area) CandidateNodes(v View) iter.Seq[scheduler.Candidate] {
@@ -128,7 +128,7 @@ func (r *Area) ApplyVerdict(v View, i *model.Instance, verdict scheduler.Verdict
 	if verdict.Node == nil {
 		return verdict
 	}
-	addr := r.network.FreeAddress(v, verdict.Node, nil)
+	addr := r.network.FreeAddress(v, verdict.Node, i.AppPath, nil)
 	if addr == "" {
 		return scheduler.Verdict{Refusals: []model.Refusal{{NodeID: verdict.Node.ID, Reason: noAddress}}}
 	}

@@ -24,6 +24,7 @@ type feed struct {
 	latest  *edition
 	changed chan struct{} // closed when the table, or the set of nodes that get it, may have changed
 	reports map[model.NodeUID]*model.ReportIngressInput
+	streams map[model.NodeUID]int // the number of open ones
 }
 
 // edition is a table with its origin. It is never modified.
@@ -96,6 +97,8 @@ func (f *feed) reportOf(uid model.NodeUID) *model.ReportIngressInput {
 func (r *Area) ServeNode(
 	ctx context.Context, uid model.NodeUID, incarnation int64, yield func(*model.DirectoryPart) error,
 ) error {
+	r.feed.countStream(uid, 1)
+	defer r.feed.countStream(uid, -1)
 	var sent *routing.Table
 	empty := &routing.Table{}
 	for {

@@ -54,7 +54,8 @@ func (r *Area) Reach(ctx context.Context, address string) (*model.Reach, error) 
 func (t *trace) examineAll(ctx context.Context) bool {
 	switch {
 	case t.hosts == nil:
-		return t.addBroken(model.LinkRoute, "no app has the host "+t.name,
+		text := strings.TrimSuffix("no app has the host "+t.name+"; "+t.describeLag(t.name), "; ")
+		return t.addBroken(model.LinkRoute, text,
 			"see muster host list, or run muster deploy APP --host "+quoteHost(t.name))
 	case len(t.serving) == 0: // neither a probe nor an order can succeed
 		return t.examineIngress()
@@ -129,6 +130,10 @@ func (t *trace) examineIngress() bool {
 	text := "it listens on " + t.servingNodes()
 	if len(t.absent) > 0 {
 		text += "; not on " + joinSome(t.absent, "; ")
+	}
+	if lag := t.describeLag(t.hosts[0].Name); lag != "" {
+		return t.addLink(model.LinkIngress, model.LinkOK, text+"; "+lag,
+			"start their agents, or take them out of DNS: their ingress may still serve former settings")
 	}
 	return t.addOK(model.LinkIngress, text)
 }

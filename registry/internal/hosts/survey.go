@@ -30,6 +30,7 @@ type survey struct {
 	serving        []*model.Node
 	starting       int      // nodes that take part, and have not reported yet
 	absent         []string // the nodes that do not serve, with the reasons
+	cutOff         []string // those that get no changes
 	oldest, newest int64    // of the tables that serving nodes use
 	example        *model.Node
 }
@@ -37,6 +38,7 @@ type survey struct {
 func (r *Area) newSurvey(v View) *survey {
 	s := &survey{Area: r, stock: newStock(v, r.now())}
 	s.edition, _ = r.feed.current()
+	s.findCutOff(v)
 	for n := range v.LiveNodes() {
 		reason := r.whyNotServing(v, n)
 		if reason == "" {
@@ -149,7 +151,7 @@ func (s *survey) judgeHost(h *model.Host, c *certificate) (model.HostStatus, str
 	case s.edition.state < max(row.Revision, revisionOf(certificates.Row(v, c.key()))) || !s.isDelivered(h.Name):
 		return model.HostPending, "the nodes are about to get it"
 	}
-	return model.HostReady, ""
+	return model.HostReady, s.describeLag(h.Name)
 }
 
 // linkTo prefers plain HTTP where a browser would warn. It omits the port of an ACME name, which must lead to 443.

@@ -191,6 +191,9 @@ func (f facts) WarningsOf(a *model.App) []model.Warning {
 		if a.Address == "" && f.network.AppAddresses(v).Take(a) == "" {
 			warnings = append(warnings, a.AddressWarnings()...)
 		}
+		if projects.RegistersInstances(release) {
+			warnings = append(warnings, projects.FeedWarnings(v, projects.SettingsOf(v, a.Project), a.Name)...)
+		}
 		if a.Member != nil {
 			return volumes.WithComposeAdvice(warnings)
 		}

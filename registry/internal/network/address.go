@@ -80,17 +80,18 @@ func (r *Area) freeSubnet(v View) (string, error) {
 }
 
 // FreeAddress returns the first free address of a node's /24, or "" when there is none. The address of a terminated
-// instance becomes free after AddressRest. Addresses in others are taken, too.
-func (r *Area) FreeAddress(v View, n *model.Node, others map[string]bool) string {
+// instance becomes free after AddressRest, and for other apps once no node knows it any more. app is the path of the
+// app that needs the address, or "". Addresses in others are taken, too.
+func (r *Area) FreeAddress(v View, n *model.Node, app string, others map[string]bool) string {
 	subnet, err := netip.ParsePrefix(n.Subnet)
 	if err != nil {
 		return ""
 	}
-	now, taken := r.Opts.Now(), map[string]bool{}
+	now, stale, taken := r.Opts.Now(), r.staleCopies(), map[string]bool{}
 	for holder := range v.NodesInSubnet(n.Subnet) { // the node, and its records from before it was forgotten
 		for i := range v.InstancesOn(holder.UID) {
 			rested := i.TerminatedAt != nil && now.Sub(*i.TerminatedAt) >= r.Opts.AddressRest
-			if !rested {
+			if !rested || stale.hold(useBy(i), app) {
 				taken[i.Addr] = true
 			}
 		}
@@ -98,8 +99,8 @@ func (r *Area) FreeAddress(v View, n *model.Node, others map[string]bool) string
 	addr := subnet.Addr().Next() // the node's own
 	for range AddressesPerNode {
 		addr = addr.Next()
-		if !taken[addr.String()] && !others[addr.String()] {
-			return addr.String()
+		if text := addr.String(); !taken[text] && !others[text] && !stale.hold(storedUse(v, text), app) {
+			return text
 		}
 	}
 	return ""
@@ -112,7 +113,7 @@ func (r *Area) RenewAddress(v View, i *model.Instance) error {
 	if n == nil || !IsOutside(n, i) {
 		return nil
 	}
-	if i.Addr = r.FreeAddress(v, n, nil); i.Addr == "" {
+	if i.Addr = r.FreeAddress(v, n, i.AppPath, nil); i.Addr == "" {
 		return model.Errorf(model.NoCapacity,
 			"node %s has no free address for instance %s: terminate another instance on this node first", n.ID, i.ID)
 	}

@@ -17,15 +17,18 @@ const appsPerBlock = 254
 type freedAddress struct {
 	At  time.Time `json:"at"`
 	App string    `json:"app"` // its path
+	// Instances is set instead of the other fields for the address of an instance.
+	Instances *formerUse `json:"instances,omitempty"`
 }
 
-// freedAddresses has the addresses of removed apps. Their number is limited by the blocks that were ever in use.
+// freedAddresses has the addresses of removed apps, and the held ones of instances. Their number is limited by the
+// blocks that were ever in use.
 const freedAddresses = state.Kind[freedAddress](model.KindAddress)
 
 // FreeAppAddress lets the address of a removed app rest.
 func (r *Area) FreeAppAddress(w *state.Writes, a *model.App) {
 	if a.Address != "" {
-		freed := &freedAddress{state.Stamp(r.Opts.Now()), core.AppPath(a)}
+		freed := &freedAddress{At: state.Stamp(r.Opts.Now()), App: core.AppPath(a)}
 		_ = freedAddresses.Put(w, a.Address, freed, nil, core.AppPath(a)+" was removed") // the present can be encoded
 	}
 }
@@ -49,6 +52,7 @@ func belongsToNode(v View, block netip.Prefix) bool {
 type AppAddresses struct {
 	area   *Area
 	view   View
+	stale  staleCopies
 	taken  map[string]bool
 	full   map[netip.Prefix]bool
 	former map[string]string // addresses of removed apps, by their paths
@@ -60,6 +64,7 @@ func (r *Area) AppAddresses(v View) *AppAddresses {
 	for a := range v.Apps() {
 		free.taken[a.Address] = true
 	}
+	free.stale = r.staleCopies()
 	free.former = map[string]string{}
 	for addr, freed := range freedAddresses.From(v, "") {
 		free.former[freed.App] = addr
@@ -95,7 +100,8 @@ func (f *AppAddresses) Take(a *model.App) string {
 
 func (f *AppAddresses) rests(addr string) bool {
 	freed := freedAddresses.Get(f.view, addr)
-	return freed != nil && f.area.Opts.Now().Sub(freed.At) < f.area.Opts.AddressRest
+	return freed != nil && (f.area.Opts.Now().Sub(freed.At) < f.area.Opts.AddressRest ||
+		f.stale.mayKnow(time.Time{}, freedAddresses.Row(f.view, addr).Revision))
 }
 
 // blocksFromTop walks the /24 networks of a network downwards, without the lowest one, which the first node gets.

@@ -70,6 +70,9 @@ func (r *Area) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*R
 		if err != nil {
 			return err
 		}
+		if err := core.BeginForwarding(v, w, after); err != nil {
+			return err
+		}
 		if before == nil && joined != "" {
 			welcome(v, after)
 		}

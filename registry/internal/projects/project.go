@@ -1,6 +1,7 @@
 package projects
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -119,6 +120,7 @@ func (r *Area) Exceptions(p *model.Project) []string {
 				_, name = core.OwnerOf(v, i)
 			}
 			for _, port := range s.Ports() {
+				port.Address = cmp.Or(port.Address, cmp.Or(v.NodeByUID(i.NodeUID), &model.Node{}).PublishAddress())
 				found = append(found, fmt.Sprintf("anyone who reaches the published port %s of %s", port, name))
 			}
 		}
@@ -127,7 +129,11 @@ func (r *Area) Exceptions(p *model.Project) []string {
 		}
 	}
 	slices.Sort(found)
-	return append([]string{"the nodes, and other hosts with a route to instances"}, slices.Compact(found)...)
+	machines := "the nodes, and other hosts with a route to instances"
+	if core.RefusesOutsiders(v, p.Closed) {
+		machines = "the nodes"
+	}
+	return append([]string{machines}, slices.Compact(found)...)
 }
 
 func instancesOf(v View, project string) []*model.Instance {

@@ -21,9 +21,12 @@ func (r *Area) Close(ctx context.Context, name string) (*model.Project, int64, e
 // CheckClosable returns CONFLICT if a node could not protect an instance of a project, whose name is in lower case.
 func CheckClosable(v View, project string) error {
 	for _, i := range instancesOf(v, project) {
-		if n := unfilteredNode(v, i); n != nil {
-			return model.Errorf(model.Conflict, "instance %s of %s is on node %s, and %s",
-				i.ID, project, n.ID, core.MissingFeature(n, []string{model.FeatureFilter}))
+		n := v.NodeByUID(i.NodeUID)
+		if n == nil || !n.Live() {
+			continue
+		}
+		if missing := core.MissingFeature(n, core.FilterFeatures(v, true)); missing != "" {
+			return model.Errorf(model.Conflict, "instance %s of %s is on node %s, and %s", i.ID, project, n.ID, missing)
 		}
 	}
 	return nil
@@ -47,8 +50,8 @@ func (r *Area) Allow(ctx context.Context, in model.AllowProjectInput) (*model.Pr
 		if err := requireProject(v, p.Name); err != nil {
 			return err
 		}
-		p.Allowed = append([]string{}, normalized(slices.Concat(p.Allowed, in.Add))...)
-		for _, caller := range normalized(in.Remove) {
+		p.Allowed = append([]string{}, normalized(slices.Concat(p.Allowed, maskNetworks(in.Add)))...)
+		for _, caller := range normalized(maskNetworks(in.Remove)) {
 			k := slices.Index(p.Allowed, caller)
 			if k < 0 {
 				return model.Errorf(model.NotFound, "%s is not in the list of %s: see muster project show %[2]s",
@@ -62,6 +65,17 @@ func (r *Area) Allow(ctx context.Context, in model.AllowProjectInput) (*model.Pr
 		}
 		return nil
 	})
+}
+
+// maskNetworks gives each network among callers one spelling.
+func maskNetworks(callers []string) []string {
+	callers = slices.Clone(callers)
+	for k, caller := range callers {
+		if network, ok := model.CallerNetwork(caller); ok {
+			callers[k] = network.String()
+		}
+	}
+	return callers
 }
 
 func requireProject(v View, name string) error {

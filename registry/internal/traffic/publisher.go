@@ -29,12 +29,17 @@ func (p *publisher) publishChanges(ctx context.Context) time.Duration {
 	work := p.queue.Take(ctx, p.core.Hub)
 	v := p.core.View()
 	var u *directory.Update
+	var revision int64 // the view may be ahead of the changes
 	if work.All || slices.ContainsFunc(work.Changes, p.affectsAll) {
-		u = p.evaluateAll(v)
+		u, revision = p.evaluateAll(v), v.Head().Revision
 	} else {
 		u = p.evaluateChanges(v, work.Changes)
+		for _, c := range work.Changes {
+			revision = max(revision, c.Revision)
+		}
 	}
-	p.stream.publish(p.stream.directory.Difference(u))
+	u = p.stream.directory.Difference(u)
+	p.stream.publish(u, p.network.Followers.Advance(revision, freesAddresses(u)))
 	mayHelp := func(c *model.Change) bool { return c.Node != nil || c.App != nil }
 	if p.blocks[netip.Prefix{}] > 0 && (work.All || slices.ContainsFunc(work.Changes, mayHelp)) {
 		p.wakeAddressRepair()
@@ -155,6 +160,13 @@ func (p *publisher) clusterRecord(v View) *directory.Cluster {
 		if project.Closed {
 			c.Filtered = true
 			break
+		}
+	}
+	forwarding := core.ForwardingOf(v)
+	c.Guarded, c.GuardsOpen = forwarding.Mode != model.ForwardAll, forwarding.Mode == model.ForwardPublished
+	for _, id := range forwarding.Routers {
+		if n := v.LiveNode(id); n != nil {
+			c.Routers = append(c.Routers, string(n.UID))
 		}
 	}
 	return c

@@ -72,11 +72,24 @@ func memberRecord(v View, i *model.Instance) *directory.Member {
 	if settings.Internal != nil && *settings.Internal {
 		m.Groups = append(m.Groups, directory.InternalGroup)
 	}
-	if p := core.Projects.Get(v, project); p != nil && p.Closed {
-		m.Closed = true
-		m.Accepts = slices.Concat(networks, p.Allowed)
+	if p := core.Projects.Get(v, project); p != nil {
+		addCallers(m, p, networks)
 	}
 	return m
+}
+
+// addCallers adds who may connect to an instance of a project.
+func addCallers(m *directory.Member, p *model.Project, networks []string) {
+	if p.Closed {
+		m.Closed, m.Accepts = true, networks
+	}
+	for _, caller := range p.Allowed {
+		if network, ok := model.CallerNetwork(caller); ok {
+			m.Outsiders = append(m.Outsiders, network)
+		} else if p.Closed {
+			m.Accepts = append(m.Accepts, caller)
+		}
+	}
 }
 
 // addService adds the names of a service, or its place in an app, to the record of its instance.

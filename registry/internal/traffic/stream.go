@@ -19,7 +19,8 @@ const (
 type stream struct {
 	mu        sync.Mutex
 	directory directory.Directory
-	version   int // the number of updates so far
+	version   int    // the number of updates so far
+	mark      string // of this version
 	recent    [keptUpdates]*document
 	snapshot  *document     // of this version; nil: no follower has needed it
 	changed   chan struct{} // closed at the next update
@@ -33,16 +34,26 @@ type document struct {
 
 func newDocument(u *directory.Update) *document {
 	d := &document{update: u, encoded: sync.OnceValue(u.Encode)}
-	d.digest = sync.OnceValue(func() string { return directory.Digest(d.encoded()) })
+	d.digest = sync.OnceValue(func() string {
+		records := *u
+		records.Mark = ""
+		return directory.Digest(records.Encode())
+	})
 	return d
 }
 
-func (s *stream) publish(u *directory.Update) {
+func freesAddresses(u *directory.Update) bool { return len(u.GoneApps)+len(u.GoneMembers) > 0 }
+
+func (s *stream) publish(u *directory.Update, mark string) {
 	if u.Len() == 0 {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.mark = mark
+	if freesAddresses(u) {
+		u.Mark = mark
+	}
 	s.directory.Apply(u)
 	s.recent[s.version%keptUpdates] = newDocument(u)
 	s.version++
@@ -62,7 +73,9 @@ func (s *stream) after(version int) (*document, int, <-chan struct{}) {
 	case version > 0 && s.version-version <= keptUpdates:
 		return s.recent[version%keptUpdates], version + 1, nil
 	case s.snapshot == nil:
-		s.snapshot = newDocument(s.directory.Snapshot())
+		u := s.directory.Snapshot()
+		u.Mark = s.mark
+		s.snapshot = newDocument(u)
 	}
 	return s.snapshot, s.version, nil
 }
@@ -92,18 +105,22 @@ func (r *Area) Follow(ctx context.Context, apply func(*directory.Update)) {
 }
 
 // ServeNode is Follow for an agent, with encoded updates in parts. known is the digest of the agent's copy; if that is
-// up to date, the first update is omitted. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it must stop.
+// up to date, it gets no records at first. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it must stop.
 func (r *Area) ServeNode(
 	ctx context.Context, uid model.NodeUID, incarnation int64, known string, yield func(*model.DirectoryPart) error,
 ) error {
 	return r.stream.follow(ctx, func(d *document) error {
-		if _, err := r.core.CallingNode(ctx, r.core.View(), uid, incarnation); err != nil {
+		n, err := r.core.CallingNode(ctx, r.core.View(), uid, incarnation)
+		if err != nil {
 			return err
 		}
 		upToDate := known != "" && known == d.digest()
 		known = ""
 		if upToDate {
-			return nil
+			if !slices.Contains(n.Features, model.FeatureDirectoryReports) {
+				return nil
+			}
+			d = newDocument(&directory.Update{Mark: d.update.Mark})
 		}
 		left := len(d.encoded())
 		for data := range slices.Chunk(d.encoded(), partBytes) {
@@ -114,4 +131,15 @@ func (r *Area) ServeNode(
 		}
 		return nil
 	})
+}
+
+// Report records that a node has stored and applied the update with a mark, and returns the present revision. Its errors
+// are those of ServeNode.
+func (r *Area) Report(ctx context.Context, uid model.NodeUID, incarnation int64, mark string) (int64, error) {
+	v := r.core.View()
+	if _, err := r.core.CallingNode(ctx, v, uid, incarnation); err != nil {
+		return 0, err
+	}
+	r.network.Followers.Report(uid, mark)
+	return v.Head().Revision, nil
 }

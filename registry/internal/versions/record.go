@@ -37,6 +37,7 @@ func (c *change) recordVersion(v View, w *Writes) error {
 	p := *before
 	p.Applied = &applied
 	p.Closed = p.Closed || c.closes
+	c.warnOfFeed(v, &p)
 	if sameJSON(before, p) {
 		return nil
 	}

@@ -75,3 +75,15 @@ func (c *change) warnOfFormerVolumes(v View, mounted []string) {
 		}})...)
 	}
 }
+
+// warnOfFeed names the apps that begin to put unreachable addresses into the discovery feed.
+func (c *change) warnOfFeed(v View, p *model.Project) {
+	var names []string
+	for _, a := range projects.MembersOf(v, c.Name) {
+		if c.rolled[a.Name] && projects.RegistersInstances(v.Release(a.ID, a.LatestRelease)) &&
+			!projects.RegistersInstances(v.Release(a.ID, a.CurrentRelease)) {
+			names = append(names, a.Name)
+		}
+	}
+	c.plan.Warnings = append(c.plan.Warnings, projects.FeedWarnings(v, p, names...)...)
+}

@@ -30,6 +30,9 @@ func NewWriter(prefix string) *Writer {
 	return &Writer{plain: plain{name: prefix + "-apps"}, prefix: prefix + "-anchor-"}
 }
 
+// NewPlainWriter returns a writer of tables with a name, which have no anchor.
+func NewPlainWriter(name string) *Writer { return &Writer{plain: plain{name: name}} }
+
 // Write brings both copies into the desired state. An empty list removes a copy. It returns a lower bound of the number
 // of its transactions. After an error, the next call writes the failed copy in full.
 func (w *Writer) Write(anchored, plain []Table) (transactions uint32, err error) {

@@ -19,6 +19,9 @@ type Node struct {
 	Peers   []netip.Prefix   // the subnets of other nodes
 	Blocks  []netip.Prefix   // the blocks of app addresses that this node translates
 	Ports   []Port
+	// Address and PeerAddresses are the addresses with which this node and the others have registered.
+	Address       netip.Addr
+	PeerAddresses []netip.Addr
 	// KeepBridging leaves packets between open instances on the bridge, because a firewall would drop routed ones.
 	KeepBridging bool
 }
@@ -35,12 +38,18 @@ type Plan struct {
 	directory   directory.Directory
 	translation translation
 	filter      filter
+	outsiders   outsiders
 	bridge      bridge
 }
 
 // NewPlan returns the plan of an empty directory.
 func NewPlan() *Plan {
-	return &Plan{translation: newTranslation(), filter: newFilter(), bridge: newBridge()}
+	return &Plan{
+		translation: newTranslation(),
+		filter:      newFilter(),
+		outsiders:   outsiders{machines: newSet("machines", nftables.TypeIPAddr)},
+		bridge:      newBridge(),
+	}
 }
 
 // Directory returns the present directory, for reading.
@@ -51,7 +60,7 @@ func (p *Plan) HasApps() bool { return len(p.translation.targets) > 0 }
 
 // IsEmpty reports whether there is nothing to translate or to filter.
 func (p *Plan) IsEmpty() bool {
-	return !p.HasApps() && !p.directory.Cluster().Filtered && !p.hasInternal()
+	return !p.HasApps() && !p.directory.Cluster().Filtered && !p.directory.Cluster().GuardsOpen && !p.hasInternal()
 }
 
 // Targets returns the addresses to which the address of an app leads.
@@ -107,6 +116,7 @@ func (p *Plan) Tables(node Node) []ruleset.Table {
 	ip := ruleset.Table{Family: nftables.TableFamilyIPv4}
 	p.translation.addTo(&ip, s)
 	p.filter.addTo(&ip, s)
+	p.outsiders.addTo(&ip, s, &p.filter)
 	return []ruleset.Table{ip, p.bridge.table(s, p.filter.open)}
 }
 

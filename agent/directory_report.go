@@ -1,0 +1,34 @@
+package agent
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/internal/directory"
+	"github.com/muster-cloud/muster/model"
+)
+
+// directoryReporter is a Registry that reuses an address only after the nodes have forgotten it.
+type directoryReporter interface {
+	ReportDirectory(ctx context.Context, uid model.NodeUID, incarnation int64, mark string) error
+}
+
+// reportDirectory confirms the newest applied mark, at most once in a heartbeat interval, until ctx ends.
+func (a *Agent) reportDirectory(ctx context.Context) error {
+	reporter, ok := a.o.Registry.(directoryReporter)
+	for c := a.directory; ok && c.reportDue.wait(ctx); {
+		c.mu.Lock()
+		mark, path := c.appliedMark, c.journal.Path
+		c.mu.Unlock()
+		is, _ := a.identity()
+		err := directory.SyncJournal(path) // after a power cut, the node must not know the addresses again
+		if err == nil {
+			err = reporter.ReportDirectory(ctx, is.UID, is.Incarnation, mark)
+		}
+		if err != nil {
+			a.o.Logger.Debug("the directory was not confirmed", "node", a.o.ID, "err", err)
+			c.reportDue.raise()
+		}
+		ok = sleep(ctx, a.jittered(a.interval()), nil)
+	}
+	return nil
+}

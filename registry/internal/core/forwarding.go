@@ -1,0 +1,58 @@
+package core
+
+import (
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+const (
+	forwardingSetting = state.Kind[model.Forwarding](model.KindSetting)
+	forwardingKey     = "forwarding"
+)
+
+// StoredForwarding returns the setting, whatever the scope of the view. It is nil in an upgraded cluster, and in a new
+// one until its first machine joins.
+func StoredForwarding(v View) *model.Forwarding {
+	v.Scope = state.Scope{}
+	return forwardingSetting.Get(v, forwardingKey)
+}
+
+// ForwardingOf returns the setting that nodes apply.
+func ForwardingOf(v View) model.Forwarding {
+	if f := StoredForwarding(v); f != nil {
+		return *f
+	}
+	return model.Forwarding{Mode: model.ForwardAll, Routers: []string{}}
+}
+
+// WriteForwarding stores the setting.
+func WriteForwarding(w *state.Writes, f *model.Forwarding) error {
+	return forwardingSetting.Put(w, forwardingKey, f, nil, "the mode of forwarding is "+string(f.Mode))
+}
+
+// AwaitsForwarding reports whether the cluster is new: it has neither the setting nor a machine.
+func AwaitsForwarding(v View) bool {
+	v.Scope = state.Scope{}
+	for n := range v.Nodes() {
+		if n.Labels[model.SimulatedLabel] != "true" {
+			return false
+		}
+	}
+	return StoredForwarding(v) == nil
+}
+
+// BeginForwarding stores the default of new clusters if the node that registers is the first machine, and can apply it.
+func BeginForwarding(v View, w *state.Writes, n *model.Node) error {
+	if !slices.Contains(n.Features, model.FeatureForwarding) || !AwaitsForwarding(v) {
+		return nil
+	}
+	return WriteForwarding(w, &model.Forwarding{Mode: model.ForwardOpen, Routers: []string{}})
+}
+
+// RefusesOutsiders reports whether machines outside the cluster need permission for a closed or an open project.
+func RefusesOutsiders(v View, closed bool) bool {
+	mode := ForwardingOf(v).Mode
+	return mode == model.ForwardPublished || mode == model.ForwardOpen && closed
+}

@@ -1,0 +1,70 @@
+package network
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// formerUse is the use of an address by instances that have been terminated.
+type formerUse struct {
+	App   string    `json:"app,omitempty"` // its path; empty: none, or several
+	Since time.Time `json:"since"`
+	Until int64     `json:"until"` // a revision
+}
+
+func useBy(i *model.Instance) *formerUse { return &formerUse{i.AppPath, i.CreatedAt, i.Revision} }
+
+// storedUse returns the use of an address by instances whose records are deleted, or nil.
+func storedUse(v View, addr string) *formerUse {
+	if freed := freedAddresses.Get(v, addr); freed != nil {
+		return freed.Instances
+	}
+	return nil
+}
+
+// hold reports whether a use, which may be nil, keeps an address from an instance of an app, or of none. An app gets its
+// own addresses again, so that its rollouts and jobs do not use up the others while a node is away.
+func (all staleCopies) hold(u *formerUse, app string) bool {
+	return u != nil && (app == "" || app != u.App) && all.mayKnow(u.Since, u.Until)
+}
+
+// KeepHeldAddresses stores the addresses that a node may still know, of instances whose records are being deleted. It
+// deletes those that all nodes have forgotten.
+func (r *Area) KeepHeldAddresses(v View, w *state.Writes, deleted []*model.Instance) {
+	stale, held := r.staleCopies(), map[string]*formerUse{}
+	for _, i := range deleted {
+		u := useBy(i)
+		if i.Addr == "" || !stale.hold(u, "") {
+			continue
+		}
+		for _, earlier := range []*formerUse{held[i.Addr], storedUse(v, i.Addr)} {
+			if stale.hold(earlier, "") {
+				u.include(earlier)
+			}
+		}
+		held[i.Addr] = u
+	}
+	for _, addr := range slices.Sorted(maps.Keys(held)) {
+		freed := &freedAddress{Instances: held[addr]}
+		_ = freedAddresses.Put(w, addr, freed, nil, "a node may still know it") // stored times can be encoded
+	}
+	for addr, freed := range freedAddresses.From(v, "") {
+		if freed.Instances != nil && held[addr] == nil && !stale.hold(freed.Instances, "") {
+			freedAddresses.Delete(v, w, addr, "no node knows it any more")
+		}
+	}
+}
+
+func (u *formerUse) include(other *formerUse) {
+	if other.App != u.App {
+		u.App = ""
+	}
+	if other.Since.Before(u.Since) {
+		u.Since = other.Since
+	}
+	u.Until = max(u.Until, other.Until)
+}

@@ -14,11 +14,6 @@ const (
 	FeatureForwarding = "forwarding"
 	// FeatureDirectoryReports is advertised by agents that confirm which addresses they have forgotten.
 	FeatureDirectoryReports = "directory-reports"
-
-	// WarnPortPublic: a release begins to publish a port at all addresses of its node.
-	WarnPortPublic = "PORT_PUBLIC"
-	// WarnFeedUnreachable: the discovery feed has addresses of instances that only the cluster reaches.
-	WarnFeedUnreachable = "FEED_UNREACHABLE"
 )
 
 // ForwardingMode says what nodes forward for machines outside the cluster. Published ports work in each mode.

@@ -21,6 +21,10 @@ const (
 	WarnFileUnmounted = "FILE_UNMOUNTED"
 	// WarnNoAddress: an app has no stable address.
 	WarnNoAddress = "NO_ADDRESS"
+	// WarnPortPublic: a release begins to publish a port at all addresses of its node.
+	WarnPortPublic = "PORT_PUBLIC"
+	// WarnFeedPrivate: the discovery feed has addresses of instances that only the cluster reaches.
+	WarnFeedPrivate = "FEED_PRIVATE"
 	// WarnPortTarget: a node port leads to the image's default port, although the image exposes its number too.
 	WarnPortTarget = "PORT_TARGET"
 	// WarnReplicaMayReturn: a recovery gives up a replica that its node can run without the server.

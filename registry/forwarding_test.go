@@ -61,7 +61,7 @@ func TestPlans_SayWhoReachesAnApp(t *testing.T) {
 		same(t, "it becomes public", model.WarnPortPublic, warnings("shop/web", public))
 		same(t, "it stays public", "", warnings("shop/web", public))
 		same(t, "in an open project", "", warnings("blog/db"))
-		same(t, "in a closed project", model.WarnFeedUnreachable, warnings("shop/db"))
+		same(t, "in a closed project", model.WarnFeedPrivate, warnings("shop/db"))
 		same(t, "the second time", "", warnings("shop/db"))
 		why, _ := f.Why(ctx, "shop/db", false)
 		same(t, "why has the command", true, strings.Contains(fmt.Sprint(why.Because), "muster project allow shop NETWORK"))

@@ -74,7 +74,7 @@ func (n *Network) ufwConditions() []model.NodeConditionInput {
 	}
 	return []model.NodeConditionInput{{
 		Code:    model.ForwardingDropped,
-		Message: "ufw does not admit all other nodes: their apps or their ingress may not reach the instances of this node",
+		Message: "ufw does not admit all other nodes to this one: their apps or ingress may not reach its instances",
 		Fix:     strings.Join(commands, " && "),
 	}}
 }

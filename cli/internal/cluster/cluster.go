@@ -29,7 +29,8 @@ a problem are listed too, but only with --apps do they make the exit code 8.`
 
 // Command returns `muster cluster`.
 func Command(cli *kit.CLI) *cobra.Command {
-	return kit.NewGroup("cluster", "Health and settings of the cluster", clusterHealthCommand(cli), forwardingCommand(cli))
+	return kit.NewGroup("cluster", "Health and settings of the cluster",
+		clusterHealthCommand(cli), forwardingCommand(cli))
 }
 
 func clusterHealthCommand(cli *kit.CLI) *cobra.Command {

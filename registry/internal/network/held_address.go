@@ -26,8 +26,8 @@ func storedUse(v View, addr string) *formerUse {
 	return nil
 }
 
-// hold reports whether a use, which may be nil, keeps an address from an instance of an app, or of none. An app gets its
-// own addresses again, so that its rollouts and jobs do not use up the others while a node is away.
+// hold reports whether a use, which may be nil, keeps an address from an instance of an app, or of none. An app gets
+// its own addresses again, so that its rollouts and jobs do not use up the others while a node is away.
 func (all staleCopies) hold(u *formerUse, app string) bool {
 	return u != nil && (app == "" || app != u.App) && all.mayKnow(u.Since, u.Until)
 }

@@ -69,7 +69,7 @@ func FeedWarnings(v View, p *model.Project, apps ...string) []model.Warning {
 		return nil
 	}
 	return []model.Warning{{
-		Code: model.WarnFeedUnreachable,
+		Code: model.WarnFeedPrivate,
 		Message: "the discovery feed has addresses of " + strings.Join(apps, ", ") +
 			" that a load balancer or Prometheus outside the cluster cannot reach",
 		Avoid:       "run muster project allow " + p.Name + " NETWORK",

@@ -133,8 +133,8 @@ func (r *Area) ServeNode(
 	})
 }
 
-// Report records that a node has stored and applied the update with a mark, and returns the present revision. Its errors
-// are those of ServeNode.
+// Report records that a node has stored and applied the update with a mark, and returns the present revision. Its
+// errors are those of ServeNode.
 func (r *Area) Report(ctx context.Context, uid model.NodeUID, incarnation int64, mark string) (int64, error) {
 	v := r.core.View()
 	if _, err := r.core.CallingNode(ctx, v, uid, incarnation); err != nil {

@@ -20,7 +20,7 @@ type outsiders struct {
 	allowing []*ruleset.Set // for each allowed network, the instances that accept it
 }
 
-// addTo adds its sets and chains to a table that has those of the filter. The chains are empty while nothing is guarded.
+// addTo adds its sets and chains to a table that has those of the filter. Without a guard, the chains are empty.
 func (o *outsiders) addTo(table *ruleset.Table, s site, f *filter) {
 	var forward, source rules
 	if c := s.Cluster(); c.GuardsOpen || c.Guarded && c.Filtered {

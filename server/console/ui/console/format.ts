@@ -74,3 +74,9 @@ export function splitWords(line: string): string[] {
   }
   return words;
 }
+
+// audience says who reaches a port that is published at an address, or at all addresses if there is none.
+export function audience(address: string | undefined): string {
+  if (!address || address === '0.0.0.0') return 'public: all addresses';
+  return address.startsWith('127.') ? 'its machine only' : `whoever reaches ${address}`;
+}

@@ -1,7 +1,7 @@
 import { Activity, Box, Boxes, Cpu, Globe, type LucideIcon, Rocket } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { useConsole, useMay } from '../context';
-import { cores, counted, mebibytes, sentence, shownCommand, some } from '../format';
+import { audience, cores, counted, mebibytes, sentence, shownCommand, some } from '../format';
 import type { AppTrafficQuery } from '../operations';
 import { Card } from '../parts/card';
 import { Charts } from '../parts/charts';
@@ -76,9 +76,11 @@ function Addresses({ app, release: { spec }, traffic }: Props): ReactNode {
       {h.statusReason && <bdi className="muted clamp">{sentence(h.statusReason)}</bdi>}
     </div>
   ));
-  const ports = spec.ports.map(
-    (p) => `${p.port ? range(p.port, p.count) : 'any'} → ${range(p.target, p.count)} ${p.protocol}`,
-  );
+  const ports = spec.ports.map((p) => {
+    const mapping = `${p.port ? range(p.port, p.count) : 'any'} → ${range(p.target, p.count)} ${p.protocol}`;
+    const callers = new Set(app.services.map((s) => audience(p.address || s.node?.publishAddress)));
+    return callers.size > 0 ? `${mapping} (${[...callers].join('; ')})` : mapping;
+  });
   return (
     <Card
       title="Addresses"

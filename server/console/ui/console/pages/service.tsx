@@ -1,6 +1,6 @@
 import type { ReactNode } from 'react';
 import { useCluster } from '../context';
-import { shownCommand } from '../format';
+import { audience, shownCommand } from '../format';
 import * as api from '../operations';
 import { Action, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';
@@ -44,6 +44,7 @@ export function ServicePage({ id }: { id: string }): ReactNode {
           App: line?.appId && <AppName id={line.appId} />,
           Command: shownCommand(s.command),
           Address: line?.address,
+          'Published ports': [...new Set(s.ports.map((p) => audience(p.address || s.node?.publishAddress)))].join('; '),
           Restarts: String(s.restarts),
           Variables: s.envNames.join(', '),
           Created: <Ago at={s.createdAt} />,

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -49,7 +50,7 @@ func (h commitHooks) Committed(b *state.Batch) {
 		r.network.PeerLog.Add(r.network.PeersTag(r.View()), b.Peers)
 	}
 	r.network.UpdatePaths(b.Changes)
-	r.network.Followers.Update(b.Changes)
+	network.FollowersOf(r.network).Update(b.Changes)
 	if b.KeysChanged() {
 		r.keysChanged()
 	}

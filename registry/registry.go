@@ -173,7 +173,7 @@ func (r *Registry) reload(ctx context.Context) error {
 	}
 	r.network.PeerLog.Reset(r.network.PeersTag(r.View()))
 	r.network.UpdatePaths(nil)
-	r.network.Followers.Load(r.View())
+	network.FollowersOf(r.network).Load(r.View())
 	r.Hub.Reset(state.Epoch, state.Head, state.Floor)
 	return r.nodesync.SettleRestore(ctx)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -18,7 +19,7 @@ func (r *Area) CollectGarbage(v View, w *Writes, now time.Time) {
 		w.Instance(next, next.StatusReason)
 	}
 	outlived := r.outlivedInstances(v, now)
-	r.network.KeepHeldAddresses(v, w, outlived)
+	network.KeepHeldAddresses(r.network, v, w, outlived)
 	for _, i := range outlived {
 		w.Forget(i, "terminated a while ago") // its services are deleted with it
 		for _, s := range v.ServicesOf(i.ID) {

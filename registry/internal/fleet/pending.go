@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/scheduler"
 )
@@ -23,7 +24,7 @@ func (r *Area) PendingBecause(scope state.Scope, i *model.Instance, first *int) 
 				return reason
 			}
 		}
-		if r.network.FreeAddress(v, n, i.AppPath, nil) == "" {
+		if network.FreeAddressFor(r.network, v, n, i.AppPath, nil) == "" {
 			return noAddress
 		}
 		return ""

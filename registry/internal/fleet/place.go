@@ -128,7 +128,7 @@ func (r *Area) ApplyVerdict(v View, i *model.Instance, verdict scheduler.Verdict
 	if verdict.Node == nil {
 		return verdict
 	}
-	addr := r.network.FreeAddress(v, verdict.Node, i.AppPath, nil)
+	addr := network.FreeAddressFor(r.network, v, verdict.Node, i.AppPath, nil)
 	if addr == "" {
 		return scheduler.Verdict{Refusals: []model.Refusal{{NodeID: verdict.Node.ID, Reason: noAddress}}}
 	}

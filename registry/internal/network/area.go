@@ -17,13 +17,13 @@ type Area struct {
 
 	networkDigest uint64 // of Opts.InstanceNetwork
 	PeerLog       peerLog
-	Followers     *Followers
+	followers     *Followers
 	paths         pathReports
 }
 
 // New returns the area. It starts nothing.
 func New(c *core.Core) *Area {
-	r := &Area{Core: c, Followers: newFollowers()}
+	r := &Area{Core: c, followers: newFollowers()}
 	r.paths.byNode = map[model.NodeUID]*pathReport{}
 	r.networkDigest = state.PeerDigest(c.Opts.InstanceNetwork.String())
 	return r

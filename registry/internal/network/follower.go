@@ -35,6 +35,9 @@ func newFollowers() *Followers {
 	}
 }
 
+// FollowersOf returns the followers of an area.
+func FollowersOf(r *Area) *Followers { return r.followers }
+
 // FollowsDirectory reports whether a node sends traffic by its copy of the directory. Simulated nodes do not.
 func FollowsDirectory(n *model.Node) bool {
 	_, https := n.IngressPorts()
@@ -107,7 +110,7 @@ type staleCopies []staleCopy
 
 // staleCopies leaves out the nodes that are gone for good: removed ones, and pruned ones that cannot return any more.
 func (r *Area) staleCopies() (all staleCopies) {
-	f, now := r.Followers, r.Opts.Now()
+	f, now := r.followers, r.Opts.Now()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.nodes) == 0 {

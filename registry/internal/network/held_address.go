@@ -34,7 +34,7 @@ func (all staleCopies) hold(u *formerUse, app string) bool {
 
 // KeepHeldAddresses stores the addresses that a node may still know, of instances whose records are being deleted. It
 // deletes those that all nodes have forgotten.
-func (r *Area) KeepHeldAddresses(v View, w *state.Writes, deleted []*model.Instance) {
+func KeepHeldAddresses(r *Area, v View, w *state.Writes, deleted []*model.Instance) {
 	stale, held := r.staleCopies(), map[string]*formerUse{}
 	for _, i := range deleted {
 		u := useBy(i)

@@ -115,7 +115,7 @@ func (r *Area) makeRoom(
 			next.Machine = fmt.Sprintf("%s-%.4s-%d", core.DiskName(i.Machine), v.Meta().Epoch, i.Generation)
 		}
 		if addresses[i.Addr] {
-			next.Addr = r.network.FreeAddress(v, n, i.AppPath, addresses)
+			next.Addr = r.network.FreeAddress(v, n, addresses)
 			addresses[next.Addr] = true
 		}
 		w.Assign(next, "an instance found on its node already uses its machine name or address")

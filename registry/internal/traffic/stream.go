@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/directory"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/network"
 )
 
 const (
@@ -140,6 +141,6 @@ func (r *Area) Report(ctx context.Context, uid model.NodeUID, incarnation int64,
 	if _, err := r.core.CallingNode(ctx, v, uid, incarnation); err != nil {
 		return 0, err
 	}
-	r.network.Followers.Report(uid, mark)
+	network.FollowersOf(r.network).Report(uid, mark)
 	return v.Head().Revision, nil
 }

@@ -89,7 +89,7 @@ func (s *Service) AddHost(h model.HostInput) {
 func (p *Project) pinProtectedPaths(h model.HostInput) {
 	for _, s := range p.Services {
 		for k, below := range s.App.Hosts {
-			isProtected := protectionsOf(below) != protectionsOf(model.HostInput{}) || below.Untranslated != nil
+			isProtected := restrictsAccess(below) || below.Untranslated != nil
 			if isProtected && strings.HasPrefix(below.Host, h.Host+"/") {
 				s.App.Hosts[k].Pinned = cmp.Or(below.Pinned, h.Pinned)
 			}

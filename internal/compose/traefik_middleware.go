@@ -47,6 +47,10 @@ func (t *traefik) applyMiddlewares(r *route, names []string, overlooked bool) {
 		if settings != nil || d.name != name {
 			d = newDoubt(shown, d.text, name, settings)
 		}
+		if t.project.lacksService(settings["forwardauth.address"]) {
+			d.name = routing.NoAuthService + d.name
+			d.text += ", whose address names a service that the file lacks"
+		}
 		r.addDoubt(d, overlooked)
 	}
 }
@@ -165,6 +169,18 @@ func protectionsOf(h model.HostInput) [4]string {
 	return [...]string{
 		strings.Join(h.Logins, " "), strings.Join(h.AllowFrom, " "), orZero(h.ForwardAuth), orZero(h.RateLimit),
 	}
+}
+
+// restrictsAccess reports whether a host is closed to some visitors, which a rate limit does not achieve.
+func restrictsAccess(h model.HostInput) bool {
+	return len(h.Logins)+len(h.AllowFrom) > 0 || orZero(h.ForwardAuth) != ""
+}
+
+// lacksService reports whether a URL has the plain name of a service that the files lack.
+func (p *Project) lacksService(address string) bool {
+	_, app := routing.AppOfURL(address)
+	return app != "" && app != "localhost" && !strings.Contains(address, "host.docker.internal") &&
+		p.appURL(address) == ""
 }
 
 // conflicts reports whether two hosts have different protections of one kind, of which a host can have only one.

@@ -73,6 +73,13 @@ func (r *route) guardsMoreThan(other *route) bool {
 	return false
 }
 
+// onlyLimitsRateOf reports whether other restricts access, and r adds at most a rate limit to that.
+func (r *route) onlyLimitsRateOf(other *route) bool {
+	unlimited := *r
+	unlimited.host.RateLimit = nil
+	return restrictsAccess(other.host) && !r.leadsElsewhere && !unlimited.guardsMoreThan(other)
+}
+
 // asDoubt returns the doubt of a host that gets requests which Traefik gives to r.
 func (r *route) asDoubt(format string) doubt {
 	return newDoubt("router."+r.router, fmt.Sprintf(format, r.router), r.rule, protectionsOf(r.host),
@@ -183,9 +190,10 @@ func (t *traefik) addOverlaps(r *route) {
 		case includes && other.priority >= r.priority && (isStricter || displaces):
 			r.addDoubt(other.asDoubt("the priority of the router %s"),
 				!other.hasPriority || !isStricter || other.container.service == nil)
-		case other.isOpenEnded && isStricter && r.covers(parent):
-			r.addDoubt(other.asDoubt("the PathPrefix without a final slash in the router %s"),
-				other.container.service == nil || len(other.host.Logins)+len(other.host.AllowFrom) == 0)
+		case other.isOpenEnded && isStricter && r.covers(parent) && !other.onlyLimitsRateOf(&own):
+			d := other.asDoubt("the PathPrefix without a final slash in the router %s")
+			d.text += " (write " + t.hide(other.path) + "/)"
+			r.addDoubt(d, other.container.service == nil || len(other.host.Logins)+len(other.host.AllowFrom) == 0)
 		}
 	}
 }
@@ -199,7 +207,8 @@ func (s *Service) publishRoute(r *route, at keyPath) {
 	}
 	if texts != nil {
 		s.note(at, "this may protect the host under Traefik, and is not translated: %s; "+
-			"to publish it without that, confirm with --host %s=%s", strings.Join(texts, "; "), s.Name, r.host.Host)
+			"it is served only with consent, which --host %s=%s gives once",
+			strings.Join(texts, "; "), s.Name, r.host.Host)
 	}
 	s.App.Hosts = append(s.App.Hosts, r.host)
 }
@@ -223,14 +232,15 @@ func (t *traefik) doubtNamedHost(s *Service, h *model.HostInput) {
 }
 
 // WarnOfProxy adds a warning to a plan that first publishes a host of labels, if the settings of Traefik are unknown.
-// Call it before HideChanges.
+// It also warns of hosts that an invalid rule removes. Call it before HideChanges.
 func (p *Project) WarnOfProxy(plan *model.ProjectPlan) {
+	p.warnOfInvalidRules(plan)
 	if !slices.ContainsFunc(p.traefik.proxies, func(proxy *traefikProxy) bool { return !proxy.isKnown }) {
 		return
 	}
 	publishes := func(c model.FieldChange) bool {
 		key, _, _ := strings.Cut(c.To, " ")
-		return c.Field == "host" && c.From == "" &&
+		return c.Field == "host" && !isServed(c.From) && isServed(c.To) &&
 			slices.ContainsFunc(p.traefik.routes, func(r *route) bool { return r.name+r.path == key })
 	}
 	var apps []string

@@ -19,7 +19,8 @@ func TestUp_ConsentNamesEachProtection(t *testing.T) {
 	c.enter("shop", "")
 	c.label("routers.a.middlewares=sso@file")
 	c.muster(0, "up --yes", "a.internal is not served", "--host web=a.internal,waive=sso@file", "not serves a.internal")
-	c.muster(0, "host list", "not a.internal")
+	c.muster(0, "host list", "a.internal", "it is not served")
+	c.muster(0, "cert list", "not a.internal")
 	c.muster(0, "up --host web=a.internal", "is served although muster cannot translate sso@file", "entry points")
 	c.muster(0, "up", "has no changes", "not is served although", "not entry points")
 
@@ -34,7 +35,7 @@ func TestUp_ConsentNamesEachProtection(t *testing.T) {
 	c.muster(0, "down")
 	c.muster(exit.Conflict, "up --host web=a.internal", "would go offline")
 	c.muster(0, "up --remove-host web=a.internal", "a.internal is not served")
-	c.muster(0, "host list", "not a.internal")
+	c.muster(0, "host list", "a.internal", "it is not served")
 }
 
 func TestUp_LabelsOfALiveHost(t *testing.T) {

@@ -39,7 +39,8 @@ func codesOfYes() []string {
 
 // askedWarnings returns the codes of the warnings of a project that are questions.
 func askedWarnings() []string {
-	return []string{model.WarnVariableUnset, model.WarnVariableChanged, model.WarnDirectoryRenamed}
+	return append([]string{model.WarnVariableUnset, model.WarnVariableChanged, model.WarnDirectoryRenamed},
+		compose.HostRiskCodes()...)
 }
 
 // consent has the answers that were given as flags.

@@ -65,6 +65,11 @@ func (p *project) fillPlan(ctx context.Context, out *model.ComposePlan) error {
 	for _, w := range compose.DataRisks(out.Plan) {
 		out.Risks = append(out.Risks, w.Message)
 	}
+	for _, w := range out.Plan.Warnings {
+		if slices.Contains(compose.HostRiskCodes(), w.Code) {
+			out.Risks = append(out.Risks, w.Message)
+		}
+	}
 	out.MissingImages = p.missingImages
 	out.StaleImages = slices.Sorted(maps.Keys(p.staleImages))
 	return nil

@@ -234,7 +234,10 @@ func TestDocs_SourceFilesExist(t *testing.T) {
 
 // The reference of conditions has a row for the code of each condition and warning, and no others.
 func TestDocs_ConditionsAreComplete(t *testing.T) {
-	var declared []byte
+	declared, err := os.ReadFile(filepath.Join(root, "internal/routing/warning.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, name := range []string{"cluster", "warning", "host", "path", "ingress", "alert", "checkout"} {
 		text, err := os.ReadFile(filepath.Join(root, "model", name+".go"))
 		if err != nil {
@@ -255,7 +258,7 @@ func TestDocs_ConditionsAreComplete(t *testing.T) {
 	}
 	want, have := codes(code, declared), codes(row, page)
 	if len(want) < 20 || !slices.Equal(want, have) {
-		t.Errorf("docs/reference/conditions.md has\n%q\npackage model has\n%q", have, want)
+		t.Errorf("docs/reference/conditions.md has\n%q\nthe code has\n%q", have, want)
 	}
 }
 

@@ -20,6 +20,10 @@ func (e Explainer) App(a *model.App) *model.Why {
 	if a.Status == model.AppCompleted {
 		w.Summary = fmt.Sprintf("app %s (%s) is %s", path, a.ID, w.State)
 	}
+	for _, host := range e.Facts.FailingHosts(a) {
+		w.because("%s", host.Message)
+		w.advise(model.Remedy{Title: "Restore the authentication", Text: host.Avoid})
+	}
 	switch {
 	case a.StatusReason != "":
 		w.because("%s", a.StatusReason)

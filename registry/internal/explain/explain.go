@@ -25,6 +25,8 @@ type Facts interface {
 	Refusals(*model.Instance) []*model.Refusal
 	VolumeRecordsOf(*model.App) []*model.VolumeRecord
 	WarningsOf(*model.App) []model.Warning
+	// FailingHosts describes the hosts of an app whose authentication app is missing or stopped.
+	FailingHosts(*model.App) []model.Warning
 	Conditions() []*model.Condition
 	FailedPulls() []FailedPull
 	// ChangedAt returns the time of a change, or zero when the log no longer has it.

@@ -43,6 +43,7 @@ func (*scene) InstanceEvidence(*model.Instance) *model.Evidence  { return nil }
 func (*scene) ServiceEvidence(*model.Service) *model.Evidence    { return nil }
 func (*scene) LastSeen(*model.Node) time.Time                    { return now.Add(-3 * time.Second) }
 func (*scene) CheckResults(s *model.Service) []model.CheckResult { return s.CheckResults }
+func (c *scene) FailingHosts(*model.App) []model.Warning         { return nil }
 func (c *scene) Withheld(*model.Service) string                  { return c.withheld }
 func (*scene) Conditions() []*model.Condition                    { return nil }
 func (*scene) FailedPulls() []explain.FailedPull                 { return nil }

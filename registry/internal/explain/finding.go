@@ -174,6 +174,7 @@ func (t tracer) traceApp(f *Finding, a *model.App) {
 		return !s.Replica.Serving && s.Status == model.ServiceRunning && s.Restarts == 0
 	})
 	failsItself := slices.ContainsFunc(sick, func(s *model.Service) bool { return !t.ServiceVerdict(s).Stale })
+	failsItself = failsItself || len(t.Facts.FailingHosts(a)) > 0
 	f.Settings = a.AlertSettings
 	f.Passive = !failsItself && !a.Paused && a.Status != model.AppFailed &&
 		t.Verdicts[AppSubject(a)].State != rolledBack

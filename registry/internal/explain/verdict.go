@@ -199,7 +199,7 @@ func (e Explainer) AppVerdict(a *model.App) model.Verdict {
 		return is("DOWN", model.SeverityCritical)
 	case a.Status == model.AppPaused:
 		return is(a.Status, model.SeverityWarning)
-	case a.Status == model.AppDegraded, len(sick) > 0:
+	case a.Status == model.AppDegraded, len(sick) > 0, a.Replicas > 0 && len(e.Facts.FailingHosts(a)) > 0:
 		return is(degraded, model.SeverityWarning)
 	case a.WaitingReplicas > 0:
 		return is("WAITING", model.SeverityWarning)

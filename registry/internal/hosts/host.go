@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -34,8 +35,13 @@ func isLive(v View, h *model.Host) bool {
 	return a != nil && a.Desired != model.WantTerminated
 }
 
-// liveHosts walks the hosts whose keys have a prefix.
+// liveHosts is listedHosts without those that the ingress does not get.
 func liveHosts(v View, prefix string) iter.Seq[*model.Host] {
+	return state.Where(listedHosts(v, prefix), func(h *model.Host) bool { return !needsNoRoute(v, h) })
+}
+
+// listedHosts walks the hosts whose keys have a prefix.
+func listedHosts(v View, prefix string) iter.Seq[*model.Host] {
 	return func(yield func(*model.Host) bool) {
 		for key, h := range storedHosts.From(v, prefix) {
 			if !strings.HasPrefix(key, prefix) || isLive(v, h) && !yield(h) {
@@ -70,7 +76,7 @@ func Of(v View, app model.AppID) (found []*model.Host) {
 func HostedApps(v View) map[model.AppID]bool {
 	apps := map[model.AppID]bool{}
 	for _, h := range storedHosts.From(v, "") {
-		if !isConsole(h) {
+		if !isConsole(h) && !needsNoRoute(v, h) {
 			apps[h.AppID] = true
 		}
 	}
@@ -111,7 +117,7 @@ func Apply(
 		if err := applyWaiver(before, h, given, in.Replace); err != nil {
 			return nil, err
 		}
-		if needsNoRoute(v, h, in, given.TakeFrom) {
+		if yieldsName(v, h, given.TakeFrom) {
 			if before != nil {
 				remove(before)
 			}
@@ -248,7 +254,7 @@ func describeSettings(h *model.Host) string {
 	add(h.RateLimit != "" && h.RateBurst != 0, strconv.Itoa(h.RateBurst)+" at once")
 	add(h.ForwardAuth != "", "admitted by "+h.ForwardAuth)
 	add(h.ForwardAuth != "" && len(h.AuthHeaders) > 0, "identity in "+strings.Join(h.AuthHeaders, " "))
-	add(len(h.Withheld) > 0, "withheld for "+strings.Join(h.Withheld, " "))
+	add(len(h.Withheld) > 0, routing.WithheldFor+strings.Join(h.Withheld, " "))
 	add(len(h.Waived) > 0, "without "+strings.Join(h.Waived, " "))
 	add(h.Pinned, "pinned")
 	if parts == nil {

@@ -47,7 +47,7 @@ func takePage[T any](
 // List returns a page of the hosts.
 func (r *Area) List(ctx context.Context, page model.PageInput) (*model.HostConnection, error) {
 	v := r.core.ViewFor(ctx)
-	all := slices.Collect(liveHosts(v, ""))
+	all := slices.Collect(listedHosts(v, ""))
 	taken, info, err := takePage(storedHosts, all, keyOf, page)
 	if err != nil {
 		return nil, err

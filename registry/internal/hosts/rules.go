@@ -92,7 +92,11 @@ func addRules(v View, route *routing.Route, h *model.Host) {
 // whyRefused returns why nodes refuse all requests of a live host, and what to do. Both are empty if they don't.
 func (s *survey) whyRefused(h *model.Host) (problem, advice string) {
 	if len(h.Withheld) > 0 {
-		return "it answers 403, because " + describeUntranslated(h.Withheld),
+		effect := "it answers 403"
+		if needsNoRoute(s.stock.view, h) {
+			effect = "it is not served"
+		}
+		return effect + ", because " + describeUntranslated(h.Withheld),
 			"change its labels, or " + adviseWaiver(h, slices.Concat(h.Withheld, h.Waived))
 	}
 	if k := slices.IndexFunc(s.serving, lacksRules); k >= 0 && hasRules(h) {

@@ -89,21 +89,42 @@ func without(names, others []string) []string {
 	return slices.Compact(rest)
 }
 
-// needsNoRoute reports whether a host is withheld, and no wider route would get its requests. It then takes neither
-// its name nor a certificate.
-func needsNoRoute(v View, h *model.Host, in *model.DeployAppInput, takeFrom model.AppID) bool {
-	if len(h.Withheld) == 0 {
+// needsNoRoute reports whether a host is withheld, and no other route has its name. It is then only listed, and takes
+// neither its name, nor ports, nor a certificate.
+func needsNoRoute(v View, h *model.Host) bool {
+	if len(h.Withheld) == 0 || h.Path != "" || h.Pinned {
+		return false
+	}
+	for range listedHosts(v, h.Name+"/") {
 		return false
 	}
 	wildcard := routing.Wildcard(h.Name)
-	isCovered := h.Path != "" || hostsNamed(v, wildcard) != nil ||
-		slices.ContainsFunc(in.Hosts, func(other model.HostInput) bool { return other.Host == wildcard })
-	return !isCovered && !h.Pinned || checkFree(v, h, takeFrom) != nil
+	return wildcard == h.Name || hostsNamed(v, wildcard) == nil
 }
+
+// listedHost returns the host with a key, or nil.
+func listedHost(v View, key string) *model.Host {
+	if h := storedHosts.Get(v, key); h != nil && isLive(v, h) {
+		return h
+	}
+	return nil
+}
+
+// yieldsName reports whether a host is withheld, and another app or the console has it.
+func yieldsName(v View, h *model.Host, takeFrom model.AppID) bool {
+	other := listedHost(v, keyOf(h))
+	isTaken := other != nil && other.AppID != h.AppID && other.AppID != takeFrom
+	return len(h.Withheld) > 0 && (isTaken || checkFree(v, h, takeFrom) != nil)
+}
+
+func lacksAuthService(name string) bool { return strings.HasPrefix(name, routing.NoAuthService) }
 
 func describeUntranslated(names []string) string {
 	if slices.Equal(names, []string{routing.NotEnabled}) {
 		return "it lacks the label traefik.enable=true, so Traefik may hide it"
+	}
+	if len(names) == 1 && lacksAuthService(names[0]) {
+		return "the file lacks the service of its forward authentication (" + names[0] + ")"
 	}
 	return "muster cannot translate " + strings.Join(names, ", ") + ", which may protect it under Traefik"
 }
@@ -111,6 +132,9 @@ func describeUntranslated(names []string) string {
 func flagValueOf(h *model.Host) string { return path.Base(h.AppName) + "=" + quoteHost(keyOf(h)) }
 
 func adviseWaiver(h *model.Host, names []string) string {
+	if slices.ContainsFunc(h.Withheld, lacksAuthService) {
+		return "add the service that its forwardauth.address names"
+	}
 	return "serve it anyway with --host " + flagValueOf(h) + ",waive=" + strings.Join(names, ",waive=") +
 		" (or waive in x-muster.hosts)"
 }
@@ -122,7 +146,7 @@ func WaiverWarnings(v View, app *model.App, in *model.DeployAppInput, before []*
 			continue
 		}
 		names := given.Untranslated.Names
-		h := cmp.Or(storedHosts.Get(v, given.Host),
+		h := cmp.Or(listedHost(v, given.Host),
 			&model.Host{Name: given.Host, AppName: app.Name, Withheld: without(names, given.Waive)})
 		waived := h.Waived
 		if k := slices.IndexFunc(before, func(old *model.Host) bool { return keyOf(old) == given.Host }); k >= 0 {

@@ -61,12 +61,14 @@ func (c *change) write(v View, w *Writes) error {
 	if c.remembered, err = readRemembered(v, c.Name); err != nil {
 		return err
 	}
+	reviewRestrictions := c.reviewRestrictions(v)
 	c.remembered.addApps(v, c.removed)
 	c.plan.Warnings = append(c.plan.Warnings, c.remembered.forgetApps(c.target)...)
 	c.require(w, slices.All(c.members), c.deployMember)
 	c.require(w, slices.All(c.members), c.restartMember)
 	c.require(w, slices.Backward(c.members), c.repeatOneShot)
 	c.require(w, slices.All(c.members), c.linkMember)
+	w.Require(reviewRestrictions)
 	w.Require(c.checkPorts)
 	w.Require(c.chooseNodes)
 	w.Require(c.applyJobs)
@@ -79,7 +81,7 @@ func (c *change) write(v View, w *Writes) error {
 func (c *change) pruneApps(v View, w *Writes) error {
 	for _, a := range projects.InOrder(projects.MembersOf(v, c.Name)) {
 		switch {
-		case c.member(a.Name) != nil, slices.Contains(c.Keep, a.Name), a.Desired == model.WantTerminated:
+		case !c.lacks(a.Name), a.Desired == model.WantTerminated:
 		case c.Prune:
 			c.removed = append(c.removed, a)
 		default:
@@ -92,6 +94,9 @@ func (c *change) pruneApps(v View, w *Writes) error {
 
 func (c *change) deployMember(v View, w *Writes, m *member, out *model.PlannedApp) error {
 	before := c.app(v, m)
+	if err := c.checkHostsOfOrphans(v, m); err != nil {
+		return err
+	}
 	d, err := c.uses.Apps.DeployMember(v, w, c.withDefaults(v, m, before), m.restores, c.actor)
 	if err != nil {
 		return err

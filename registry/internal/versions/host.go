@@ -1,6 +1,7 @@
 package versions
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -52,11 +53,19 @@ func noRules() model.HostInput {
 }
 
 func isProtected(h model.HostInput) bool {
-	return len(h.Logins)+len(h.AllowFrom) > 0 || h.ForwardAuth != nil || hosts.IsWithheld(h)
+	restrictions, _ := hosts.DescribeRestrictions(h)
+	return restrictions != nil || hosts.IsWithheld(h)
 }
 
 // keepProtections returns a former host with the protections and the consent that it has now.
 func keepProtections(h, now model.HostInput) model.HostInput {
+	h.Untranslated = now.Untranslated
+	h.Waive = now.Waive
+	return keepRestrictions(h, now)
+}
+
+// keepRestrictions returns a former host with the restrictions of the route that gets its requests now.
+func keepRestrictions(h, now model.HostInput) model.HostInput {
 	if len(now.Logins) > 0 {
 		h.Logins = now.Logins
 	}
@@ -67,8 +76,6 @@ func keepProtections(h, now model.HostInput) model.HostInput {
 		h.ForwardAuth = now.ForwardAuth
 		h.AuthHeaders = now.AuthHeaders
 	}
-	h.Untranslated = now.Untranslated
-	h.Waive = now.Waive
 	return h
 }
 
@@ -80,7 +87,25 @@ func (t *target) prepareHosts(v View) error {
 		}
 		inputs = append(inputs, &m.App)
 	}
+	for _, former := range t.prunedHosts(v) {
+		for _, in := range inputs {
+			if k := indexOfHost(in.Hosts, former.Host); k >= 0 && in.Hosts[k].Untranslated != nil {
+				hosts.InheritWaiver(&in.Hosts[k], former)
+				in.Hosts[k].Pinned = cmp.Or(in.Hosts[k].Pinned, former.Pinned)
+			}
+		}
+	}
 	return hosts.Prepare(v, inputs...) // lets a host pass from one app to another
+}
+
+// prunedHosts returns the hosts of the apps that the target removes.
+func (t *target) prunedHosts(v View) (all []model.HostInput) {
+	for _, a := range projects.MembersOf(v, t.Name) {
+		if t.Prune && t.lacks(a.Name) && a.Desired != model.WantTerminated {
+			all = append(all, hosts.InputsOf(v, a.ID)...)
+		}
+	}
+	return all
 }
 
 // encodeHosts returns the hosts of a version's apps. They stay out of the change log, because of their logins.
@@ -118,8 +143,10 @@ func (t *target) restoreHosts(v View, version *model.ProjectVersion, encoded []b
 			}
 		}
 	}
+	routes := hosts.RoutesOf(v)
 	for _, m := range t.members {
-		exists := v.AppAt(model.AppPath(t.Name, m.App.Name)) != nil
+		appPath := model.AppPath(t.Name, m.App.Name)
+		exists := v.AppAt(appPath) != nil
 		for _, h := range former[m.App.Name] {
 			now, served := present[h.Host]
 			if stays[h.Host] || *h.Pinned && exists && !served {
@@ -127,10 +154,19 @@ func (t *target) restoreHosts(v View, version *model.ProjectVersion, encoded []b
 			}
 			if served {
 				h = keepProtections(h, now)
-			} else if h.Untranslated != nil && exists { // the consent may have been withdrawn
+				h.Pinned = new(*h.Pinned || *now.Pinned)
+			} else if cover, ok := routes.Cover(v, appPath, h.Host); ok {
+				h = keepRestrictions(h, cover)
+			}
+			if !served && h.Untranslated != nil && exists { // the consent may have been withdrawn
 				h.Waive = []string{}
 			}
 			m.App.Hosts = append(m.App.Hosts, h.WithDefaults(noRules()))
+		}
+	}
+	for _, h := range t.prunedHosts(v) {
+		if isProtected(h) {
+			t.adoptPath(v, h)
 		}
 	}
 	return t.prepareHosts(v)

@@ -63,6 +63,11 @@ func (t *target) member(name string) *member {
 	return nil
 }
 
+// lacks reports whether the target neither has nor keeps an app.
+func (t *target) lacks(name string) bool {
+	return t.member(name) == nil && !slices.Contains(t.Keep, name)
+}
+
 // isOneShot reports whether an app of the target waits for this one to complete.
 func (t *target) isOneShot(name string) bool {
 	awaits := func(d model.Dependency) bool { return d.App == name && d.Condition == model.DependencyCompleted }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -48,6 +49,19 @@ func (c *change) checkOrphans(v View, before *model.App, release *model.Release)
 			if taken[p.NodePort()] && !own[p.NodePort()] {
 				return model.Errorf(model.Conflict, "the service %s is no longer in the file, but still publishes "+
 					"the port %s: "+advice, old.Name, p.NodePort())
+			}
+		}
+	}
+	return nil
+}
+
+// checkHostsOfOrphans refuses a member that takes a host of an app that has left the file.
+func (c *change) checkHostsOfOrphans(v View, m *member) error {
+	for _, old := range c.orphans {
+		for _, h := range hosts.Of(v, old.ID) {
+			if key := h.Name + h.Path; indexOfHost(m.App.Hosts, key) >= 0 {
+				return model.Errorf(model.Conflict, "the service %s is no longer in the file, but still has the host "+
+					"%s: run muster up --prune, which removes %[1]s first and keeps its volumes", old.Name, key)
 			}
 		}
 	}

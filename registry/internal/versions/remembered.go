@@ -52,15 +52,16 @@ func (all rememberedApps) addApps(v View, apps []*model.App) {
 // forgetApps deletes the apps that a target neither has nor keeps, and warns of the hosts that end with them.
 func (all rememberedApps) forgetApps(t *target) (warnings []model.Warning) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if t.member(name) != nil || slices.Contains(t.Keep, name) {
+		if !t.lacks(name) {
 			continue
 		}
 		for _, h := range all[name].Hosts {
-			if !t.namesHost(h.Host) || isProtected(h) {
+			if !t.continuesHost(h) {
+				_, keys := hosts.DescribeRestrictions(h)
 				warnings = append(warnings, model.Warning{
 					Code:        model.WarnHostDropped,
 					Message:     "the host " + h.Host + " of " + name + " is forgotten, with its logins and settings",
-					Avoid:       "give them again with muster up --host SERVICE=" + h.Host,
+					Avoid:       "give them again with muster up --host SERVICE=" + h.Host + keys,
 					Acknowledge: "do nothing",
 				})
 			}
@@ -76,6 +77,14 @@ func indexOfHost(all []model.HostInput, host string) int {
 
 func (t *target) namesHost(host string) bool {
 	return slices.ContainsFunc(t.members, func(m *member) bool { return indexOfHost(m.App.Hosts, host) >= 0 })
+}
+
+// continuesHost reports whether a member has a former host, with a protection if that had one.
+func (t *target) continuesHost(former model.HostInput) bool {
+	return slices.ContainsFunc(t.members, func(m *member) bool {
+		k := indexOfHost(m.App.Hosts, former.Host)
+		return k >= 0 && (!isProtected(former) || isProtected(m.App.Hosts[k]))
+	})
 }
 
 // recallHosts adds the pinned hosts of a removed app to the input that creates it again.

@@ -1,0 +1,169 @@
+package stack_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/model"
+)
+
+func hosted(service, hosts string) string {
+	return fmt.Sprintf("  %s: {image: stand-in, x-muster: {hosts: [%s]}}\n", service, hosts)
+}
+
+func labelled(service string, labels ...string) string {
+	return fmt.Sprintf("  %s: {image: stand-in, labels: [traefik.enable=true, 'traefik.http.%s']}\n", service,
+		strings.Join(labels, "', 'traefik.http."))
+}
+
+func TestUp_KeepsRestrictions(t *testing.T) {
+	const (
+		hash    = "$2y$05$v2BNILRiq/hlUbEzYrcql.lYMcLgYF2zliDNBL8JdHHP.gp1OQJkS"
+		root    = "routers.w.rule=Host(`SITE`)"
+		hook    = "routers.k.rule=Host(`SITE`) && PathPrefix(`/hook`)"
+		login   = "middlewares.login.basicauth.users=ann:$HASH"
+		forward = "middlewares.sso.forwardauth.address=http://sso/"
+		rate    = "middlewares.rate.ratelimit.average=2"
+		onRoot  = "routers.w.middlewares="
+		onHook  = "routers.k.middlewares="
+		locked  = "{host: SITE, logins: ['ann:$HASH']}"
+		admin   = "{host: SITE/admin, logins: ['ann:$HASH']}"
+		guarded = "{host: SITE, forward_auth: 'http://sso/'}"
+		sso     = "  sso: {image: stand-in}\n"
+		traefik = "  edge: {image: traefik, command: --providers.docker --entrypoints.web.http.middlewares=login}\n"
+		back    = "project rollback PROJECT --to 1"
+		show    = "app show PROJECT/web"
+		refused = exit.Conflict
+	)
+	type step struct {
+		services string // empty: the file stays
+		command  string
+		code     int
+		prints   string // separated by |
+	}
+	cases := map[string][]step{
+		"withheld-root": {
+			{labelled("web", root, onRoot+"login,geo@file", login), "up", 0, "SITE is not served"},
+			{"", "why https://SITE/", 0, "geo@file|not deploy APP"},
+			{"", "deploy PROJECT/web --host SITE", 0, ""},
+			{"", show, 0, "logins=ann|cannot translate geo@file"},
+		},
+		"withheld-path": {
+			{labelled("web", root, strings.Replace(hook, "/hook", "/hook/", 1), onHook+"geo@file"), "up", 0, ""},
+			{labelled("web", root), "up", refused, "SITE/hook is no longer withheld"},
+		},
+		"rollback-of-a-renaming": {
+			{hosted("web", "SITE"), "up", 0, ""},
+			{hosted("site", "SITE, "+admin), "up --prune", 0, ""},
+			{"", back, 0, ""},
+			{"", show, 0, "SITE/admin|logins=ann"},
+		},
+		"rollback-below-a-login": {
+			{hosted("web", "SITE, SITE/admin"), "up", 0, ""},
+			{hosted("web", locked), "up", 0, ""},
+			{"", back, 0, ""},
+			{"", "up --plan", 0, "- host: SITE/admin (login for ann)"},
+		},
+		"rollback-to-a-wildcard": {
+			{hosted("web", "'*.PROJECT.internal'"), "up", 0, ""},
+			{hosted("web", locked), "up", 0, ""},
+			{"", back, refused, "becomes public|deploy PROJECT/web --remove-host SITE"},
+			{"", "deploy PROJECT/web --remove-host SITE", 0, ""},
+			{"", back, 0, ""},
+		},
+		"renaming": {
+			{hosted("web", "SITE"), "up --host web=SITE/admin,logins=users", 0, ""},
+			{hosted("site", "SITE"), "up", refused, "up --prune|not --remove-host"},
+			{"", "up --prune --yes", refused, "becomes public|site=SITE/admin,logins=FILE"},
+			{"", "up --prune --host site=SITE/admin", refused, "PATH_OPENED"},
+			{"", "down", 0, ""},
+			{"", "up", refused, "PATH_OPENED"},
+			{"", "up --host site=SITE/admin,logins=users", 0, "not forgotten"},
+			{"", "up --remove-host site=SITE/admin", 0, ""},
+		},
+		"half-renamed-router": {
+			{labelled("web", root, onRoot+"login", login), "up", 0, ""},
+			{labelled("web", "routers.x.rule=Host(`SITE`)", onRoot+"login", login), "up --yes", refused, "loses its login"},
+			{"", "up --acknowledge PATH_OPENED", 0, ""},
+			{"", "up", 0, "no changes"},
+		},
+		"entry-point": {
+			{labelled("web", root, login) + traefik, "up -f compose.yaml -f reset.yaml", 0, ""},
+			{labelled("web", root, login), "up --yes", refused, "SITE loses its login"},
+		},
+		"waiver": {
+			{
+				labelled("web", root, onRoot+"login,geo@file", login, hook, onHook+"rate", rate),
+				"up --host web=SITE,waive=geo@file", 0, "not is not served|not confirm with",
+			},
+			{labelled("web", root, onRoot+"login,geo@file", login), "up", 0, "- host: SITE/hook"},
+			{labelled("site", root, onRoot+"login,geo@file", login), "up --prune", 0, "is served although"},
+			{"", "up", 0, "no changes|not is not served"},
+		},
+		"rollback-of-authentication": {
+			{hosted("web", locked), "up", 0, ""},
+			{hosted("web", guarded) + sso, "up", 0, ""},
+			{"", back, refused, "503|forward-auth=none"},
+			{"", "deploy PROJECT/web --host SITE,forward-auth=none,logins=users", 0, ""},
+			{"", back, 0, ""},
+		},
+		"pruned-authentication": {
+			{hosted("web", guarded) + sso, "up", 0, ""},
+			{hosted("web", guarded), "up --prune --yes", refused, "AUTH_APP_MISSING"},
+			{"", "up --prune --acknowledge AUTH_APP_MISSING", 0, ""},
+			{"", "why", 0, "SITE answers 503"},
+			{"", "up", 0, ""},
+		},
+		"new-path": {
+			{hosted("web", locked), "up", 0, ""},
+			{"", "up --host web=SITE/a,rate-limit=10/1m", refused, "SITE/a loses its login"},
+			{"", "up --host web=SITE/a,logins=none", 0, "not loses"},
+			{"", "deploy PROJECT/web --host SITE/b", 0, "SITE/b loses its login"},
+		},
+		"networks": {
+			{hosted("web", "{host: SITE, allow_from: [192.0.2.1]}"), "up", 0, ""},
+			{hosted("web", locked), "up", refused, "loses its allowed networks|not becomes public"},
+		},
+		"rate-limit": {
+			{labelled("web", root, onRoot+"sso", forward, hook, onHook+"rate", rate) + sso, "up", 0, "not is not served"},
+			{labelled("web", root, onRoot+"sso", forward), "up --prune", refused, "lacks the service|not waive="},
+		},
+		"final-slash": {
+			{labelled("web", root, hook, onHook+"login", login), "up", 0, "write /hook/"},
+			{"", show, 0, "it answers 403"},
+			{labelled("web", root, strings.Replace(hook, "/hook", "/hook/", 1), onHook+"login", login), "up", 0, "not is not served"},
+		},
+		"typo": {
+			{labelled("web", root), "up", 0, ""},
+			{labelled("web", strings.TrimSuffix(root, ")")), "up --yes", refused, "HOST_RULE_INVALID"},
+			{"", "up --remove-host web=SITE", 0, ""},
+		},
+	}
+	shared := newCluster(t, 1)
+	for name, steps := range cases {
+		t.Run(name, func(t *testing.T) {
+			c := &cluster{t, shared.env}
+			c.enter(name, "-- reset.yaml --\nservices: {edge: !reset null}\n-- users --\nann:"+hash)
+			expand := strings.NewReplacer("SITE", "www."+name+".internal", "PROJECT", name,
+				"$HASH", strings.ReplaceAll(hash, "$", "$$")).Replace
+			for _, s := range steps {
+				if s.services != "" {
+					c.write("compose.yaml", "services:\n"+expand(s.services))
+				}
+				if s.command == back {
+					c.until(func() bool { return !strings.Contains(c.muster(0, "app list"), "REMOVING") })
+				}
+				if s.command == "why" { // the server reuses a recent survey
+					c.until(func() bool { return strings.Contains(c.muster(0, "why"), name+"/web") })
+				}
+				c.muster(s.code, expand(s.command), strings.Split(expand(s.prints), "|")...)
+			}
+		})
+	}
+	in := model.ComposeInput{Name: "pasted", File: "services:\n" + hosted("web", "{host: a.internal, allow_from: [192.0.2.1]}")}
+	shared.send(applyCompose, in, "version:1")
+	in.File = "services:\n" + hosted("web", "a.internal")
+	shared.send(planCompose, in, "risks:[a.internal loses its allowed networks")
+}

@@ -1,0 +1,229 @@
+package hosts
+
+import (
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/internal/routing"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// Routes has hosts by name and path, to compare who gets a page before and after a change.
+type Routes map[string]map[string]*model.Host
+
+// RoutesOf returns the hosts that the ingress knows.
+func RoutesOf(v View) Routes {
+	routes := Routes{}
+	for h := range liveHosts(v, "") {
+		routes.put(h)
+	}
+	return routes
+}
+
+func (r Routes) put(h *model.Host) {
+	if r[h.Name] == nil {
+		r[h.Name] = map[string]*model.Host{}
+	}
+	r[h.Name][h.Path] = h
+}
+
+// AddFormer adds a host of a removed app, unless another has taken its place.
+func (r Routes) AddFormer(v View, appPath string, former model.HostInput) {
+	h, _ := mergeHost(v, nil, former, true)
+	h.AppName = appPath
+	if r[h.Name][h.Path] == nil {
+		r.put(h)
+	}
+}
+
+func (r Routes) site(name string) map[string]*model.Host {
+	if len(r[name]) > 0 {
+		return r[name]
+	}
+	return r[routing.Wildcard(name)]
+}
+
+// find returns the host that gets the requests for NAME[/PATH], or nil.
+func (r Routes) find(key string) *model.Host {
+	name, _, _ := strings.Cut(key, "/")
+	site, prefix := r.site(name), key[len(name):]
+	for site[prefix] == nil && prefix != "" {
+		prefix = prefix[:strings.LastIndex(prefix, "/")]
+	}
+	return site[prefix]
+}
+
+// Cover returns the settings of the host that gets the requests for a host which an app is about to get.
+func (r Routes) Cover(v View, appPath, key string) (model.HostInput, bool) {
+	name, _, _ := strings.Cut(key, "/")
+	h := r.find(key)
+	if h == nil || !maySharePages(h, &model.Host{Name: name, AppName: appPath}) {
+		return model.HostInput{}, false
+	}
+	return inputOf(v, h), true
+}
+
+// maySharePages reports false for a name and the wildcard of another project.
+func maySharePages(a, b *model.Host) bool {
+	return a.Name == b.Name || path.Dir(a.AppName) == path.Dir(b.AppName)
+}
+
+// Opening is a path that stays served, and loses a restriction of access.
+type Opening struct {
+	Key           string // NAME[/PATH]
+	before, after *model.Host
+	lost          model.HostInput
+}
+
+// Openings compares the route of each path. It omits the restrictions that the inputs end expressly.
+func Openings(before, after Routes, inputs ...*model.DeployAppInput) (all []Opening) {
+	given, removed, keys := map[string]model.HostInput{}, map[string]bool{}, map[string]bool{}
+	for _, in := range inputs {
+		for _, h := range in.Hosts {
+			given[h.Host] = h
+		}
+		for _, key := range in.RemoveHosts {
+			removed[key] = true
+		}
+	}
+	for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)) {
+		for _, routes := range []Routes{before, after} {
+			for prefix := range routes.site(name) {
+				keys[name+prefix] = true
+			}
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		old, now := before.find(key), after.find(key)
+		if old == nil || now == nil || removed[keyOf(old)] || !maySharePages(old, now) ||
+			len(now.Withheld) > 0 || now.RedirectTo != "" {
+			continue
+		}
+		lost := lostRestrictions(old, now, given[key])
+		fallsThrough := len(old.Withheld) > 0 && keyOf(now) != key && !authenticates(now) && len(now.AllowFrom) == 0
+		if names, _ := DescribeRestrictions(lost); names != nil || fallsThrough {
+			all = append(all, Opening{key, old, now, lost})
+		}
+	}
+	return all
+}
+
+func authenticates(h *model.Host) bool { return len(h.Users) > 0 || h.ForwardAuth != "" }
+
+// lostRestrictions returns those that given does not mention. Logins and forward authentication may replace each other.
+func lostRestrictions(old, now *model.Host, given model.HostInput) (lost model.HostInput) {
+	if !authenticates(now) && given.Logins == nil {
+		lost.Logins = old.Users
+	}
+	if !authenticates(now) && given.ForwardAuth == nil {
+		lost.ForwardAuth = &old.ForwardAuth
+	}
+	if len(now.AllowFrom) == 0 && given.AllowFrom == nil {
+		lost.AllowFrom = old.AllowFrom
+	}
+	return lost
+}
+
+// DescribeRestrictions names the restrictions of a host, and returns the keys of --host that set them.
+func DescribeRestrictions(h model.HostInput) (names []string, keys string) {
+	add := func(applies bool, name, key string) {
+		if applies {
+			names = append(names, name)
+			keys += "," + key
+		}
+	}
+	add(len(h.Logins) > 0, "login", "logins=FILE")
+	add(len(h.AllowFrom) > 0, "allowed networks", "allow-from=NETWORK")
+	add(valueOr(h.ForwardAuth, "") != "", "forward authentication", "forward-auth=URL")
+	return names, keys
+}
+
+// Warning describes the opening, with the flag of muster up or of muster deploy that avoids it.
+func (o Opening) Warning(ofProject bool) model.Warning {
+	names, keys := DescribeRestrictions(o.lost)
+	value := quoteHost(o.Key) + keys
+	if ofProject {
+		value = path.Base(o.after.AppName) + "=" + value
+	}
+	w := model.Warning{
+		Code:        routing.WarnPathOpened,
+		Message:     o.Key + " loses its " + strings.Join(names, " and "),
+		Avoid:       "restrict it in the file, or with --host " + value,
+		Acknowledge: "do nothing",
+	}
+	if names == nil {
+		w.Message = o.Key + " is no longer withheld"
+		w.Avoid += ",logins=FILE"
+	}
+	if !authenticates(o.after) && len(o.after.AllowFrom) == 0 {
+		w.Message += " and becomes public"
+	}
+	if keyOf(o.after) != keyOf(o.before) {
+		w.Message += ", because the host " + keyOf(o.after) + " gets its requests instead of " + keyOf(o.before)
+	}
+	return w
+}
+
+// Removal returns the command that removes the host which has the restriction.
+func (o Opening) Removal() string {
+	return "muster deploy " + o.before.AppName + " --remove-host " + quoteHost(keyOf(o.before))
+}
+
+// OpeningWarnings names the paths that the deployment of a single app opens. Apply must have accepted the input.
+func OpeningWarnings(v View, a *model.App, in *model.DeployAppInput) (all []model.Warning) {
+	if len(in.Hosts) == 0 && !in.Replace {
+		return nil
+	}
+	after, own := RoutesOf(v), map[string]*model.Host{}
+	for _, h := range Of(v, a.ID) {
+		own[keyOf(h)] = h
+		if removes(in, h) {
+			delete(after[h.Name], h.Path)
+		}
+	}
+	for _, given := range in.Hosts {
+		h, _ := mergeHost(v, own[given.Host], given, in.Replace)
+		h.AppName = core.AppPath(a)
+		_ = applyWaiver(own[given.Host], h, given, in.Replace) // Apply has returned its error
+		after.put(h)
+	}
+	for _, o := range Openings(RoutesOf(v), after, in) {
+		all = append(all, o.Warning(false))
+	}
+	return all
+}
+
+// AuthGap is a host that answers 503, because the app of its forward authentication is missing or stopped.
+type AuthGap struct {
+	Key     string // NAME[/PATH]
+	AppID   model.AppID
+	Warning model.Warning
+}
+
+// AuthGaps returns those of all apps.
+func AuthGaps(v View) (all []AuthGap) {
+	for h := range liveHosts(v, "") {
+		if h.ForwardAuth == "" || len(h.Withheld) > 0 {
+			continue
+		}
+		if a, name := authApp(v, h); isStopped(a) {
+			all = append(all, AuthGap{keyOf(h), h.AppID, model.Warning{
+				Code:    routing.WarnAuthMissing,
+				Message: keyOf(h) + " answers 503 without the app " + name + ", which its forward authentication needs",
+				Avoid: "let that app run, or replace it by a login with muster deploy " + h.AppName + " --host " +
+					quoteHost(keyOf(h)) + ",forward-auth=none,logins=FILE",
+				Acknowledge: "do nothing",
+			}})
+		}
+	}
+	return all
+}
+
+// Serves reports whether a host gets the requests for NAME[/PATH], and is not withheld.
+func (r Routes) Serves(key string) bool {
+	h := r.find(key)
+	return h != nil && len(h.Withheld) == 0
+}

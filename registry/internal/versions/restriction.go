@@ -1,0 +1,78 @@
+package versions
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
+)
+
+// reviewRestrictions returns the step that warns of opened paths and of hosts that lose their authentication app. It
+// refuses a rollback, which asks no questions. Call it before the change forgets removed apps.
+func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
+	routes, gaps := hosts.RoutesOf(before), hosts.AuthGaps(before)
+	var inputs []*model.DeployAppInput
+	if c.rollbackOf == 0 {
+		for _, m := range c.members {
+			inputs = append(inputs, &m.App)
+		}
+		for name, app := range c.remembered {
+			for _, h := range app.Hosts {
+				if c.lacks(name) {
+					routes.AddFormer(before, model.AppPath(c.Name, name), h)
+				}
+			}
+		}
+	}
+	return func(v View, _ *Writes) error {
+		for _, o := range hosts.Openings(routes, hosts.RoutesOf(v), inputs...) {
+			if c.rollbackOf > 0 {
+				return refuseRollback(o.Warning(true), "if that is intended, first run "+o.Removal())
+			}
+			c.plan.Warnings = append(c.plan.Warnings, o.Warning(true))
+		}
+		for _, gap := range hosts.AuthGaps(v) {
+			isOld := slices.ContainsFunc(gaps, func(old hosts.AuthGap) bool { return old.Key == gap.Key })
+			if isOld || !routes.Serves(gap.Key) {
+				continue
+			}
+			if c.rollbackOf > 0 {
+				return refuseRollback(gap.Warning, "first give the host a login instead, with the keys "+
+					"forward-auth=none,logins=FILE of muster deploy --host")
+			}
+			c.plan.Warnings = append(c.plan.Warnings, gap.Warning)
+		}
+		return nil
+	}
+}
+
+func refuseRollback(effect model.Warning, advice string) error {
+	return model.Errorf(model.Conflict, "nothing has changed, because after this rollback %s: "+
+		"deploy the earlier file with muster up, or %s", effect.Message, advice)
+}
+
+// adoptPath gives a protected path of an app that a rollback removes to the member that would get its requests.
+func (t *target) adoptPath(v View, path model.HostInput) {
+	var heir *member
+	var cover model.HostInput
+	for _, m := range t.members {
+		candidates := m.App.Hosts
+		if a := v.AppAt(model.AppPath(t.Name, m.App.Name)); a != nil {
+			candidates = slices.Concat(candidates, hosts.InputsOf(v, a.ID))
+		}
+		for _, h := range candidates {
+			covers := strings.HasPrefix(path.Host+"/", h.Host+"/") && !slices.Contains(m.App.RemoveHosts, h.Host)
+			if covers && len(h.Host) > len(cover.Host) {
+				heir, cover = m, h
+			}
+		}
+	}
+	// A longer path would be stripped or redirected differently.
+	if heir == nil || cover.Host == path.Host || *cover.StripPath || *cover.RedirectTo != "" {
+		return
+	}
+	cover.Host = path.Host
+	cover.Pinned = path.Pinned
+	heir.App.Hosts = append(heir.App.Hosts, keepProtections(cover, path))
+}

@@ -217,7 +217,7 @@ func mutations() map[string]rule {
 		"createVolume":          only(admin+operator, plain(`createVolume(input: {name: "created"}) { revision }`)),
 		"acceptVolume":          none(admin+operator, plain(`acceptVolume(input: {name: "none"}) { revision }`)),
 		"backUpVolume":          none(admin+operator, plain(`backUpVolume(input: {name: "none"}) { revision }`)),
-		"importVolume":          only(admin+operator, plain(`importVolume(input: {name: "none", nodeId: "none"}) { revision }`)),
+		"importVolume":          none(admin+operator, plain(`importVolume(input: {name: "none", nodeId: "none"}) { revision }`)),
 		"restoreVolume":         only(admin+operator, plain(`restoreVolume(input: {name: "none"}) { revision }`)),
 		"verifyVolumeBackup":    only(admin+operator, plain(`verifyVolumeBackup(input: {name: "none"}) { revision }`)),
 		"scanVolumeBackups":     only(admin+operator, plain(`scanVolumeBackups(input: {name: "none"}) { revision }`)),

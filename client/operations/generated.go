@@ -2171,6 +2171,15 @@ type GetEncryptionResponse struct {
 // GetEncryption returns GetEncryptionResponse.Encryption, and is useful for accessing the field via an interface.
 func (v *GetEncryptionResponse) GetEncryption() *model.Encryption { return v.Encryption }
 
+// GetForwardingResponse is returned by GetForwarding on success.
+type GetForwardingResponse struct {
+	// Returns what nodes forward for machines outside the cluster.
+	Forwarding *model.Forwarding `json:"forwarding"`
+}
+
+// GetForwarding returns GetForwardingResponse.Forwarding, and is useful for accessing the field via an interface.
+func (v *GetForwardingResponse) GetForwarding() *model.Forwarding { return v.Forwarding }
+
 // GetIngressResponse is returned by GetIngress on success.
 type GetIngressResponse struct {
 	// Returns the nodes that answer for hosts, and where certificates come from.
@@ -4698,10 +4707,10 @@ func (v *PreviewAppResponse) GetPlanApp() *model.AppPlan { return v.PlanApp }
 type Project struct {
 	// The name, in lower case.
 	Name string `json:"name"`
-	// Whether its instances accept connections only from instances in one of their networks, and from `allowed`. Nodes,
-	// other hosts and connections to published ports always get through.
+	// Whether its instances accept connections only from instances in one of their networks, and from `allowed`. Nodes and
+	// connections to published ports always get through, and other machines if `Forwarding.mode` is ALL.
 	Closed bool `json:"closed"`
-	// The other projects and apps that may connect while it is closed, as `PROJECT` or `PROJECT/APP`; at most 128.
+	// The callers that may always connect, as `PROJECT`, `PROJECT/APP` or an IPv4 network of other machines; at most 128.
 	Allowed []string `json:"allowed"`
 	// Its apps in their present state, oldest first.
 	Apps []ProjectApp `json:"apps"`
@@ -6433,6 +6442,29 @@ func (v *ReportCheckResponse) GetReportCheck() *ReportCheckReportCheckReportChec
 	return v.ReportCheck
 }
 
+// ReportDirectoryReportDirectoryReportDirectoryPayload includes the requested fields of the GraphQL type ReportDirectoryPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `reportDirectory`.
+type ReportDirectoryReportDirectoryReportDirectoryPayload struct {
+	// The present revision. A report commits nothing.
+	Revision int64 `json:"revision"`
+}
+
+// GetRevision returns ReportDirectoryReportDirectoryReportDirectoryPayload.Revision, and is useful for accessing the field via an interface.
+func (v *ReportDirectoryReportDirectoryReportDirectoryPayload) GetRevision() int64 { return v.Revision }
+
+// ReportDirectoryResponse is returned by ReportDirectory on success.
+type ReportDirectoryResponse struct {
+	// For agents: confirms that a node has stored and applied an update of `directory`, which frees addresses for reuse.
+	ReportDirectory *ReportDirectoryReportDirectoryReportDirectoryPayload `json:"reportDirectory"`
+}
+
+// GetReportDirectory returns ReportDirectoryResponse.ReportDirectory, and is useful for accessing the field via an interface.
+func (v *ReportDirectoryResponse) GetReportDirectory() *ReportDirectoryReportDirectoryReportDirectoryPayload {
+	return v.ReportDirectory
+}
+
 // ReportIngressReportIngressReportIngressPayload includes the requested fields of the GraphQL type ReportIngressPayload.
 // The GraphQL type's documentation follows.
 //
@@ -8101,6 +8133,8 @@ type ServiceNode struct {
 	UID model.NodeUID `json:"uid"`
 	// The IP address at which the server and other nodes reach the node.
 	Addr string `json:"addr"`
+	// The address of its published ports that name none; empty for all of its addresses.
+	PublishAddress string `json:"publishAddress"`
 }
 
 // GetID returns ServiceNode.ID, and is useful for accessing the field via an interface.
@@ -8111,6 +8145,9 @@ func (v *ServiceNode) GetUID() model.NodeUID { return v.UID }
 
 // GetAddr returns ServiceNode.Addr, and is useful for accessing the field via an interface.
 func (v *ServiceNode) GetAddr() string { return v.Addr }
+
+// GetPublishAddress returns ServiceNode.PublishAddress, and is useful for accessing the field via an interface.
+func (v *ServiceNode) GetPublishAddress() string { return v.PublishAddress }
 
 // SetConsoleHostResponse is returned by SetConsoleHost on success.
 type SetConsoleHostResponse struct {
@@ -8134,6 +8171,32 @@ type SetConsoleHostSetConsoleHostSetConsoleHostPayload struct {
 
 // GetHost returns SetConsoleHostSetConsoleHostSetConsoleHostPayload.Host, and is useful for accessing the field via an interface.
 func (v *SetConsoleHostSetConsoleHostSetConsoleHostPayload) GetHost() *model.Host { return v.Host }
+
+// SetForwardingResponse is returned by SetForwarding on success.
+type SetForwardingResponse struct {
+	// Changes what nodes forward for machines outside the cluster. Open connections continue. CONFLICT: the agent of a node
+	// is too old for the mode.
+	SetForwarding *SetForwardingSetForwardingSetForwardingPayload `json:"setForwarding"`
+}
+
+// GetSetForwarding returns SetForwardingResponse.SetForwarding, and is useful for accessing the field via an interface.
+func (v *SetForwardingResponse) GetSetForwarding() *SetForwardingSetForwardingSetForwardingPayload {
+	return v.SetForwarding
+}
+
+// SetForwardingSetForwardingSetForwardingPayload includes the requested fields of the GraphQL type SetForwardingPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `setForwarding`.
+type SetForwardingSetForwardingSetForwardingPayload struct {
+	// The setting.
+	Forwarding *model.Forwarding `json:"forwarding"`
+}
+
+// GetForwarding returns SetForwardingSetForwardingSetForwardingPayload.Forwarding, and is useful for accessing the field via an interface.
+func (v *SetForwardingSetForwardingSetForwardingPayload) GetForwarding() *model.Forwarding {
+	return v.Forwarding
+}
 
 // SetSecretResponse is returned by SetSecret on success.
 type SetSecretResponse struct {
@@ -9270,10 +9333,10 @@ func (v *WatchProjectsProjectChangesProjectChange) GetProject() *WatchProjectsPr
 type WatchProjectsProjectChangesProjectChangeProject struct {
 	// The name, in lower case.
 	Name string `json:"name"`
-	// Whether its instances accept connections only from instances in one of their networks, and from `allowed`. Nodes,
-	// other hosts and connections to published ports always get through.
+	// Whether its instances accept connections only from instances in one of their networks, and from `allowed`. Nodes and
+	// connections to published ports always get through, and other machines if `Forwarding.mode` is ALL.
 	Closed bool `json:"closed"`
-	// The other projects and apps that may connect while it is closed, as `PROJECT` or `PROJECT/APP`; at most 128.
+	// The callers that may always connect, as `PROJECT`, `PROJECT/APP` or an IPv4 network of other machines; at most 128.
 	Allowed []string `json:"allowed"`
 	// Its state as a whole; null unless `applyProject` has deployed it.
 	Applied *model.AppliedProject `json:"applied"`
@@ -11937,6 +12000,22 @@ type __ReportCheckInput struct {
 // GetInput returns __ReportCheckInput.Input, and is useful for accessing the field via an interface.
 func (v *__ReportCheckInput) GetInput() model.ReportCheckInput { return v.Input }
 
+// __ReportDirectoryInput is used internally by genqlient
+type __ReportDirectoryInput struct {
+	Uid         string `json:"uid"`
+	Incarnation int64  `json:"incarnation"`
+	Mark        string `json:"mark"`
+}
+
+// GetUid returns __ReportDirectoryInput.Uid, and is useful for accessing the field via an interface.
+func (v *__ReportDirectoryInput) GetUid() string { return v.Uid }
+
+// GetIncarnation returns __ReportDirectoryInput.Incarnation, and is useful for accessing the field via an interface.
+func (v *__ReportDirectoryInput) GetIncarnation() int64 { return v.Incarnation }
+
+// GetMark returns __ReportDirectoryInput.Mark, and is useful for accessing the field via an interface.
+func (v *__ReportDirectoryInput) GetMark() string { return v.Mark }
+
 // __ReportIngressInput is used internally by genqlient
 type __ReportIngressInput struct {
 	Input model.ReportIngressInput `json:"input"`
@@ -12301,6 +12380,14 @@ func (v *__SetConsoleHostInput) GetName() string { return v.Name }
 
 // GetAllowFrom returns __SetConsoleHostInput.AllowFrom, and is useful for accessing the field via an interface.
 func (v *__SetConsoleHostInput) GetAllowFrom() []string { return v.AllowFrom }
+
+// __SetForwardingInput is used internally by genqlient
+type __SetForwardingInput struct {
+	Input model.SetForwardingInput `json:"input"`
+}
+
+// GetInput returns __SetForwardingInput.Input, and is useful for accessing the field via an interface.
+func (v *__SetForwardingInput) GetInput() model.SetForwardingInput { return v.Input }
 
 // __SetSecretInput is used internally by genqlient
 type __SetSecretInput struct {
@@ -13594,6 +13681,7 @@ fragment Service on Service {
 		id
 		uid
 		addr
+		publishAddress
 	}
 	ownsInstance
 	announced
@@ -14973,6 +15061,7 @@ fragment Service on Service {
 		id
 		uid
 		addr
+		publishAddress
 	}
 	ownsInstance
 	announced
@@ -15748,6 +15837,38 @@ func GetEncryption(
 	}
 
 	data_ = &GetEncryptionResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by GetForwarding.
+const GetForwarding_Operation = `
+query GetForwarding {
+	forwarding {
+		mode
+		routers
+		notice
+	}
+}
+`
+
+func GetForwarding(
+	ctx_ context.Context,
+	client_ graphql.Client,
+) (data_ *GetForwardingResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "GetForwarding",
+		Query:  GetForwarding_Operation,
+	}
+
+	data_ = &GetForwardingResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -16895,6 +17016,7 @@ fragment Service on Service {
 		id
 		uid
 		addr
+		publishAddress
 	}
 	ownsInstance
 	announced
@@ -18557,6 +18679,7 @@ fragment Service on Service {
 		id
 		uid
 		addr
+		publishAddress
 	}
 	ownsInstance
 	announced
@@ -21533,6 +21656,7 @@ fragment Service on Service {
 		id
 		uid
 		addr
+		publishAddress
 	}
 	ownsInstance
 	announced
@@ -22377,6 +22501,7 @@ fragment Service on Service {
 		id
 		uid
 		addr
+		publishAddress
 	}
 	ownsInstance
 	announced
@@ -22733,6 +22858,7 @@ fragment Service on Service {
 		id
 		uid
 		addr
+		publishAddress
 	}
 	ownsInstance
 	announced
@@ -22917,6 +23043,44 @@ func ReportCheck(
 	}
 
 	data_ = &ReportCheckResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by ReportDirectory.
+const ReportDirectory_Operation = `
+mutation ReportDirectory ($uid: ID!, $incarnation: Int64!, $mark: String!) {
+	reportDirectory(input: {uid:$uid,incarnation:$incarnation,mark:$mark}) {
+		revision
+	}
+}
+`
+
+func ReportDirectory(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	uid string,
+	incarnation int64,
+	mark string,
+) (data_ *ReportDirectoryResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReportDirectory",
+		Query:  ReportDirectory_Operation,
+		Variables: &__ReportDirectoryInput{
+			Uid:         uid,
+			Incarnation: incarnation,
+			Mark:        mark,
+		},
+	}
+
+	data_ = &ReportDirectoryResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -23379,6 +23543,7 @@ fragment Service on Service {
 		id
 		uid
 		addr
+		publishAddress
 	}
 	ownsInstance
 	announced
@@ -24773,6 +24938,7 @@ fragment Service on Service {
 		id
 		uid
 		addr
+		publishAddress
 	}
 	ownsInstance
 	announced
@@ -25100,6 +25266,44 @@ func SetConsoleHost(
 	}
 
 	data_ = &SetConsoleHostResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by SetForwarding.
+const SetForwarding_Operation = `
+mutation SetForwarding ($input: SetForwardingInput!) {
+	setForwarding(input: $input) {
+		forwarding {
+			mode
+			routers
+			notice
+		}
+	}
+}
+`
+
+func SetForwarding(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.SetForwardingInput,
+) (data_ *SetForwardingResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "SetForwarding",
+		Query:  SetForwarding_Operation,
+		Variables: &__SetForwardingInput{
+			Input: input,
+		},
+	}
+
+	data_ = &SetForwardingResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -25455,6 +25659,7 @@ fragment Service on Service {
 		id
 		uid
 		addr
+		publishAddress
 	}
 	ownsInstance
 	announced
@@ -25829,6 +26034,7 @@ fragment Service on Service {
 		id
 		uid
 		addr
+		publishAddress
 	}
 	ownsInstance
 	announced
@@ -26755,6 +26961,7 @@ fragment Service on Service {
 		id
 		uid
 		addr
+		publishAddress
 	}
 	ownsInstance
 	announced
@@ -27488,6 +27695,7 @@ fragment Service on Service {
 		id
 		uid
 		addr
+		publishAddress
 	}
 	ownsInstance
 	announced

@@ -668,6 +668,22 @@ type ReportCheckPayload struct {
 	Service *model.Service `json:"service,omitempty"`
 }
 
+// The input of `reportDirectory`.
+type ReportDirectoryInput struct {
+	// The uid of the node.
+	UID string `json:"uid"`
+	// The incarnation that the agent registered with.
+	Incarnation int64 `json:"incarnation"`
+	// The mark of the update. One from before the server's start is ignored.
+	Mark string `json:"mark"`
+}
+
+// The result of `reportDirectory`.
+type ReportDirectoryPayload struct {
+	// The present revision. A report commits nothing.
+	Revision int64 `json:"revision"`
+}
+
 // The result of `reportIngress`.
 type ReportIngressPayload struct {
 	// The revision of the newest routes. A report commits nothing.
@@ -920,6 +936,14 @@ type SetConsoleHostPayload struct {
 	// The host; null if there is none now.
 	Host *model.Host `json:"host,omitempty"`
 	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `setForwarding`.
+type SetForwardingPayload struct {
+	// The setting.
+	Forwarding *model.Forwarding `json:"forwarding,omitempty"`
+	// The revision of the change.
 	Revision int64 `json:"revision"`
 }
 

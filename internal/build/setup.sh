@@ -18,7 +18,7 @@ build_packages=(gcc libc6-dev)
 node_packages=(systemd-container busybox-static e2fsprogs iproute2 nftables util-linux procps)
 quick_packages=(curl dbus postgresql restic systemd-sysv)
 ci_packages=(buildah caddy chromium-headless-shell docker-registry haproxy libnss3-tools musl-tools nats-server nginx
-	prometheus redis-server runc skopeo strace xfsprogs)
+	prometheus redis-server runc skopeo strace ufw xfsprogs)
 all_packages=(default-jdk-headless libapache2-mod-php mariadb-server-core mmdebstrap openssh-server qemu-user-static rpm
 	node-express sudo wordpress wordpress-theme-twentytwentyone)
 

@@ -56,6 +56,8 @@ func groupFlags(c *cobra.Command) []flagGroup {
 	switch c.Name() {
 	case "deploy", "launch":
 		subjects = workloadSubjects()
+	case "up":
+		subjects = []subject{{"images", "pull *build*"}, {"questions", "yes acknowledge *-data"}}
 	case "server", "agent", "dev":
 		subjects = daemonSubjects()
 	}

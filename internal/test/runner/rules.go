@@ -63,6 +63,7 @@ func rules() []rule {
 		newRule(ci, "JavaScript clients", `graph/transport/audit\..*`, "node"),
 		newRule(ci, "the hosts of the tests", `internal/test/testhost\..*`, root),
 		newRule(ci, "a comparison with runc", `agent/nspawn\.TestDocker_.*`, root, "runc", "gcc"),
+		newRule(ci, "the advice for a real ufw", `agent/network\.TestWhoReachesWhat_WithUfw`, root, "ufw"),
 		newRule(ci, "the driver on booted hosts", `agent/nspawn\.Test(Systemd.*|Payload_BootsSystemd)`, root),
 		newRule(quick, "a take-over", `server\.TestSeveral_AnotherTakesOver`),
 		newRule(ci, "elections in real time", `server\.TestSeveral.*|registration\.TestCluster_.*`),

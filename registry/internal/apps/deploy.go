@@ -176,6 +176,9 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	}
 	review.Warnings = append(review.Warnings, networkWarnings(v, a, base, release, from.project)...)
 	out.Volumes, out.Warnings = review.Volumes, review.WarningsExcept(in.Acknowledge)
+	if !from.project { // a project compares the hosts of all its apps at once
+		out.Warnings = append(out.Warnings, hosts.OpeningWarnings(v, a, in)...)
+	}
 	if !isNew {
 		r.keepRelease(v, w, before, base, out)
 	} else if current := r.returnToCurrent(v, w, a, release); current != nil {

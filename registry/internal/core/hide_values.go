@@ -54,8 +54,7 @@ func hiddenParts(text string, envs []model.Map) map[string]string {
 }
 
 // HideOutput removes from what programs in some instances have printed the variables and secrets of these instances
-// and of their services, and the password of any URL. All output passes it on its way into the state. An instance may
-// be nil.
+// and of their services, and the password of any URL. An instance may be nil.
 func HideOutput(v View, text string, instances ...*model.Instance) string {
 	if text == "" {
 		return text
@@ -70,6 +69,19 @@ func HideOutput(v View, text string, instances ...*model.Instance) string {
 			values = append(values, s.Env, secretsToHide(v, s))
 		}
 	}
+	return hideOutput(text, values...)
+}
+
+// HideServiceOutput is HideOutput for one service, which does not get the variables of the others in its instance.
+func HideServiceOutput(v View, text string, i *model.Instance, s *model.Service) string {
+	if text == "" {
+		return text
+	}
+	return hideOutput(text, i.Env, s.Env, secretsToHide(v, s))
+}
+
+// hideOutput is the place that all output passes on its way into the state.
+func hideOutput(text string, values ...model.Map) string {
 	return passwordInURL.ReplaceAllStringFunc(HideValues(text, values...), func(match string) string {
 		user, _, _ := strings.Cut(match[len("://"):], ":")
 		return "://" + user + ":***@"

@@ -52,6 +52,11 @@ func (r *Area) Reach(ctx context.Context, address string) (*model.Reach, error) 
 }
 
 func (t *trace) examineAll(ctx context.Context) bool {
+	v := t.stock.view
+	if h := cmp.Or(listedHost(v, t.name), listedHost(v, routing.Wildcard(t.name))); h != nil && t.hosts == nil {
+		refusal, advice := t.whyRefused(h)
+		return t.addBroken(model.LinkRoute, keyOf(h)+": "+refusal, advice)
+	}
 	switch {
 	case t.hosts == nil:
 		text := strings.TrimSuffix("no app has the host "+t.name+"; "+t.describeLag(t.name), "; ")

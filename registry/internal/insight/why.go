@@ -3,6 +3,7 @@ package insight
 import (
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/naming"
@@ -10,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/jobs"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -22,11 +24,13 @@ type facts struct {
 	ctx       context.Context
 	v         View
 	lookUpTag bool
+	authGaps  func() []hosts.AuthGap
 }
 
 func (r *Area) explainer(ctx context.Context, lookUpTag bool) explain.Explainer {
 	v := r.ViewFor(ctx)
-	e := explain.Explainer{View: v, Facts: facts{r, ctx, v, lookUpTag}, Now: r.Opts.Now()}
+	authGaps := sync.OnceValue(func() []hosts.AuthGap { return hosts.AuthGaps(v) })
+	e := explain.Explainer{View: v, Facts: facts{r, ctx, v, lookUpTag, authGaps}, Now: r.Opts.Now()}
 	if r.past != nil {
 		e.Until = r.past.cursor.Revision
 	}

@@ -83,13 +83,13 @@ func (r *Area) observeService(w *Writes, i *model.Instance, s *model.Service, m 
 	}
 	checks := slices.Clone(m.Checks)
 	for k := range checks {
-		checks[k].Output = core.HideOutput(r.View(), checks[k].Output, i)
+		checks[k].Output = core.HideServiceOutput(r.View(), checks[k].Output, i, s)
 	}
 	r.fleet.CheckOutputs.Store(s.ID, checks)
 	next := s.Clone()
 	now := state.Stamp(r.Opts.Now())
 	next.Status = m.Status
-	reason := core.HideOutput(r.View(), m.Reason, i) // it quotes the log
+	reason := core.HideServiceOutput(r.View(), m.Reason, i, s) // it quotes the log
 	next.StatusReason = model.Printable(withMemoryAdvice(r.View(), i, reason), model.MaxReasonBytes)
 	if reason == "" && m.Status == model.ServiceRestarting && s.Status == m.Status {
 		next.StatusReason = s.StatusReason // the agent no longer reports the crash while it starts the next process

@@ -418,7 +418,8 @@ export type ChangeKind =
   | 'ALERT'
   | 'ALERT_TARGET'
   | 'ALERT_MESSAGE'
-  | 'ALERT_SILENCE';
+  | 'ALERT_SILENCE'
+  | 'SETTING';
 
 export type EventType = 'PRESENT' | 'SYNCED' | 'CHANGE' | 'PROGRESS';
 
@@ -633,6 +634,19 @@ export type ApplyComposeInput = {
 export type ComposeHostInput = {
   service: Scalars['String']['input'];
   host: HostInput;
+};
+
+export type ForwardingMode = 'ALL' | 'OPEN' | 'PUBLISHED';
+
+export type SetForwardingInput = {
+  mode?: InputMaybe<ForwardingMode>;
+  routers?: InputMaybe<Array<Scalars['String']['input']>>;
+};
+
+export type ReportDirectoryInput = {
+  uid: Scalars['ID']['input'];
+  incarnation: Scalars['Int64']['input'];
+  mark: Scalars['String']['input'];
 };
 
 export type CloseProjectInput = {
@@ -1738,6 +1752,8 @@ export type ServicePageQuery = {
     restarts: number;
     envNames: Array<string>;
     createdAt: string;
+    ports: Array<{ address: string }>;
+    node?: { publishAddress: string } | null;
     checkResults: Array<{ name: string; status: CheckStatus; since?: string | null; output: string }>;
     why: {
       kind: ChangeKind;
@@ -2316,6 +2332,7 @@ export type AppPageQuery = {
       health: ServiceHealth;
       reportedHealth: ServiceHealth;
       instanceId: string;
+      node?: { publishAddress: string } | null;
       replica?: { number: number; release: number; serving: boolean } | null;
     }>;
     releases: Array<{
@@ -2336,7 +2353,7 @@ export type AppPageQuery = {
         port: number;
         cpuLimit: number;
         memLimitMb: number;
-        ports: Array<{ port: number; target: number; count: number; protocol: PortProtocol }>;
+        ports: Array<{ port: number; target: number; count: number; protocol: PortProtocol; address: string }>;
         volumes: Array<{ name: string; hostPath: string; path: string }>;
       };
     }>;
@@ -3307,8 +3324,8 @@ export const InstancePage: Operation<InstancePageQuery, InstancePageQueryVariabl
   role: 'VIEWER',
 };
 export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    ownsInstance\n    command\n    port\n    restarts\n    envNames\n    createdAt\n    checkResults {\n      name\n      status\n      since\n      output\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      ownsInstance\n      command\n      port\n      restarts\n      envNames\n      createdAt\n      checkResults {\n        name\n        status\n        since\n        output\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    ownsInstance\n    command\n    port\n    ports {\n      address\n    }\n    node {\n      publishAddress\n    }\n    restarts\n    envNames\n    createdAt\n    checkResults {\n      name\n      status\n      since\n      output\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      ownsInstance\n      command\n      port\n      ports {\n        address\n      }\n      node {\n        publishAddress\n      }\n      restarts\n      envNames\n      createdAt\n      checkResults {\n        name\n        status\n        since\n        output\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const Volumes: Operation<VolumesQuery, VolumesQueryVariables> = {
@@ -3542,8 +3559,8 @@ export const HomeDeployments: Operation<HomeDeploymentsQuery, HomeDeploymentsQue
   role: 'VIEWER',
 };
 export const AppPage: Operation<AppPageQuery, AppPageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($id: ID!) {\n  app(id: $id) {\n    id\n    project\n    name\n    domainName\n    replicas\n    readyReplicas\n    updatedReplicas\n    status\n    desired\n    paused\n    targetRelease\n    currentRelease\n    createdAt\n    member {\n      oneShot\n    }\n    why {\n      ...Account\n    }\n    services {\n      id\n      name\n      status\n      health\n      reportedHealth\n      instanceId\n      replica {\n        number\n        release\n        serving\n      }\n    }\n    releases {\n      id\n      number\n      restartOf\n      status\n      statusReason\n      output\n      actor\n      createdAt\n      envNames\n      reservation {\n        cpuPercent\n        memoryMb\n      }\n      spec {\n        image\n        command\n        user\n        port\n        cpuLimit\n        memLimitMb\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n        volumes {\n          name\n          hostPath\n          path\n        }\n      }\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      id\n      project\n      name\n      domainName\n      replicas\n      readyReplicas\n      updatedReplicas\n      status\n      desired\n      paused\n      targetRelease\n      currentRelease\n      createdAt\n      member {\n        oneShot\n      }\n      why {\n        ...Account\n      }\n      services {\n        id\n        name\n        status\n        health\n        reportedHealth\n        instanceId\n        replica {\n          number\n          release\n          serving\n        }\n      }\n      releases {\n        id\n        number\n        restartOf\n        status\n        statusReason\n        output\n        actor\n        createdAt\n        envNames\n        reservation {\n          cpuPercent\n          memoryMb\n        }\n        spec {\n          image\n          command\n          user\n          port\n          cpuLimit\n          memLimitMb\n          ports {\n            port\n            target\n            count\n            protocol\n          }\n          volumes {\n            name\n            hostPath\n            path\n          }\n        }\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($id: ID!) {\n  app(id: $id) {\n    id\n    project\n    name\n    domainName\n    replicas\n    readyReplicas\n    updatedReplicas\n    status\n    desired\n    paused\n    targetRelease\n    currentRelease\n    createdAt\n    member {\n      oneShot\n    }\n    why {\n      ...Account\n    }\n    services {\n      id\n      node {\n        publishAddress\n      }\n      name\n      status\n      health\n      reportedHealth\n      instanceId\n      replica {\n        number\n        release\n        serving\n      }\n    }\n    releases {\n      id\n      number\n      restartOf\n      status\n      statusReason\n      output\n      actor\n      createdAt\n      envNames\n      reservation {\n        cpuPercent\n        memoryMb\n      }\n      spec {\n        image\n        command\n        user\n        port\n        cpuLimit\n        memLimitMb\n        ports {\n          port\n          target\n          count\n          protocol\n          address\n        }\n        volumes {\n          name\n          hostPath\n          path\n        }\n      }\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      id\n      project\n      name\n      domainName\n      replicas\n      readyReplicas\n      updatedReplicas\n      status\n      desired\n      paused\n      targetRelease\n      currentRelease\n      createdAt\n      member {\n        oneShot\n      }\n      why {\n        ...Account\n      }\n      services {\n        id\n        node {\n          publishAddress\n        }\n        name\n        status\n        health\n        reportedHealth\n        instanceId\n        replica {\n          number\n          release\n          serving\n        }\n      }\n      releases {\n        id\n        number\n        restartOf\n        status\n        statusReason\n        output\n        actor\n        createdAt\n        envNames\n        reservation {\n          cpuPercent\n          memoryMb\n        }\n        spec {\n          image\n          command\n          user\n          port\n          cpuLimit\n          memLimitMb\n          ports {\n            port\n            target\n            count\n            protocol\n            address\n          }\n          volumes {\n            name\n            hostPath\n            path\n          }\n        }\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const AppTraffic: Operation<AppTrafficQuery, AppTrafficQueryVariables> = {

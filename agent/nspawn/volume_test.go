@@ -82,7 +82,7 @@ func TestVolumes_ALinkThatComesLateIsNotFollowed(t *testing.T) {
 	d := nspawn.New(nspawn.Options{
 		StateDir: h.state, CgroupPrefix: h.prefix + "group", Launcher: testLauncher(), HostPaths: h.hostPaths(),
 		Reached: func(step failpoint.Step, _ string) {
-			if step == failpoint.LaunchNetwork {
+			if step == failpoint.LaunchGroups { // the last step before the supervisor starts
 				if err := errors.Join(os.RemoveAll(in), os.Symlink(outside, in)); err != nil {
 					t.Error(err)
 				}

@@ -23,6 +23,6 @@ reports() { # pattern, command
 ran='^OK +instance +a throwaway instance ran'
 reports "$ran" "${doctor[@]}" --launcher systemd
 reports "$ran" systemd-run --quiet --wait --pipe --collect --property=Delegate=yes "${doctor[@]}" --launcher direct
-reports '^WARN +instance +not checked: muster shares its cgroup' "${doctor[@]}" --launcher direct
+reports '^WARN +instance +not checked: .*muster shares its cgroup' "${doctor[@]}" --launcher direct
 [ "$(snapshot)" = "$before" ]
 reports 'hello +RUNNING' "$MUSTER" instance list

@@ -57,7 +57,7 @@ func (n *Network) ufwPeerCommands(allowed []netip.Prefix) (commands []string) {
 	return commands
 }
 
-// ufwConditions reports the nodes that ufw keeps out although it accepts the bridge, such as one that has joined since.
+// ufwConditions reports the nodes that ufw blocks, such as one that joined after its rules were added.
 func (n *Network) ufwConditions() []model.NodeConditionInput {
 	if !ufwEnabled() || fileContains("/etc/default/ufw", "\ndefault_forward_policy=\"accept\"") {
 		return nil

@@ -26,7 +26,7 @@ func serverPortsFile(home, cluster string) string {
 	return filepath.Join(home, cluster+"-"+strings.Trim(namespace, "net:[]")+".ports")
 }
 
-// listServerPorts writes serverPortsFile, until withdraw is called. address is that of the API.
+// listServerPorts lists the server's ports in a file until withdraw is called. address is the API's address.
 func listServerPorts(file, address string, o server.Options, log *slog.Logger) (withdraw func()) {
 	var text []byte
 	add := func(address string, protocol model.PortProtocol) {

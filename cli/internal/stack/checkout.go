@@ -52,8 +52,8 @@ func (u *up) describeCheckout(ctx context.Context) *model.Checkout {
 	return c
 }
 
-// warnOfUnsetVariables stands in for the server's comparison if the live version has no record of its variables. It
-// takes a setting that changes and reads an unset variable for one that loses its value.
+// warnOfUnsetVariables stands in for the server's comparison if the live version has no record of its variables. If
+// a setting changes and reads an unset variable, it assumes that the variable has lost its value.
 func (u *up) warnOfUnsetVariables(plan *model.ProjectPlan) {
 	if u.base.Checkout != nil && u.base.Checkout.ID != "" {
 		return

@@ -183,7 +183,7 @@ func (u *up) pathQuestions() (all []Question) {
 	return all
 }
 
-// warnOfReplacedPaths tells a user who has put a backup in place for stopped services that they don't get it.
+// warnOfReplacedPaths warns if a local path was replaced while its services were stopped. They keep the live data.
 func (u *up) warnOfReplacedPaths(plan *model.ProjectPlan) {
 	moved := u.base.Source != u.input().Source
 	paused := u.base.Status == model.ProjectStopped || u.base.Status == model.ProjectDegraded

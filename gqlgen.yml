@@ -96,6 +96,7 @@ models:
       kind: {fieldName: ObjectKind}
   Why:
     fields:
+      notices: {resolver: true}
       cause: {resolver: true}
       changes: {resolver: true}
       problems: {resolver: true}

@@ -35,6 +35,7 @@ type Event struct {
 	Condition    *Condition `json:"condition,omitempty"` // of the cluster itself
 
 	Project *model.Project `json:"project,omitempty"`
+	Problem *model.Problem `json:"problem,omitempty"`
 }
 
 // name sets ObjectID if the subscription does not include it.

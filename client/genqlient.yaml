@@ -237,6 +237,8 @@ bindings:
     type: github.com/muster-cloud/muster/model.DirectoryPart
   Severity:
     type: github.com/muster-cloud/muster/model.Severity
+  Problem:
+    type: github.com/muster-cloud/muster/model.Problem
   Remedy:
     type: github.com/muster-cloud/muster/model.Remedy
   Move:

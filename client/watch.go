@@ -36,11 +36,14 @@ type WatchOptions struct {
 	OnDisconnect func(err error, pause time.Duration)
 }
 
-// WatchHealth passes changes of health to each, in order. A nil filter matches all. It returns when ctx ends, when each
-// returns an error (which it returns unchanged), or when the server refuses the watch permanently. If a connection
-// fails, even the first one, it reconnects and resumes after the last event for which each has returned. Nothing is
-// read while each runs.
+// WatchHealth passes changes of health to each, in order. A nil filter matches nodes, instances, services and the
+// cluster; filter.All adds the other kinds and problems. It returns when ctx ends, when each returns an error (which it
+// returns unchanged), or when the server refuses the watch permanently. If a connection fails, even the first one, it
+// reconnects and resumes after the last event for which each has returned. Nothing is read while each runs.
 func (c *Client) WatchHealth(ctx context.Context, filter *model.HealthFilter, o WatchOptions, each func(Event) error) error {
+	if filter != nil && filter.All {
+		return c.watch(ctx, subscription{"WatchAllHealth", operations.WatchAllHealth_Operation, filter}, o, each)
+	}
 	return c.watch(ctx, subscription{"WatchHealth", operations.WatchHealth_Operation, given(filter)}, o, each)
 }
 

@@ -1,6 +1,7 @@
 package graph
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/muster-cloud/muster/model"
@@ -15,8 +16,10 @@ func (r *queryResolver) Changes(ctx context.Context, since *model.Cursor, object
 // these share one call of the resolver. Resolvers therefore ignore both.
 
 func (r *subscriptionResolver) HealthChanges(
-	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.HealthFilter,
+	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.HealthFilter, all *bool,
 ) (<-chan *model.Event, error) {
+	filter = cmp.Or(filter, &model.HealthFilter{})
+	filter.All = value(all)
 	return r.registry.WatchHealth(ctx, filter, watch.Request{})
 }
 

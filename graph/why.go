@@ -2,6 +2,7 @@ package graph
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/graph/generated"
@@ -30,6 +31,18 @@ func (r *queryResolver) Why(ctx context.Context, id *string, lookUpTag *bool) (*
 
 func (r *clusterHealthResolver) Why(ctx context.Context, _ *model.ClusterHealth) (*model.Why, error) {
 	return r.registry.WhyCluster(ctx), nil
+}
+
+func (r *clusterHealthResolver) Problems(
+	ctx context.Context, _ *model.ClusterHealth, first *int,
+) ([]*model.Problem, error) {
+	limit, err := model.PageInput{First: first}.Limit()
+	all := r.at(ctx).Problems(ctx, limit)
+	return all[:min(len(all), limit)], err
+}
+
+func (r *clusterHealthResolver) ProblemCount(ctx context.Context, _ *model.ClusterHealth) (int, error) {
+	return len(slices.DeleteFunc(r.at(ctx).Problems(ctx, 0), func(p *model.Problem) bool { return p.Notice })), nil
 }
 
 func (r *nodeResolver) Why(ctx context.Context, n *model.Node) (*model.Why, error) {
@@ -80,6 +93,11 @@ func (r *whyResolver) changesIn(ctx context.Context, w *model.Why, id string, fi
 func (r *whyResolver) Problems(_ context.Context, w *model.Why, first *int) ([]*model.Why, error) {
 	limit, err := model.PageInput{First: first}.Limit()
 	return w.Problems[:min(len(w.Problems), limit)], err
+}
+
+func (r *whyResolver) Notices(_ context.Context, w *model.Why, first *int) ([]*model.Why, error) {
+	limit, err := model.PageInput{First: first}.Limit()
+	return w.Notices[:min(len(w.Notices), limit)], err
 }
 
 func (r *subscriptionResolver) Overview(

@@ -67,13 +67,16 @@ type HealthFilter struct {
 	InstanceID *InstanceID  `json:"instanceId,omitempty"`
 	ServiceID  *ServiceID   `json:"serviceId,omitempty"`
 	NodeUID    NodeUID      `json:"-"`
+	Project    *string      `json:"project,omitempty"`
+	// All asks for all kinds and for problems. It is the argument all of the subscription.
+	All bool `json:"-"`
 }
 
 // ConditionName is the name of a cluster condition: a state that needs attention or explains the behaviour of the
 // cluster.
 type ConditionName string
 
-// Conditions that are stored. The change log has their changes with the kind CLUSTER.
+// Conditions that the server sets and acts on. The change log has the changes of conditions with the kind CLUSTER.
 const (
 	// Brake: so many nodes became silent at once that the server or its network is the likely cause.
 	Brake ConditionName = "BRAKE"
@@ -83,7 +86,7 @@ const (
 	Restored ConditionName = "RESTORED"
 )
 
-// Conditions that are not stored and are visible only while they are active.
+// Conditions that the server observes. The change log has all but STARTUP_GRACE.
 const (
 	// StartupGrace: the server started recently.
 	StartupGrace ConditionName = "STARTUP_GRACE"
@@ -215,6 +218,8 @@ const (
 	DNSFlood = "DNS_FLOOD"
 	// CannotLaunch: the machine lacks something that every instance needs. The node gets no new instances.
 	CannotLaunch = "CANNOT_LAUNCH"
+	// FilesWithheld: the changes of a local path were not applied to its volume. Object is the instance.
+	FilesWithheld = "FILES_WITHHELD"
 	// Simulated: the node has SimulatedLabel. The message says why the machine runs no containers.
 	Simulated = "SIMULATED"
 )

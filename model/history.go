@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Moment names a point in the change log. Exactly one field is set.
 type Moment struct {
@@ -98,6 +101,9 @@ func (c *Change) ObjectName() string {
 		return c.Entry.Service + " at " + c.Entry.Address
 	case c.VolumeRecord != nil:
 		return c.VolumeRecord.Name
+	}
+	if p := c.Problem(); p != nil {
+		return cmp.Or(p.Subject, p.Code)
 	}
 	return c.ObjectID
 }

@@ -39,6 +39,8 @@ type Why struct {
 	// Only the cluster has problems.
 	Problems     []*Why // the worst MaxPage
 	ProblemCount int
+	Notices      []*Why // the first MaxPage
+	Code         string // of the problem or notice that it explains in these lists
 
 	LogID   string // the id of the object in the change log
 	CauseID string // the same for the object that is to blame

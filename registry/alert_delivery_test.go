@@ -11,12 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mattn/go-sqlite3"
-
 	"github.com/muster-cloud/muster/internal/test/inbox"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
-	"github.com/muster-cloud/muster/registry/store"
 )
 
 func TestAlerts_AReceiverThatIsAwayLosesNone(t *testing.T) {
@@ -107,27 +104,36 @@ func (s fullDisk) CheckDisk(context.Context) (model.Disk, error) {
 	return d, nil
 }
 
-func TestAlerts_TheFailureOfTheDatabaseIsSent(t *testing.T) {
+func TestAlerts_ARefusedRecipientHoldsBackNoOther(t *testing.T) {
 	t.Parallel()
-	withAlerts(t, func(_ *testing.T, a *alerted) {
-		var full atomic.Bool
-		a.reopen(setup{
-			wrap: func(s registry.Store) registry.Store { return fullDisk{s, &full} },
-			fault: func(p store.Point) error {
-				if p == store.BeforeWrite && full.Load() {
-					return sqlite3.Error{Code: sqlite3.ErrFull}
-				}
-				return nil
-			},
-		})
-		for _, n := range a.nodes { // whose reports would be refused
-			_, _, err := a.RemoveNode(ctx, string(n.ID))
-			wantCode(a.t, err, "")
-		}
-		full.Store(true)
-		a.gets(time.Minute, "problem cluster/DISK_FAILED")
-		full.Store(false)
-		a.gets(time.Minute, "resolved cluster/DISK_FAILED")
+	withAlerts(t, func(t *testing.T, a *alerted) {
+		a.addTarget(model.AddAlertTargetInput{Name: "mail", URL: a.mail.URL + ",bob@example.test"})
+		a.mail.Refuse(func(item inbox.Item) int { return when(strings.Contains(item.Body, "bob@"), 550) })
+		a.startApps(1, nil)
+		a.acts["a0"] = "crash"
+		a.wait(time.Minute)
+		a.reopen(setup{})
+		clear(a.acts)
+		a.wait(2 * time.Minute)
+		same(t, "the mails to the other", 2, len(a.mail.Accepted()))
+		a.mentions(a.Alerts().List(ctx).Targets[1].Problem, "recipient 2 of 2")
+		a.mail.Refuse(nil)
+		a.wait(time.Minute)
+		same(t, "all mails, and those that wait", []int{4, 0},
+			[]int{len(a.mail.Accepted()), a.Alerts().List(ctx).Targets[1].Waiting})
+	})
+}
+
+func TestAlerts_RetryAfterIsObeyed(t *testing.T) {
+	t.Parallel()
+	withAlerts(t, func(t *testing.T, a *alerted) {
+		a.hook.Refuse(func(inbox.Item) int { return http.StatusTooManyRequests })
+		a.startApps(2, nil)
+		a.acts["a0"], a.acts["a1"] = "crash", "crash"
+		a.gets(inbox.RetryAfter)
+		same(t, "the attempts", 1, len(a.hook.Refused()))
+		a.hook.Refuse(nil)
+		a.gets(time.Minute, "problem app/a0", "problem app/a1")
 	})
 }
 

@@ -134,6 +134,12 @@ func (r *Registry) AppVerdict(ctx context.Context, a *model.App) model.Verdict {
 // AppStats returns the figures of the apps that the caller may see.
 func (r *Registry) AppStats(ctx context.Context) []model.AppStats { return r.insight.AppStats(ctx) }
 
+// Problems returns the problems and notices that the caller may see, worst first. The first ones, up to explained, have
+// their texts.
+func (r *Registry) Problems(ctx context.Context, explained int) []*model.Problem {
+	return r.insight.Problems(ctx, explained)
+}
+
 // WhyCluster lists the problems of the cluster.
 func (r *Registry) WhyCluster(ctx context.Context) *model.Why { return r.insight.WhyCluster(ctx) }
 
@@ -143,8 +149,8 @@ func (r *Registry) Why(ctx context.Context, given string, lookUpTag bool) (*mode
 }
 
 // StateAt returns a registry that answers queries with the objects of a past moment. It must not be used for mutations
-// or for subscriptions to changes. It lacks what the change log lacks: secrets, output, heartbeats, and conditions that
-// are not stored. COMPACTED: the change log no longer has that moment.
+// or for subscriptions to changes. It lacks what the change log lacks: secrets, output and heartbeats.
+// COMPACTED: the change log no longer has that moment.
 func (r *Registry) StateAt(ctx context.Context, m model.Moment) (*Registry, error) {
 	p, err := r.insight.LoadPast(ctx, m)
 	if err != nil {

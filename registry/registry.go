@@ -111,6 +111,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Fleet:      r.fleet,
 		Discovery:  r.discovery,
 		Alerts:     r.alerts,
+		Backups:    r.backups,
 		Hosts:      r.hosts,
 	})
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"strings"
@@ -70,6 +71,13 @@ func (t *term) ownMetrics() []metric {
 			name: "muster_registry_conditions", help: "Active conditions of the cluster, by name.", kind: prometheus.GaugeValue, label: "name",
 			read: t.clusterConditions,
 		},
+		{
+			name:  "muster_problems",
+			help:  "Open problems, as `muster why` lists them. The severity is WARNING, CRITICAL or NOTICE.",
+			kind:  prometheus.GaugeValue,
+			label: "code, kind, subject, severity",
+			read:  t.countProblems,
+		},
 		gauge("muster_server_disk_free_bytes", "Free space on the disk of the data directory, in bytes.", func() int64 { return t.registry.Disk().Free }),
 		gauge("muster_server_disk_size_bytes", "Size of the disk of the data directory, in bytes.", func() int64 { return t.registry.Disk().Size }),
 		counter("muster_store_statements_total", "SQL statements.", t.store.Statements),
@@ -90,6 +98,16 @@ func (t *term) ownMetrics() []metric {
 		counter("muster_server_nudges_failed_total", "Failed nudges. The next heartbeat delivers the same information.", t.agents.failed.Load),
 		gauge("muster_server_connections", "Open connections.", t.listener.open.Load),
 		counter("muster_server_connections_refused_total", "Connections refused because of the limit.", t.listener.refused.Load),
+	}
+}
+
+func (t *term) countProblems(e emit) {
+	counts := map[[4]string]int{}
+	for _, p := range t.registry.Problems(context.Background(), 0) {
+		counts[[...]string{p.Code, string(p.Kind), p.Subject, p.Status()}]++
+	}
+	for labels, n := range counts {
+		e(float64(n), labels[:]...)
 	}
 }
 

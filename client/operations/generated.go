@@ -1299,6 +1299,10 @@ type ClusterHealth struct {
 	Brake Brake `json:"brake"`
 	// The revision that this result describes.
 	Revision int64 `json:"revision"`
+	// The number of all problems, without notices.
+	ProblemCount int `json:"problemCount"`
+	// All problems, worst first, and then the notices. `status` does not count those of apps, services, hosts and jobs.
+	Problems []model.Problem `json:"problems"`
 }
 
 // GetStatus returns ClusterHealth.Status, and is useful for accessing the field via an interface.
@@ -1324,6 +1328,12 @@ func (v *ClusterHealth) GetBrake() Brake { return v.Brake }
 
 // GetRevision returns ClusterHealth.Revision, and is useful for accessing the field via an interface.
 func (v *ClusterHealth) GetRevision() int64 { return v.Revision }
+
+// GetProblemCount returns ClusterHealth.ProblemCount, and is useful for accessing the field via an interface.
+func (v *ClusterHealth) GetProblemCount() int { return v.ProblemCount }
+
+// GetProblems returns ClusterHealth.Problems, and is useful for accessing the field via an interface.
+func (v *ClusterHealth) GetProblems() []model.Problem { return v.Problems }
 
 // Condition includes the GraphQL fields of Condition requested by the fragment Condition.
 // The GraphQL type's documentation follows.
@@ -1988,6 +1998,8 @@ func (v *ExplainResponse) GetWhy() *Why { return v.Why }
 // The explanation of an object's state. `muster why` and the console show it. Its sentences are for people, and their
 // wording may change. In a subscription and in a `Change`, other objects and heartbeats count as they are now.
 type Explanation struct {
+	// In `problems` and `notices`: the code of the `Problem`. Otherwise empty.
+	Code string `json:"code"`
 	// The kind of the object. CLUSTER is the cluster itself or one of its conditions.
 	Kind model.ChangeKind `json:"kind"`
 	// The id of the object. Empty for the cluster.
@@ -2009,6 +2021,9 @@ type Explanation struct {
 	// What an operator can do, in the order in which to try it.
 	Remedies []model.Remedy `json:"remedies"`
 }
+
+// GetCode returns Explanation.Code, and is useful for accessing the field via an interface.
+func (v *Explanation) GetCode() string { return v.Code }
 
 // GetKind returns Explanation.Kind, and is useful for accessing the field via an interface.
 func (v *Explanation) GetKind() model.ChangeKind { return v.Kind }
@@ -8957,6 +8972,112 @@ func (v *VolumeState) GetName() string { return v.Name }
 // GetRemoving returns VolumeState.Removing, and is useful for accessing the field via an interface.
 func (v *VolumeState) GetRemoving() bool { return v.Removing }
 
+// WatchAllHealthHealthChangesHealthChange includes the requested fields of the GraphQL type HealthChange.
+// The GraphQL type's documentation follows.
+//
+// An event of `healthChanges`.
+type WatchAllHealthHealthChangesHealthChange struct {
+	// The type of the event.
+	Type model.EventType `json:"type"`
+	// The cursor with which to resume after this event; null on PRESENT.
+	Cursor *string `json:"cursor"`
+	// The position in the change log.
+	Revision int64 `json:"revision"`
+	// The time at which the change was committed. It never decreases from one change to the next.
+	At time.Time `json:"at"`
+	// The kind of object that changed; null on SYNCED and PROGRESS.
+	Kind *model.ChangeKind `json:"kind"`
+	// The id of the object: an instance or service id, the uid of a node, or the name of a cluster condition.
+	ObjectId *string `json:"objectId"`
+	// The reason for the change.
+	Reason string `json:"reason"`
+	// The name of the caller or component that made the change.
+	Actor string `json:"actor"`
+	// The status before the change; empty if the object is new.
+	PreviousStatus string `json:"previousStatus"`
+	// The status after the change.
+	Status string `json:"status"`
+	// Whether the object was deleted or no longer matches the filter. Delivered once.
+	Left bool `json:"left"`
+	// The problem that begins, ends or gets another severity; null for a change of an object's own status. With a problem,
+	// `kind` and `objectId` name its subject, `status` is WARNING, CRITICAL, NOTICE or RESOLVED, and the objects above are
+	// null.
+	Problem *model.Problem `json:"problem"`
+	// The node at this revision; null for other kinds.
+	Node *Node `json:"node"`
+	// The instance at this revision; null for other kinds.
+	Instance *Instance `json:"instance"`
+	// The service at this revision; null for other kinds.
+	Service *Service `json:"service"`
+	// The app at this revision; null for other kinds.
+	App *App `json:"app"`
+	// The cluster condition at this revision; null for other kinds.
+	Condition *Condition `json:"condition"`
+}
+
+// GetType returns WatchAllHealthHealthChangesHealthChange.Type, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetType() model.EventType { return v.Type }
+
+// GetCursor returns WatchAllHealthHealthChangesHealthChange.Cursor, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetCursor() *string { return v.Cursor }
+
+// GetRevision returns WatchAllHealthHealthChangesHealthChange.Revision, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetRevision() int64 { return v.Revision }
+
+// GetAt returns WatchAllHealthHealthChangesHealthChange.At, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetAt() time.Time { return v.At }
+
+// GetKind returns WatchAllHealthHealthChangesHealthChange.Kind, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetKind() *model.ChangeKind { return v.Kind }
+
+// GetObjectId returns WatchAllHealthHealthChangesHealthChange.ObjectId, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetObjectId() *string { return v.ObjectId }
+
+// GetReason returns WatchAllHealthHealthChangesHealthChange.Reason, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetReason() string { return v.Reason }
+
+// GetActor returns WatchAllHealthHealthChangesHealthChange.Actor, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetActor() string { return v.Actor }
+
+// GetPreviousStatus returns WatchAllHealthHealthChangesHealthChange.PreviousStatus, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetPreviousStatus() string { return v.PreviousStatus }
+
+// GetStatus returns WatchAllHealthHealthChangesHealthChange.Status, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetStatus() string { return v.Status }
+
+// GetLeft returns WatchAllHealthHealthChangesHealthChange.Left, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetLeft() bool { return v.Left }
+
+// GetProblem returns WatchAllHealthHealthChangesHealthChange.Problem, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetProblem() *model.Problem { return v.Problem }
+
+// GetNode returns WatchAllHealthHealthChangesHealthChange.Node, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetNode() *Node { return v.Node }
+
+// GetInstance returns WatchAllHealthHealthChangesHealthChange.Instance, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetInstance() *Instance { return v.Instance }
+
+// GetService returns WatchAllHealthHealthChangesHealthChange.Service, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetService() *Service { return v.Service }
+
+// GetApp returns WatchAllHealthHealthChangesHealthChange.App, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetApp() *App { return v.App }
+
+// GetCondition returns WatchAllHealthHealthChangesHealthChange.Condition, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthHealthChangesHealthChange) GetCondition() *Condition { return v.Condition }
+
+// WatchAllHealthResponse is returned by WatchAllHealth on success.
+type WatchAllHealthResponse struct {
+	// Streams changes of health: the status of nodes, instances and services, and the conditions of the cluster. Pass
+	// `all: true` to get everything that `muster why` knows.
+	HealthChanges *WatchAllHealthHealthChangesHealthChange `json:"healthChanges"`
+}
+
+// GetHealthChanges returns WatchAllHealthResponse.HealthChanges, and is useful for accessing the field via an interface.
+func (v *WatchAllHealthResponse) GetHealthChanges() *WatchAllHealthHealthChangesHealthChange {
+	return v.HealthChanges
+}
+
 // WatchAppsAppChangesAppChange includes the requested fields of the GraphQL type AppChange.
 // The GraphQL type's documentation follows.
 //
@@ -9117,7 +9238,8 @@ func (v *WatchHealthHealthChangesHealthChange) GetCondition() *Condition { retur
 
 // WatchHealthResponse is returned by WatchHealth on success.
 type WatchHealthResponse struct {
-	// Streams changes of the health of nodes, instances, services and the cluster.
+	// Streams changes of health: the status of nodes, instances and services, and the conditions of the cluster. Pass
+	// `all: true` to get everything that `muster why` knows.
 	HealthChanges *WatchHealthHealthChangesHealthChange `json:"healthChanges"`
 }
 
@@ -9553,6 +9675,8 @@ type Why struct {
 	ProblemCount int `json:"problemCount"`
 	// Of the cluster: its problems, worst first. A silent node stands for its instances, and an app for its replicas.
 	Problems []Explanation `json:"problems"`
+	// Of the cluster: missing precautions, and states that may be intended.
+	Notices []Explanation `json:"notices"`
 }
 
 // GetCause returns Why.Cause, and is useful for accessing the field via an interface.
@@ -9566,6 +9690,12 @@ func (v *Why) GetProblemCount() int { return v.ProblemCount }
 
 // GetProblems returns Why.Problems, and is useful for accessing the field via an interface.
 func (v *Why) GetProblems() []Explanation { return v.Problems }
+
+// GetNotices returns Why.Notices, and is useful for accessing the field via an interface.
+func (v *Why) GetNotices() []Explanation { return v.Notices }
+
+// GetCode returns Why.Code, and is useful for accessing the field via an interface.
+func (v *Why) GetCode() string { return v.Explanation.Code }
 
 // GetKind returns Why.Kind, and is useful for accessing the field via an interface.
 func (v *Why) GetKind() model.ChangeKind { return v.Explanation.Kind }
@@ -9630,6 +9760,10 @@ type __premarshalWhy struct {
 
 	Problems []Explanation `json:"problems"`
 
+	Notices []Explanation `json:"notices"`
+
+	Code string `json:"code"`
+
 	Kind model.ChangeKind `json:"kind"`
 
 	Id string `json:"id"`
@@ -9666,6 +9800,8 @@ func (v *Why) __premarshalJSON() (*__premarshalWhy, error) {
 	retval.Changes = v.Changes
 	retval.ProblemCount = v.ProblemCount
 	retval.Problems = v.Problems
+	retval.Notices = v.Notices
+	retval.Code = v.Explanation.Code
 	retval.Kind = v.Explanation.Kind
 	retval.Id = v.Explanation.Id
 	retval.Name = v.Explanation.Name
@@ -12607,6 +12743,22 @@ type __VolumeRecordByNameInput struct {
 // GetName returns __VolumeRecordByNameInput.Name, and is useful for accessing the field via an interface.
 func (v *__VolumeRecordByNameInput) GetName() string { return v.Name }
 
+// __WatchAllHealthInput is used internally by genqlient
+type __WatchAllHealthInput struct {
+	Since   *string             `json:"since"`
+	Initial *bool               `json:"initial"`
+	Filter  *model.HealthFilter `json:"filter"`
+}
+
+// GetSince returns __WatchAllHealthInput.Since, and is useful for accessing the field via an interface.
+func (v *__WatchAllHealthInput) GetSince() *string { return v.Since }
+
+// GetInitial returns __WatchAllHealthInput.Initial, and is useful for accessing the field via an interface.
+func (v *__WatchAllHealthInput) GetInitial() *bool { return v.Initial }
+
+// GetFilter returns __WatchAllHealthInput.Filter, and is useful for accessing the field via an interface.
+func (v *__WatchAllHealthInput) GetFilter() *model.HealthFilter { return v.Filter }
+
 // __WatchAppsInput is used internally by genqlient
 type __WatchAppsInput struct {
 	Since   *string          `json:"since"`
@@ -15531,9 +15683,13 @@ query Explain ($id: ID, $changes: Int!) {
 		problems(first: 100) {
 			... Explanation
 		}
+		notices {
+			... Explanation
+		}
 	}
 }
 fragment Explanation on Why {
+	code
 	kind
 	id
 	name
@@ -20881,6 +21037,31 @@ fragment ClusterHealth on ClusterHealth {
 		... Brake
 	}
 	revision
+	problemCount
+	problems(first: 100) {
+		id
+		code
+		kind
+		subjectId
+		subject
+		project
+		severity
+		notice
+		since
+		endedAt
+		causeId
+		summary
+		because
+		remedies {
+			title
+			text
+			command
+			host
+			mutation
+			affects
+			object
+		}
+	}
 }
 fragment Condition on Condition {
 	name
@@ -26708,6 +26889,438 @@ func VolumeRecordByName(
 	)
 
 	return data_, err_
+}
+
+// The subscription executed by WatchAllHealth.
+const WatchAllHealth_Operation = `
+subscription WatchAllHealth ($since: Cursor, $initial: Boolean, $filter: HealthFilter) {
+	healthChanges(since: $since, initial: $initial, filter: $filter, all: true) {
+		type
+		cursor
+		revision
+		at
+		kind
+		objectId
+		reason
+		actor
+		previousStatus
+		status
+		left
+		problem {
+			id
+			code
+			kind
+			subjectId
+			subject
+			project
+			severity
+			notice
+			since
+			endedAt
+			causeId
+			summary
+			because
+			remedies {
+				title
+				text
+				command
+				host
+				mutation
+				affects
+				object
+			}
+		}
+		node {
+			... Node
+		}
+		instance {
+			... Instance
+		}
+		service {
+			... Service
+		}
+		app {
+			... App
+		}
+		condition {
+			... Condition
+		}
+	}
+}
+fragment Node on Node {
+	id
+	uid
+	hostname
+	addr
+	port
+	role
+	cpuCount
+	memoryMb
+	status
+	statusReason
+	statusSince
+	unhealthyBecause {
+		... Evidence
+	}
+	schedulable
+	drain {
+		since
+		deadline
+		stopping
+		done
+		removes
+	}
+	labels
+	lastSeen
+	incarnation
+	version
+	bootId
+	images
+	volumes {
+		name
+		removing
+	}
+	hostPaths
+	diskLimits
+	features
+	conditions {
+		node
+		code
+		message
+		fix
+		object
+		notice
+		since
+	}
+	subnet
+	desiredRevision
+	registeredAt
+	revision
+	allocated {
+		cpuPercent
+		memoryMb
+		instances
+	}
+	free {
+		cpuPercent
+		memoryMb
+		instances
+	}
+}
+fragment Instance on Instance {
+	id
+	name
+	node {
+		id
+		uid
+	}
+	type
+	cpuLimit
+	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
+	baseImage
+	imageDigest
+	entrypoint
+	capabilities
+	command
+	envNames
+	labels
+	nodeSelector
+	volumes {
+		name
+		hostPath
+		path
+		readOnly
+		subpath
+		noCopy
+		createHostPath
+		tmpfs
+	}
+	diskLimitMb
+	status
+	statusReason
+	unhealthyBecause {
+		... Evidence
+	}
+	desired
+	generation
+	machine
+	addr
+	pid
+	exitCode
+	output
+	createdAt
+	startedAt
+	endedAt
+	terminatedAt
+	queueDeadline
+	drainUntil
+	revision
+}
+fragment Service on Service {
+	id
+	name
+	instanceId
+	node {
+		id
+		uid
+		addr
+		publishAddress
+	}
+	ownsInstance
+	announced
+	deployUrl
+	sha256
+	command
+	envNames
+	user
+	dir
+	stopSignal
+	runtime {
+		... RuntimeFields
+	}
+	port
+	publish {
+		port
+		protocol
+		address
+	}
+	checks {
+		name
+		kind
+		command
+		port
+		path
+		tls
+		skipVerify
+		status
+		body
+		interval
+		timeout
+		tries
+		pause
+		initialDelay
+		startPeriod
+		failAfter
+		passAfter
+	}
+	checkResults {
+		name
+		status
+		since
+		output
+		at
+	}
+	restart {
+		when
+		backoff
+		longest
+		attempts
+		window
+		onCheck
+	}
+	registerWhenStable {
+		cluster
+		protocol
+		service
+		address
+		port
+		priority
+		annotations
+		ttl
+	}
+	stableFor
+	requireReachable
+	drainFor
+	drainUntil
+	notRegisteredBecause
+	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
+	status
+	statusReason
+	health
+	reportedHealth
+	healthReason
+	unhealthyBecause {
+		... Evidence
+	}
+	desired
+	generation
+	restarts
+	pid
+	exitCode
+	createdAt
+	startedAt
+	endedAt
+	removedAt
+	revision
+}
+fragment App on App {
+	id
+	project
+	name
+	address
+	domainName
+	replicas
+	readyReplicas
+	updatedReplicas
+	waitingReplicas
+	status
+	state
+	severity
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+fragment Condition on Condition {
+	name
+	status
+	reason
+	since
+	until
+}
+fragment Evidence on Evidence {
+	reason
+	lastBeat
+	silence
+	missedBeats
+	clockSkew
+	exitCode
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
+	volumeFills {
+		volume
+		ids
+		transient
+		dataId
+		afterFailure
+	}
+	internal
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
+	aliases
+	networks
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
+}
+`
+
+// To unsubscribe, use [graphql.WebSocketClient.Unsubscribe]
+func WatchAllHealth(
+	ctx_ context.Context,
+	client_ graphql.WebSocketClient,
+	since *string,
+	initial *bool,
+	filter *model.HealthFilter,
+) (dataChan_ chan WatchAllHealthWsResponse, subscriptionID_ string, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "WatchAllHealth",
+		Query:  WatchAllHealth_Operation,
+		Variables: &__WatchAllHealthInput{
+			Since:   since,
+			Initial: initial,
+			Filter:  filter,
+		},
+	}
+
+	dataChan_ = make(chan WatchAllHealthWsResponse)
+	subscriptionID_, err_ = client_.Subscribe(req_, dataChan_, WatchAllHealthForwardData)
+
+	return dataChan_, subscriptionID_, err_
+}
+
+type WatchAllHealthWsResponse graphql.BaseResponse[*WatchAllHealthResponse]
+
+func WatchAllHealthForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessage) error {
+	var gqlResp graphql.Response
+	var wsResp WatchAllHealthWsResponse
+	err := json.Unmarshal(jsonRawMsg, &gqlResp)
+	if err != nil {
+		return err
+	}
+	if len(gqlResp.Errors) == 0 {
+		err = json.Unmarshal(jsonRawMsg, &wsResp)
+		if err != nil {
+			return err
+		}
+	} else {
+		wsResp.Errors = gqlResp.Errors
+	}
+	dataChan_, ok := interfaceChan.(chan WatchAllHealthWsResponse)
+	if !ok {
+		return errors.New("failed to cast interface into 'chan WatchAllHealthWsResponse'")
+	}
+	dataChan_ <- wsResp
+	return nil
 }
 
 // The subscription executed by WatchApps.

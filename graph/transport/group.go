@@ -295,6 +295,11 @@ func (g *group) setCancel(cancel context.CancelFunc) {
 // payload returns the encoded event. The first member that needs it executes the subscription, the others use the
 // cache.
 func (g *group) payload(item watch.Item, now time.Time) ([]byte, error) {
+	if item.Source == watch.FromMemory { // it has no position of its own
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		return g.execute(item.Event(now))
+	}
 	key := payloadKey{group: g.id, kind: item.Type, at: item.Position}
 	if item.Type != model.EventChange {
 		key.second = now.Unix()

@@ -79,6 +79,16 @@ func (f *fill) isDone() bool {
 		maps.EqualFunc(f.wanted.Entries, f.last.Entries, entry.equals)
 }
 
+// Withheld returns the paths because of which the last fill of the volume at dir was not applied.
+func Withheld(dir string) []string {
+	v, err := openVolume(dir)
+	if err != nil {
+		return nil
+	}
+	defer func() { _ = v.Close() }()
+	return v.last.Withheld
+}
+
 func (f *fill) closeFiles() {
 	for _, file := range f.parts {
 		_ = file.Close() // only read

@@ -22,7 +22,8 @@ type Item struct {
 	Epoch    string
 }
 
-// Event returns the event of the item. SYNCED and PROGRESS get the time now.
+// Event returns the event of the item. SYNCED and PROGRESS get the time now. The event of a problem has the kind and
+// the id of its subject.
 func (i Item) Event(now time.Time) *model.Event {
 	e := &model.Event{Change: i.Change, Type: i.Type, Left: i.Left}
 	if i.Type != model.EventPresent {
@@ -30,6 +31,9 @@ func (i Item) Event(now time.Time) *model.Event {
 	}
 	if e.Change == nil {
 		e.Change = &model.Change{Revision: i.Position.Revision, Epoch: i.Epoch, Batch: i.Position.Tag, At: now.UTC()}
+	} else if p := e.Problem(); p != nil {
+		e.Change = new(*e.Change)
+		e.Kind, e.ObjectID = p.Kind, p.SubjectID
 	}
 	return e
 }
@@ -52,6 +56,9 @@ type Follower struct {
 	phase   phase
 	present func() (*model.Change, bool)
 	last    time.Time // time of the last item
+
+	unstored int             // the number of the next such change to examine
+	early    []*model.Change // those that it has delivered, until the log has them
 }
 
 // Follow begins a subscription on a shared scan: after the cursor r.Since, with the present state, or now. COMPACTED:
@@ -103,6 +110,11 @@ func (f *Follower) Next(now time.Time) (Item, error) {
 		return f.synced(at, now), nil
 	}
 	f.pos = upTo
+	if found.change == nil {
+		found.change, source = f.nextUnstored(at.unstored), FromMemory
+	} else if f.takeEarly(found.change) {
+		return f.Next(now)
+	}
 	if found.change != nil {
 		f.last = now
 		return Item{Type: model.EventChange, Change: found.change, Left: found.left, Position: upTo, Source: source, Epoch: at.epoch}, nil

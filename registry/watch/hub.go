@@ -65,6 +65,8 @@ type state struct {
 	head    model.Position
 	floor   model.Position
 	oldest  int64 // first revision in the ring; above head when the ring is empty
+
+	unstored unstored
 }
 
 // New returns a hub for a log. Call Reset before using it.
@@ -89,6 +91,7 @@ func (h *Hub) Reset(epoch string, head, floor model.Position) {
 	old := h.state
 	same := old.epoch == epoch && (head.Revision > old.head.Revision || head == old.head)
 	h.state = state{epoch: epoch, history: old.history, head: head, floor: floor, oldest: old.oldest}
+	h.state.unstored = old.unstored
 	if same {
 		h.state.floor = later(old.floor, floor) // it may have been raised since the state was read
 	} else {
@@ -119,6 +122,7 @@ func (h *Hub) Publish(changes []*model.Change) {
 			h.state.oldest = c.Revision
 		}
 		h.ring.put(c)
+		h.state.unstored.markStored(c)
 		h.state.head = model.Position{Revision: c.Revision, Tag: c.Batch}
 		h.state.oldest = max(h.state.oldest, c.Revision-int64(len(h.ring))+1)
 		h.published.Add(1)

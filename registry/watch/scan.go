@@ -21,6 +21,7 @@ type Scan struct {
 	buffer   []*model.Change
 	complete int64 // hits has all matches after this revision, also if the ring has lost other changes
 	news     bool  // followers may have something to do that Advance has not reported
+	unstored int   // the number of such changes at the last Advance
 }
 
 type hit struct {
@@ -45,7 +46,8 @@ func (s *Scan) Advance() bool {
 		s.restart(at.history, at.head)
 	}
 	s.forget(at.oldest)
-	news := s.news
+	news := s.news || s.unstored != at.unstored.end()
+	s.unstored = at.unstored.end()
 	s.news = false
 	return news
 }

@@ -24,8 +24,8 @@ each status, conditions that need attention, and the state of the brake. The bra
 pruning while so many nodes are silent that the cause is probably the network or the
 server.
 
-The exit code is 0 when the cluster is HEALTHY and 8 when it is DEGRADED. Apps that have
-a problem are listed too, but only with --apps do they make the exit code 8.`
+The exit code is 0 when the cluster is HEALTHY and 8 when it is DEGRADED. All problems
+are listed, but those of apps and their hosts make the exit code 8 only with --apps.`
 
 // Command returns `muster cluster`.
 func Command(cli *kit.CLI) *cobra.Command {
@@ -114,6 +114,9 @@ func printHealth(cli *kit.CLI, w io.Writer, h *clusterHealth) {
 	for _, r := range h.DegradedBecause {
 		shown = append(shown, "because", degradedText(r))
 	}
+	if text := problemsText(h.ClusterHealth); text != "" {
+		shown = append(shown, "problems", text)
+	}
 	if text := serversText(h.Servers); text != "" {
 		shown = append(shown, "servers", text)
 	}
@@ -141,6 +144,9 @@ func printHealth(cli *kit.CLI, w io.Writer, h *clusterHealth) {
 	}
 	node.PrintConditions(cli, w, h.NodeConditions)
 	printAppProblems(cli, w, h.AppProblems)
+	if len(h.Problems) > 0 {
+		printProblems(cli, w, h.ClusterHealth)
+	}
 }
 
 // degradedText returns a reason with the command that explains its first object.

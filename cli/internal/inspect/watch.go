@@ -19,22 +19,28 @@ then each change until Ctrl-C. After a lost connection, the watch resumes withou
 missing or repeating a change. On exit, it prints a cursor; --since CURSOR continues
 there.
 
+With --all, it also follows apps, projects and hosts, and prints the beginning and the end
+of every problem that muster why lists. --kind problem prints only the problems.
+
 With -o json each event is one line of JSON; with -o yaml, one document.`
 
-const watchExamples = `  muster watch
+const watchExamples = `  muster watch --all
+  muster watch --project shop
   muster watch --kind node
   muster watch --instance i-7 --from-now -o json
   muster watch --service svc-1`
 
+const watchKinds = "node, instance, service, cluster, app, project, host, job, volume, problem"
+
 type watchFlags struct {
-	since, node, instance, service string
-	kinds                          []string
-	fromNow                        bool
+	since, node, instance, service, project string
+	kinds                                   []string
+	fromNow, all                            bool
 }
 
 // WatchCommand returns `muster watch`.
 func WatchCommand(cli *kit.CLI) *cobra.Command {
-	cli.SetCompletion("KIND", kit.CompleteWords("node", "instance", "service", "cluster", "app"))
+	cli.SetCompletion("KIND", kit.CompleteWords(strings.Split(watchKinds, ", ")...))
 	var flags watchFlags
 	c := &cobra.Command{
 		Use: "watch", Short: "Follow the health of nodes, instances and services",
@@ -53,7 +59,9 @@ func WatchCommand(cli *kit.CLI) *cobra.Command {
 	f.StringVar(&flags.since, "since", "", "continue after this `CURSOR`")
 	f.BoolVar(&flags.fromNow, "from-now", false, "print only changes, not the current state")
 	f.StringSliceVar(&flags.kinds, "kind", nil,
-		"only objects of this `KIND`: node, instance, service, cluster or app; may be repeated")
+		"only objects of this `KIND`: "+watchKinds+"; may be repeated")
+	f.BoolVar(&flags.all, "all", false, "also apps, projects, hosts and all problems")
+	f.StringVar(&flags.project, "project", "", "only this `PROJECT`, with its problems")
 	f.StringVar(&flags.node, "node", "", "only this `NODE` and everything on it, by id or uid")
 	f.StringVar(&flags.instance, "instance", "", "only this `INSTANCE`, its services and its node")
 	f.StringVar(&flags.service, "service", "", "only this `SERVICE`, its instance and its node")
@@ -63,15 +71,18 @@ func WatchCommand(cli *kit.CLI) *cobra.Command {
 // filter returns the flags as a filter of the API.
 func (f *watchFlags) filter() (*model.HealthFilter, error) {
 	filter := &model.HealthFilter{NodeID: flagvalue.NilIfEmpty(f.node)}
+	filter.Project = flagvalue.NilIfEmpty(f.project)
+	filter.All = f.all || f.project != ""
 	for _, word := range f.kinds {
 		kind := model.ChangeKind(strings.ToUpper(word))
 		switch kind {
 		case model.KindNode, model.KindInstance, model.KindService, model.KindCluster, model.KindApp:
-			filter.Kinds = append(filter.Kinds, kind)
+		case model.KindProject, model.KindHost, model.KindJob, model.KindVolume, model.KindProblem:
+			filter.All = true
 		default:
-			return nil, exit.UsageError(
-				"--kind %s is not supported; use node, instance, service, cluster or app", output.Quote(word))
+			return nil, exit.UsageError("--kind %s is not supported; use %s", output.Quote(word), watchKinds)
 		}
+		filter.Kinds = append(filter.Kinds, kind)
 	}
 	if f.instance != "" {
 		id := model.InstanceID(f.instance)

@@ -53,6 +53,8 @@ type answer struct {
 
 	Problems     []*answer `json:"problems,omitempty"`
 	ProblemCount int       `json:"problemCount,omitempty"`
+	Notices      []*answer `json:"notices,omitempty"`
+	Code         string    `json:"code,omitempty"` // of a problem or a notice
 }
 
 func (w *answer) because(format string, args ...any) {
@@ -123,6 +125,9 @@ func why(ctx context.Context, api *client.Client, id string) (*answer, error) {
 	for k := range said.Problems {
 		w.Problems = append(w.Problems, answerOf(&said.Problems[k]))
 	}
+	for k := range said.Notices {
+		w.Notices = append(w.Notices, answerOf(&said.Notices[k]))
+	}
 	return w, nil
 }
 
@@ -130,6 +135,7 @@ func answerOf(e *client.Explanation) *answer {
 	w := &answer{
 		ID: e.Id, Kind: strings.ToLower(string(e.Kind)), Well: e.Well, State: e.State, Severity: e.Severity,
 		Summary: e.Summary, Because: e.Because, Advice: []string{}, Remedies: e.Remedies, Changes: []client.Change{},
+		Code: e.Code,
 	}
 	for _, r := range e.Remedies {
 		w.Advice = append(w.Advice, r.Text)
@@ -204,13 +210,17 @@ func failed(status string) bool {
 func printAnswer(cli *kit.CLI, w io.Writer, said *answer) {
 	color := cli.Painter()
 	_, _ = fmt.Fprintln(w, output.OneLine(said.Summary))
-	if len(said.Problems) > 0 {
+	if len(said.Problems)+len(said.Notices) > 0 {
 		for _, p := range said.Problems {
 			_, _ = fmt.Fprint(w, "\n"+color(string(p.Severity))+": ")
 			printAnswer(cli, w, p)
 		}
 		if more := said.ProblemCount - len(said.Problems); more > 0 {
 			_, _ = fmt.Fprintf(w, "\nand %d more\n", more)
+		}
+		for _, notice := range said.Notices {
+			_, _ = fmt.Fprint(w, "\nnotice: ")
+			printAnswer(cli, w, notice)
 		}
 		return
 	}

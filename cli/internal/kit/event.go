@@ -1,9 +1,11 @@
 package kit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/cli/internal/output"
@@ -114,11 +116,14 @@ func (cli *CLI) PrintEventLine(e client.Event) error {
 
 // nameOf returns the displayed name of an event's object.
 func nameOf(e client.Event) string {
+	if e.Problem != nil {
+		return output.OneLine(cmp.Or(e.Problem.Subject, e.Problem.Code))
+	}
 	if e.Node != nil {
 		return string(e.Node.ID)
 	}
 	if e.App != nil {
 		return output.AppPath(e.App)
 	}
-	return e.ObjectID
+	return strings.TrimPrefix(e.ObjectID, strings.ToLower(string(e.Kind))+":")
 }

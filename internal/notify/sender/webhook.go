@@ -92,7 +92,7 @@ func (s Sender) sendRequest(request *http.Request) (*http.Response, error) {
 	}
 	stream := answer.Body
 	defer func() { _ = stream.Close() }()
-	if err := checkStatus(answer.StatusCode); err != nil {
+	if err := checkStatus(answer); err != nil {
 		return nil, err
 	}
 	body, _ := io.ReadAll(io.LimitReader(stream, maxAnswerBytes)) // the status has acknowledged the request
@@ -100,8 +100,12 @@ func (s Sender) sendRequest(request *http.Request) (*http.Response, error) {
 	return answer, nil
 }
 
-func checkStatus(code int) error {
+func checkStatus(answer *http.Response) error {
+	code := answer.StatusCode
 	status := strings.TrimSpace(fmt.Sprintf("%d %s", code, http.StatusText(code)))
+	if pause := retryAfter(answer.Header); pause > 0 && code >= http.StatusBadRequest {
+		return &notify.BusyError{Status: status, RetryAfter: pause}
+	}
 	switch code / 100 {
 	case 2:
 		return nil
@@ -111,4 +115,14 @@ func checkStatus(code int) error {
 		return fmt.Errorf("%w with %s", notify.ErrRejected, status)
 	}
 	return fmt.Errorf("it answers %s", status)
+}
+
+// retryAfter reads that header as seconds or as a date. It returns 0 without a valid one.
+func retryAfter(h http.Header) time.Duration {
+	text := h.Get("Retry-After")
+	if at, err := http.ParseTime(text); err == nil {
+		return time.Until(at)
+	}
+	pause, _ := time.ParseDuration(text + "s") // some services send fractions
+	return pause
 }

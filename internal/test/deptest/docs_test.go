@@ -238,8 +238,9 @@ func TestDocs_ConditionsAreComplete(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"cluster", "warning", "host", "path", "ingress", "alert", "checkout"} {
-		text, err := os.ReadFile(filepath.Join(root, "model", name+".go"))
+	for name := range strings.FieldsSeq(`model/cluster model/warning model/host model/path model/ingress model/alert
+		model/checkout registry/internal/explain/finding`) {
+		text, err := os.ReadFile(filepath.Join(root, name+".go"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -254,7 +255,7 @@ func TestDocs_ConditionsAreComplete(t *testing.T) {
 			found = append(found, string(m[1]))
 		}
 		slices.Sort(found)
-		return found
+		return slices.Compact(found)
 	}
 	want, have := codes(code, declared), codes(row, page)
 	if len(want) < 20 || !slices.Equal(want, have) {

@@ -33,6 +33,7 @@ func (j *journey) runStep(name string, do func(), mayFail bool) {
 				t.Errorf("%d writes to %s failed, first: %v", len(failures), p.name, failures[0])
 			}
 		}
+		j.checkProblems()
 	})
 	j.t = whole
 	if !passed {
@@ -78,6 +79,8 @@ type visitors struct {
 	mu       sync.Mutex
 	acked    []string
 	failures []error
+	outages  []outage
+	failing  bool
 }
 
 func (j *journey) startVisitors(p *project) {
@@ -104,12 +107,14 @@ func (j *journey) startVisitors(p *project) {
 }
 
 func (v *visitors) write(ctx context.Context, hosts []*machine, row string) {
+	began := time.Now()
 	_, err := v.request(ctx, hosts[0], http.MethodPut, "/lines/"+row)
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" {
 		_, err = v.request(ctx, hosts[1], http.MethodPut, "/lines/"+row)
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	v.noteResult(began, err)
 	if err != nil {
 		v.failures = append(v.failures, err)
 	} else {

@@ -26,6 +26,7 @@ type journey struct {
 	api           *client.Client
 	first, second *machine
 	shop, blog    *project
+	watched       problemLog
 }
 
 // machine is a host of the journey.

@@ -51,6 +51,7 @@ func (j *journey) runSteps() {
 	j.outage("lose a host and recover", j.loseSecondHost)
 	j.checkHardening()
 	j.checkSecret()
+	j.awaitNoProblem()
 }
 
 func (j *journey) deployProjects() {

@@ -4,6 +4,7 @@ package inbox
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -11,12 +12,16 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/emersion/go-smtp"
 )
 
 // Token is the secret part of the URL of an HTTP inbox.
 const Token = "t0ps3cr3t"
+
+// RetryAfter is the pause that an HTTP inbox asks for with status 429.
+const RetryAfter = 5 * time.Minute
 
 // Item is a request or a mail.
 type Item struct {
@@ -90,7 +95,11 @@ func HTTPOn(t testing.TB, l net.Listener, answer string) *Inbox {
 			return
 		}
 		w.Header().Set("Location", b.URL)
-		w.WriteHeader(cmp.Or(b.recordItem(Item{r.Header, string(body)}), http.StatusOK))
+		status := cmp.Or(b.recordItem(Item{r.Header, string(body)}), http.StatusOK)
+		if status == http.StatusTooManyRequests {
+			w.Header().Set("Retry-After", fmt.Sprint(RetryAfter.Seconds()))
+		}
+		w.WriteHeader(status)
 		_, _ = io.WriteString(w, answer)
 	}
 	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(serve)}}

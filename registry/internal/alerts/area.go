@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -23,8 +22,8 @@ type (
 // The stored kinds. The sealed part of a target is a notify.Address.
 const (
 	targets  = state.Kind[target](model.KindAlertTarget)              // by name
-	records  = state.Kind[record](model.KindAlert)                    // by subject
-	messages = state.Kind[notify.Message](model.KindAlertMessage)     // by the target's uid and a number
+	records  = state.Kind[record](model.KindAlert)                    // by the key of the finding
+	messages = state.Kind[queued](model.KindAlertMessage)             // by the target's uid and a number
 	silences = state.Kind[model.AlertSilence](model.KindAlertSilence) // by subject
 )
 
@@ -44,12 +43,12 @@ type Area struct {
 	open atomic.Pointer[[]*model.Alert] // as of the last survey, oldest first
 
 	mu    sync.Mutex
-	links map[string]*link // by the target's uid
+	links map[string][]*link // by the target's uid
 }
 
 // New returns the area. It starts nothing.
 func New(c *core.Core) *Area {
-	return &Area{core: c, wake: make(chan struct{}, 1), links: map[string]*link{}}
+	return &Area{core: c, wake: make(chan struct{}, 1), links: map[string][]*link{}}
 }
 
 // watcher is the state of Run.
@@ -74,13 +73,13 @@ func (r *Area) Run(ctx context.Context, survey func() explain.Findings) error {
 func (w *watcher) runPass(ctx context.Context) time.Duration {
 	v := w.core.View()
 	all := allTargets(v)
-	w.collectResults(all)
+	w.collectResults(v, all)
 	if receivers := withoutHeartbeats(all); len(receivers) == 0 {
 		w.tracker.forgetAll()
 		w.open.Store(nil)
 	} else if began := time.Now(); !began.Before(w.nextSurvey) {
 		found := w.survey()
-		w.diskFailed = found.Problems[explain.ConditionSubject(model.DiskFailed)] != nil
+		w.diskFailed = found.Problems[explain.ConditionSubject(model.DiskFailed)] != nil || w.core.Ready() != nil
 		w.open.Store(new(w.tracker.applySurvey(v, found, receivers, w.now())))
 		w.nextSurvey = began.Add(min(max(passEvery, surveyRest*time.Since(began)), longestRest))
 	}

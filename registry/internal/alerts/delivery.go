@@ -6,11 +6,9 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/notify"
-	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -18,81 +16,91 @@ const (
 	longestPause     = 30 * time.Second
 	slowPause        = 2 * time.Minute
 	undeliveredAfter = 15 * time.Minute
+	// longestRetryAfter limits the pause that a receiver can ask for.
+	longestRetryAfter = time.Hour
+	// partialKept is the time for which a message that one recipient has accepted waits for the others.
+	partialKept = 24 * time.Hour
 )
 
-// link is the state of the deliveries to one target, which has one attempt at a time.
-type link struct {
-	busy      bool
-	next      time.Time       // of the next attempt
-	delivered string          // the key of a message that the ledger still has
-	rejected  map[string]bool // subjects whose messages let others pass
-
-	deliveredAt  *time.Time
-	problem      string
-	failingSince time.Time
-}
-
-// linkOf needs r.mu.
-func (r *Area) linkOf(t *target) *link {
-	if r.links[t.UID] == nil {
-		r.links[t.UID] = &link{rejected: map[string]bool{}}
-	}
-	return r.links[t.UID]
-}
-
-// collectResults takes delivered messages from the ledger, and forgets removed targets.
-func (w *watcher) collectResults(all []*target) {
+// collectResults notes deliveries in the ledger, and forgets removed targets.
+func (w *watcher) collectResults(v View, all []*target) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	maps.DeleteFunc(w.links, func(uid string, _ *link) bool {
+	maps.DeleteFunc(w.links, func(uid string, _ []*link) bool {
 		return !slices.ContainsFunc(all, func(t *target) bool { return t.UID == uid })
 	})
-	for _, l := range w.links {
-		if l.delivered != "" {
-			w.ledger.unsaved[l.delivered] = nil
+	for _, t := range all {
+		links := w.linksOf(t)
+		for key, m := range maps.Collect(w.ledger.queue(v, t, true)) {
+			reached := slices.Clone(m.Reached)
+			waits := false
+			for _, l := range links {
+				if l.delivered == key {
+					reached = append(reached, l.id)
+				}
+				waits = waits || !slices.Contains(reached, l.id)
+			}
+			if len(reached) > len(m.Reached) && waits {
+				w.ledger.unsaved[key] = &queued{m.Message, reached, cmp.Or(m.ReachedAt, w.now())}
+			} else if !waits || len(reached) > 0 && w.now().Sub(m.ReachedAt) > partialKept {
+				w.ledger.unsaved[key] = nil
+			}
+		}
+		for _, l := range links {
 			l.delivered = ""
 		}
 	}
 }
 
+// startAttempts makes one attempt at a time for each target, to the recipient that has waited longest.
 func (w *watcher) startAttempts(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	v := w.core.View()
 	for _, t := range allTargets(v) {
-		l := w.linkOf(t)
-		if l.busy || l.delivered != "" || time.Now().Before(l.next) {
+		links := slices.Clone(w.links[t.UID])
+		if slices.ContainsFunc(links, func(l *link) bool { return l.busy || l.delivered != "" }) {
 			continue
 		}
-		key, m := w.nextMessage(v, t, l)
-		if m == nil && !t.isHeartbeat() {
-			clear(l.rejected)
-			continue
-		}
-		l.busy = true
-		l.next = time.Now().Add(t.HeartbeatEvery)
-		w.attempts.Go(func() {
-			if err := w.sendMessage(ctx, v, t, m); ctx.Err() == nil {
-				w.finishAttempt(t, key, m, err)
+		slices.SortStableFunc(links, func(a, b *link) int { return a.next.Compare(b.next) })
+		for _, l := range links {
+			if !time.Now().Before(l.next) && w.startAttempt(ctx, v, t, l) {
+				break
 			}
-		})
+		}
 	}
+}
+
+func (w *watcher) startAttempt(ctx context.Context, v View, t *target, l *link) bool {
+	key, m := w.nextMessage(v, t, l)
+	if m == nil && !t.isHeartbeat() {
+		clear(l.rejected)
+		return false
+	}
+	l.busy = true
+	l.next = time.Now().Add(t.HeartbeatEvery)
+	to := l.address
+	w.attempts.Go(func() {
+		if err := w.sendMessage(ctx, t, to, m); ctx.Err() == nil {
+			w.finishAttempt(t, l, key, m, err)
+		}
+	})
+	return true
 }
 
 func (w *watcher) nextMessage(v View, t *target, l *link) (string, *notify.Message) {
 	for key, m := range w.ledger.queue(v, t, w.diskFailed) {
-		if !l.rejected[m.Subject] {
-			return key, m
+		if !l.rejected[m.Alert] && !slices.Contains(m.Reached, l.id) {
+			return key, &m.Message
 		}
 	}
 	return "", nil
 }
 
 // finishAttempt records the result of a message, or of a heartbeat if m is nil.
-func (r *Area) finishAttempt(t *target, key string, m *notify.Message, err error) {
+func (r *Area) finishAttempt(t *target, l *link, key string, m *notify.Message, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l := r.linkOf(t)
 	l.busy = false
 	if err == nil {
 		l.delivered = key
@@ -103,11 +111,15 @@ func (r *Area) finishAttempt(t *target, key string, m *notify.Message, err error
 		return
 	}
 	if l.problem != err.Error() || l.failingSince.IsZero() {
-		r.core.Logger.Warn("cannot deliver to a target of alerts; retrying", "target", t.Name, "err", err)
+		r.core.Logger.Warn("cannot deliver to a target of alerts; retrying", "target", t.Name, "err", l.label+err.Error())
 	}
 	l.problem = err.Error()
-	if m != nil && l.deliveredAt == nil && l.failingSince.IsZero() { // a former leader may have tried for long
-		l.failingSince = time.Now().Add(-max(r.now().Sub(m.At), 0))
+	if l.deliveredAt == nil && l.failingSince.IsZero() { // a former leader may have tried for long
+		if wasUndelivered(r.core.View(), t) {
+			l.failingSince = time.Now().Add(-undeliveredAfter)
+		} else if m != nil {
+			l.failingSince = time.Now().Add(-max(r.now().Sub(m.At), 0))
+		}
 	}
 	l.failingSince = cmp.Or(l.failingSince, time.Now())
 	pause := min(max(time.Since(l.failingSince), passEvery), longestPause)
@@ -117,57 +129,10 @@ func (r *Area) finishAttempt(t *target, key string, m *notify.Message, err error
 	if m == nil {
 		pause = min(pause, t.HeartbeatEvery)
 	} else if errors.Is(err, notify.ErrRejected) {
-		l.rejected[m.Subject] = true
+		l.rejected[m.Alert] = true
+	}
+	if busy, ok := errors.AsType[*notify.BusyError](err); ok {
+		pause = max(pause, min(busy.RetryAfter, longestRetryAfter))
 	}
 	l.next = time.Now().Add(pause)
-}
-
-// setProblem shows a problem of a target until its next delivery.
-func (r *Area) setProblem(t *target, problem string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.linkOf(t).problem = problem
-}
-
-func (l *link) markWorking(now time.Time) {
-	l.deliveredAt = &now
-	l.problem = ""
-	l.failingSince = time.Time{}
-}
-
-func (l *link) isUndelivered() bool {
-	return l != nil && !l.failingSince.IsZero() && time.Since(l.failingSince) >= undeliveredAfter
-}
-
-// retryNow applies change to the link of a target, and ends its pause.
-func (r *Area) retryNow(t *target, change func(*link)) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	l := r.linkOf(t)
-	change(l)
-	l.next = time.Time{}
-	r.wakeWatcher()
-}
-
-// Condition returns ALERTS_UNDELIVERED, or nil if that does not hold.
-func (r *Area) Condition(v View) *model.Condition {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	var reasons []string
-	var longest time.Duration
-	for _, t := range allTargets(v) {
-		if l := r.links[t.UID]; l.isUndelivered() {
-			reasons = append(reasons, t.Name+": "+l.problem)
-			longest = max(longest, time.Since(l.failingSince))
-		}
-	}
-	if len(reasons) == 0 {
-		return nil
-	}
-	return &model.Condition{
-		Name:   model.AlertsUndelivered,
-		Status: model.Holds,
-		Since:  r.now().Add(-longest).Truncate(time.Second),
-		Reason: strings.Join(reasons, "; "),
-	}
 }

@@ -1,5 +1,5 @@
 // Package alerts tells targets about the problems that last, once for each cause, and about their end.
 //
 // A message is committed before it is sent, and deleted after its target has accepted it. So it survives restarts and
-// changes of the leader, and may arrive twice, with the same id. A cluster without targets is never surveyed.
+// changes of the leader, and may arrive twice, with the same id.
 package alerts

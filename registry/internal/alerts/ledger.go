@@ -15,14 +15,15 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// record has the last message to the targets about a subject. It outlives the all-clear by flapWindow.
+// record has the last message to the targets about a problem. It outlives the all-clear by flapWindow.
 type record struct {
 	ID       string            `json:"id"`
+	Code     string            `json:"code,omitempty"`
 	Severity model.Severity    `json:"severity"`
 	Summary  string            `json:"summary"`
 	Since    time.Time         `json:"since"`
 	Told     map[string]notice `json:"told"`             // by the target's uid
-	Covers   []string          `json:"covers,omitempty"` // the subjects of the problems that follow from it
+	Covers   []string          `json:"covers,omitempty"` // the keys of the problems that follow from it
 	Flapping bool              `json:"flapping,omitempty"`
 	Closed   bool              `json:"closed,omitempty"`
 }
@@ -39,13 +40,20 @@ func (r *record) isOpen() bool { return r != nil && !r.Closed }
 // awaitsAllClear reports whether a target was told about the open alert.
 func (r *record) awaitsAllClear(t *target) bool { return r.isOpen() && r.Told[t.UID].Alert == r.ID }
 
+// queued is a message that not all recipients of its target have accepted.
+type queued struct {
+	notify.Message
+	Reached   []string  `json:"reached,omitempty"`  // the ids of the links that have
+	ReachedAt time.Time `json:"reachedAt,omitzero"` // when the first one did
+}
+
 // ledger has the records, and the changes that are not committed yet. It runs ahead of the database, so that the
 // failure of the database can be sent too. Its values are replaced, never changed.
 type ledger struct {
 	records  map[string]*record
-	changed  map[string]*record         // nil: to be deleted
-	unsaved  map[string]*notify.Message // nil: delivered, and to be deleted
-	sequence int64                      // of the newest message
+	changed  map[string]*record // nil: to be deleted
+	unsaved  map[string]*queued // nil: delivered, and to be deleted
+	sequence int64              // of the newest message
 }
 
 func loadLedger(v View) *ledger {
@@ -59,29 +67,29 @@ func loadLedger(v View) *ledger {
 	return l
 }
 
-func (l *ledger) putRecord(subject string, r *record) {
-	if !reflect.DeepEqual(l.records[subject], r) {
-		l.records[subject] = r
-		l.changed[subject] = r
+func (l *ledger) putRecord(key string, r *record) {
+	if !reflect.DeepEqual(l.records[key], r) {
+		l.records[key] = r
+		l.changed[key] = r
 	}
 }
 
-func (l *ledger) deleteRecord(subject string) {
-	delete(l.records, subject)
-	l.changed[subject] = nil
+func (l *ledger) deleteRecord(key string) {
+	delete(l.records, key)
+	l.changed[key] = nil
 }
 
 func (l *ledger) queueMessage(t *target, m notify.Message) {
 	l.sequence++
 	m.ID = newID()
-	l.unsaved[fmt.Sprintf("%s/%012d", t.UID, l.sequence)] = &m
+	l.unsaved[fmt.Sprintf("%s/%012d", t.UID, l.sequence)] = &queued{Message: m}
 }
 
 func (l *ledger) isDirty() bool { return len(l.changed)+len(l.unsaved) > 0 }
 
 func (l *ledger) markSaved() {
 	l.changed = map[string]*record{}
-	l.unsaved = map[string]*notify.Message{}
+	l.unsaved = map[string]*queued{}
 }
 
 // changes returns the mutation that saves the ledger. Repeating it is harmless.
@@ -89,10 +97,10 @@ func (l *ledger) changes() state.Mutation {
 	changed := maps.Clone(l.changed)
 	unsaved := maps.Clone(l.unsaved)
 	return func(v View, w *Writes) error {
-		for subject, r := range changed {
+		for key, r := range changed {
 			if r == nil {
-				records.Delete(v, w, subject, "it is no longer needed")
-			} else if err := records.Put(w, subject, r, nil, r.Summary); err != nil {
+				records.Delete(v, w, key, "it is no longer needed")
+			} else if err := records.Put(w, key, r, nil, r.Summary); err != nil {
 				return err
 			}
 		}
@@ -109,20 +117,24 @@ func (l *ledger) changes() state.Mutation {
 	}
 }
 
-func keysOf(all map[string]*notify.Message, t *target) []string {
+func keysOf(all map[string]*queued, t *target) []string {
 	return slices.Sorted(state.Where(maps.Keys(all), t.ownsMessage))
 }
 
 // queue walks the undelivered messages for a target, oldest first.
-func (l *ledger) queue(v View, t *target, withUnsaved bool) iter.Seq2[string, *notify.Message] {
-	return func(yield func(string, *notify.Message) bool) {
+func (l *ledger) queue(v View, t *target, withUnsaved bool) iter.Seq2[string, *queued] {
+	return func(yield func(string, *queued) bool) {
 		for key := range storedKeys(v, t) {
-			if _, changed := l.unsaved[key]; !changed && !yield(key, messages.Get(v, key)) {
+			m, changed := l.unsaved[key]
+			if !changed {
+				m = messages.Get(v, key)
+			}
+			if m != nil && !yield(key, m) {
 				return
 			}
 		}
 		for _, key := range keysOf(l.unsaved, t) {
-			if m := l.unsaved[key]; withUnsaved && m != nil && !yield(key, m) {
+			if m := l.unsaved[key]; withUnsaved && m != nil && messages.Row(v, key) == nil && !yield(key, m) {
 				return
 			}
 		}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/muster-cloud/muster/registry/internal/explain"
+
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -33,28 +35,33 @@ func (r *Area) List(ctx context.Context) *model.Alerting {
 func (r *Area) describeTarget(v View, t *target) *model.AlertTarget {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l := core.ValueOrZero(r.links[t.UID])
+	var deliveredAt *time.Time
+	for _, l := range r.links[t.UID] {
+		if core.ValueOrZero(l.deliveredAt).After(core.ValueOrZero(deliveredAt)) {
+			deliveredAt = l.deliveredAt
+		}
+	}
 	return &model.AlertTarget{
 		Name:           t.Name,
 		Service:        t.Service,
 		After:          t.After,
 		HeartbeatEvery: t.HeartbeatEvery,
 		Waiting:        core.Count(storedKeys(v, t)),
-		DeliveredAt:    l.deliveredAt,
-		Problem:        l.problem,
+		DeliveredAt:    deliveredAt,
+		Problem:        describeProblems(r.links[t.UID]),
 	}
 }
 
 // listOpen returns the sent and the pending alerts, oldest first. Only the first page is explained.
 func (r *round) listOpen() (open []*model.Alert) {
-	for subject, o := range r.records {
+	for key, o := range r.records {
 		if o.isOpen() {
-			open = append(open, r.describeAlert(subject, o))
+			open = append(open, r.describeAlert(key, o))
 		}
 	}
-	for subject, e := range r.episodes {
-		if !r.records[subject].isOpen() && r.Problems[subject] != nil {
-			open = append(open, r.describeAlert(subject, &record{ID: e.id, Since: r.now.Add(-time.Since(e.began))}))
+	for key, e := range r.episodes {
+		if !r.records[key].isOpen() && r.Problems[key] != nil {
+			open = append(open, r.describeAlert(key, &record{ID: e.id, Since: r.now.Add(-time.Since(e.began))}))
 		}
 	}
 	slices.SortFunc(open, func(a, b *model.Alert) int {
@@ -63,24 +70,27 @@ func (r *round) listOpen() (open []*model.Alert) {
 	for _, a := range open[:min(len(open), model.MaxPage)] {
 		if f := r.Problems[a.Subject]; f != nil {
 			a.Severity = f.Severity
-			a.Summary = f.Explain().Summary
-		} else if !a.Over {
-			a.Summary = "the cause is over, and the all-clear waits for " + core.JoinFirst(r.effects[a.Subject], ", ")
+			a.Summary = summaryOf(f, f.Explain())
+		} else if !a.Over && len(r.effects[a.Subject]) > 0 {
+			a.Summary = "the cause is over, and the all-clear waits for " + core.JoinFirst(r.affected(a.Subject), ", ")
 		}
+	}
+	for _, a := range open {
+		a.Subject = explain.SubjectOf(a.Subject)
 	}
 	return open
 }
 
-func (r *round) describeAlert(subject string, o *record) *model.Alert {
+func (r *round) describeAlert(key string, o *record) *model.Alert {
 	a := &model.Alert{
 		ID:       o.ID,
-		Subject:  subject,
+		Subject:  key,
 		Severity: o.Severity,
 		Summary:  o.Summary,
 		Since:    state.Stamp(o.Since),
 		Targets:  []string{},
-		Silenced: r.isMuted(subject),
-		Over:     r.hasEnded(subject),
+		Silenced: r.isMuted(key),
+		Over:     r.hasEnded(key),
 	}
 	for _, t := range r.targets {
 		if o.awaitsAllClear(t) {

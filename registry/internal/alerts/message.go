@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"slices"
@@ -16,12 +17,13 @@ import (
 
 func newID() string { return strings.ToLower(rand.Text()[:16]) }
 
-func newMessage(v View, kind, subject string, o *record, now time.Time) notify.Message {
+func newMessage(v View, kind, key string, o *record, now time.Time) notify.Message {
 	return notify.Message{
 		Alert:    o.ID,
 		Type:     kind,
 		Cluster:  state.ShortID(v.Meta().ClusterUID),
-		Subject:  subject,
+		Subject:  explain.SubjectOf(key),
+		Code:     o.Code,
 		Severity: o.Severity,
 		Summary:  o.Summary,
 		Since:    state.Stamp(o.Since),
@@ -29,15 +31,36 @@ func newMessage(v View, kind, subject string, o *record, now time.Time) notify.M
 	}
 }
 
-func (r *round) problemMessage(subject string, o *record, why *model.Why) notify.Message {
-	m := newMessage(r.view, notify.Problem, subject, o, r.now)
+// summaryOf prefers the sentence of why, unless that is the same for several problems of the subject.
+func summaryOf(f *explain.Finding, why *model.Why) string {
+	if f.Key != explain.SubjectOf(f.Key) {
+		return cmp.Or(f.Summary, why.Summary)
+	}
+	return why.Summary
+}
+
+// affected returns the other subjects whose problems follow from one.
+func (r *round) affected(key string) (all []string) {
+	for _, effect := range r.effects[key] {
+		if f := r.Problems[effect]; !f.Covered || !isNode(effect) {
+			all = append(all, explain.SubjectOf(effect))
+		}
+	}
+	return slices.Compact(all)
+}
+
+func (r *round) problemMessage(key string, o *record, why *model.Why) notify.Message {
+	m := newMessage(r.view, notify.Problem, key, o, r.now)
 	m.Because = slices.Clone(why.Because)
-	if effects := r.effects[subject]; len(effects) > 0 {
+	if effects := r.affected(key); len(effects) > 0 {
 		m.Affected = effects[:min(len(effects), model.MaxPage)]
 		m.Because = append(m.Because, "it also affects "+core.JoinFirst(effects, ", "))
 	}
-	if servers := explain.ConditionSubject(model.ServersAtRisk); slices.Contains(r.effects[subject], servers) {
-		m.Because = append(m.Because, r.Problems[servers].Explain().Because...)
+	for _, effect := range r.effects[key] {
+		if f := r.Problems[effect]; f.Code == string(model.ServersAtRisk) {
+			m.Because = append(m.Because, f.Explain().Because...)
+			break
+		}
 	}
 	if o.Flapping {
 		m.Because = append(m.Because, "the problem has returned, so its all-clear follows after 10 minutes without it")
@@ -48,12 +71,15 @@ func (r *round) problemMessage(subject string, o *record, why *model.Why) notify
 	return m
 }
 
-func (r *round) allClear(subject string, o *record) notify.Message {
-	m := newMessage(r.view, notify.Resolved, subject, o, r.now)
+func (r *round) allClear(key string, o *record) notify.Message {
+	m := newMessage(r.view, notify.Resolved, key, o, r.now)
 	m.Severity = model.SeverityOK
 	m.Because = []string{"the problem was: " + o.Summary}
-	kind, name, _ := strings.Cut(subject, "/")
-	switch verdict, exists := r.Verdicts[subject]; {
+	kind, name, _ := strings.Cut(key, "/")
+	switch verdict, exists := explain.VerdictOf(r.Findings, key); {
+	case key != m.Subject:
+		m.Summary = "this is over: " + o.Summary
+		m.Because = nil
 	case exists:
 		m.Summary = fmt.Sprintf("%s %s is %s", kind, name, verdict.State)
 	case kind == "node", kind == "app", kind == "instance", kind == "service":

@@ -97,7 +97,7 @@ func (r *Area) resolveSubject(v View, given string) (string, error) {
 		return subject, nil
 	}
 	var found []string
-	for kind := range strings.FieldsSeq("app project node target instance service job image cluster") {
+	for kind := range strings.FieldsSeq("app project node target instance service job host image cluster") {
 		if subject := r.findSubject(v, kind, given); subject != "" {
 			found = append(found, subject)
 		}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/notify"
@@ -43,14 +44,14 @@ func (t *target) address(v View) (a notify.Address) {
 }
 
 // sendMessage makes one attempt. A target of heartbeats gets one in place of m.
-func (r *Area) sendMessage(ctx context.Context, v View, t *target, m *notify.Message) error {
+func (r *Area) sendMessage(ctx context.Context, t *target, to notify.Address, m *notify.Message) error {
 	if r.core.AlertSender == nil {
 		return errNoSender
 	}
 	if t.isHeartbeat() {
-		return r.core.AlertSender.SendHeartbeat(ctx, t.address(v))
+		return r.core.AlertSender.SendHeartbeat(ctx, to)
 	}
-	return r.core.AlertSender.Send(ctx, t.address(v), m)
+	return r.core.AlertSender.Send(ctx, to, m)
 }
 
 func allTargets(v View) (all []*target) {
@@ -147,12 +148,7 @@ func (r *Area) AddTarget(ctx context.Context, in model.AddAlertTargetInput) (*mo
 	if err != nil {
 		return nil, err
 	}
-	r.retryNow(t, func(l *link) {
-		clear(l.rejected)
-		if l.failingSince.IsZero() { // only a test of the former URL has failed
-			l.problem = ""
-		}
-	})
+	r.retryNow(t)
 	described := r.describeTarget(r.core.View(), t)
 	return &model.AddAlertTargetPayload{Target: described, SigningKey: newKey, Revision: revision}, nil
 }
@@ -189,12 +185,35 @@ func (r *Area) TestTarget(ctx context.Context, name string) (problem string, err
 	if err = cmp.Or(core.RequireWholeCluster(ctx), err); err != nil {
 		return "", err
 	}
-	if err := r.sendMessage(ctx, v, t, testMessage(v, t, r.now())); err != nil {
-		if ctx.Err() == nil {
-			r.setProblem(t, err.Error())
-		}
+	m := testMessage(v, t, r.now())
+	var attempts sync.WaitGroup
+	r.mu.Lock()
+	links := r.linksOf(t)
+	results := make([]error, len(links))
+	for k, l := range links {
+		to := l.address
+		attempts.Go(func() { results[k] = r.sendMessage(ctx, t, to, m) })
+	}
+	r.mu.Unlock()
+	attempts.Wait()
+	if err := errors.Join(results...); err != nil && ctx.Err() != nil {
 		return err.Error(), nil
 	}
-	r.retryNow(t, func(l *link) { l.markWorking(r.now()) })
-	return "", nil
+	return r.recordTest(links, results), nil
+}
+
+// recordTest shows the failures of a test until the next delivery, and ends the pauses of the other recipients.
+func (r *Area) recordTest(links []*link, results []error) (problem string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for k, l := range links {
+		if results[k] != nil {
+			l.problem = results[k].Error()
+		} else {
+			l.markWorking(r.now())
+			l.next = time.Time{}
+		}
+	}
+	r.wakeWatcher()
+	return describeProblems(links)
 }

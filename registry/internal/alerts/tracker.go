@@ -10,15 +10,18 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 const (
-	// flapWindow is the least time between two messages about a subject's problems. A subject whose problem returns
-	// within it must be well for as long to get its next all-clear.
+	// flapWindow is the least time between two alerts about one problem. A problem that returns
+	// within it must be gone for as long to get its next all-clear.
 	flapWindow = 10 * time.Minute
+	// repeatEvery is the time after which a critical problem is sent again.
+	repeatEvery = 24 * time.Hour
 	// longestGap is the interruption that does not restart the time of a problem, such as the restart of a program.
 	longestGap = 5 * time.Second
-	// recoverFor is the time in which effects must end after their cause, and a new leader must find conditions.
+	// recoverFor is the time in which effects must end after their cause.
 	recoverFor = 2 * time.Minute
 	// maxWaiting is the length of a target's queue from which new problems wait outside of it.
 	maxWaiting = 1000
@@ -28,8 +31,8 @@ const (
 type tracker struct {
 	*ledger
 	started  time.Time
-	episodes map[string]*episode  // the problems without a known cause, by subject
-	unwellAt map[string]time.Time // when the subject of a record was last seen unwell, or the record was closed
+	episodes map[string]*episode  // the problems without a known cause, by key
+	unwellAt map[string]time.Time // when the problem of a record was last seen unwell, or the record was closed
 }
 
 // episode is an uninterrupted problem.
@@ -37,6 +40,8 @@ type episode struct {
 	id          string
 	began, seen time.Time
 	critical    time.Time // since when; zero: it is a warning
+	warning     time.Time // the reverse
+	eased       time.Time // when it last had been only a warning for flapWindow
 }
 
 // round is the evaluation of one survey.
@@ -46,8 +51,10 @@ type round struct {
 	view    View
 	targets []*target
 	now     time.Time
-	effects map[string][]string // the subjects of problems, by that of their first cause
+	effects map[string][]string // the keys of problems, by that of their first cause
 	waiting map[*target]int
+	// continued has the conditions that go on as a more specific problem, and so get no all-clear yet.
+	continued map[string]bool
 }
 
 func newTracker(l *ledger) *tracker {
@@ -57,124 +64,151 @@ func newTracker(l *ledger) *tracker {
 func (t *tracker) forgetAll() {
 	clear(t.episodes)
 	clear(t.unwellAt)
-	for subject := range t.records {
-		t.deleteRecord(subject)
+	for key := range t.records {
+		t.deleteRecord(key)
 	}
 }
 
-func (t *tracker) wellFor(subject string) time.Duration {
-	return time.Since(cmp.Or(t.unwellAt[subject], t.started))
+func (t *tracker) wellFor(key string) time.Duration {
+	return time.Since(cmp.Or(t.unwellAt[key], t.started))
 }
 
 // applySurvey queues the messages that are due, and returns the open alerts.
 func (t *tracker) applySurvey(v View, found explain.Findings, to []*target, now time.Time) []*model.Alert {
 	r := &round{
-		tracker:  t,
-		Findings: found,
-		view:     v,
-		targets:  to,
-		now:      now,
-		waiting:  map[*target]int{},
+		tracker:   t,
+		Findings:  found,
+		view:      v,
+		targets:   to,
+		now:       now,
+		waiting:   map[*target]int{},
+		continued: map[string]bool{},
 	}
 	for _, target := range to {
-		r.waiting[target] = core.Count(storedKeys(v, target))
+		reachedNobody := func(key string) bool { return len(messages.Get(v, key).Reached) == 0 }
+		r.waiting[target] = core.Count(state.Where(storedKeys(v, target), reachedNobody))
 	}
-	for subject, o := range t.records {
+	for key, o := range t.records {
 		// An app that is being deployed again has not recovered yet.
-		busy := found.Verdicts[subject].Severity == model.SeverityBusy && !isNode(subject)
-		if o.isOpen() && (found.Problems[subject] != nil || busy) {
-			t.unwellAt[subject] = time.Now()
+		verdict, _ := explain.VerdictOf(found, key)
+		busy := verdict.Severity == model.SeverityBusy && !isNode(key)
+		if o.isOpen() && (found.Problems[key] != nil || busy) {
+			t.unwellAt[key] = time.Now()
 		}
 	}
-	for _, subject := range r.groupByCause() {
-		r.reportProblem(subject, r.extendEpisode(subject))
+	for _, key := range r.groupByCause() {
+		r.reportProblem(key, r.extendEpisode(key))
 	}
 	maps.DeleteFunc(t.episodes, func(_ string, e *episode) bool { return time.Since(e.seen) > longestGap })
-	for _, subject := range slices.Sorted(maps.Keys(t.records)) {
-		r.updateRecord(subject)
+	for _, key := range slices.Sorted(maps.Keys(t.records)) {
+		r.updateRecord(key)
 	}
 	return r.listOpen()
 }
 
-func isNode(subject string) bool { return strings.HasPrefix(subject, "node/") }
+func isNode(key string) bool { return strings.HasPrefix(key, "node/") }
 
-func (r *round) extendEpisode(subject string) *episode {
-	e := r.episodes[subject]
+func (r *round) extendEpisode(key string) *episode {
+	e := r.episodes[key]
 	if e == nil {
 		e = &episode{id: newID(), began: time.Now()}
-		r.episodes[subject] = e
+		r.episodes[key] = e
 	}
 	e.seen = time.Now()
-	if r.Problems[subject].Severity == model.SeverityCritical {
+	if r.severityOf(key) == model.SeverityCritical {
 		e.critical = cmp.Or(e.critical, e.seen)
+		e.warning = time.Time{}
 	} else {
 		e.critical = time.Time{}
+		e.warning = cmp.Or(e.warning, e.seen)
+		if e.seen.Sub(e.warning) >= flapWindow {
+			e.eased = e.seen
+		}
 	}
 	return e
 }
 
+// severityOf is critical also for a warning that stands for a critical effect.
+func (r *round) severityOf(key string) model.Severity {
+	for _, effect := range r.effects[key] {
+		if r.Problems[effect].Severity == model.SeverityCritical {
+			return model.SeverityCritical
+		}
+	}
+	return r.Problems[key].Severity
+}
+
 // reportProblem queues a message for each target for which it is due.
-func (r *round) reportProblem(subject string, e *episode) {
-	due := slices.DeleteFunc(slices.Clone(r.targets), func(t *target) bool { return !r.isDue(subject, e, t) })
-	if len(due) == 0 || r.isMuted(subject) {
+func (r *round) reportProblem(key string, e *episode) {
+	due := slices.DeleteFunc(slices.Clone(r.targets), func(t *target) bool { return !r.isDue(key, e, t) })
+	if len(due) == 0 || r.isMuted(key) {
 		return
 	}
-	before := r.records[subject]
+	before := r.records[key]
 	o := &record{ID: e.id, Since: r.now.Add(-time.Since(e.began)), Flapping: before != nil}
 	if before.isOpen() {
 		o = new(*before)
 	}
 	o.Told = map[string]notice{}
 	maps.Copy(o.Told, core.ValueOrZero(before).Told)
-	why := r.Problems[subject].Explain()
-	o.Severity = r.Problems[subject].Severity
-	o.Summary = model.Printable(why.Summary, model.MaxReasonBytes)
+	why := r.Problems[key].Explain()
+	o.Severity = r.severityOf(key)
+	o.Code = r.Problems[key].Code
+	o.Summary = model.Printable(summaryOf(r.Problems[key], why), model.MaxReasonBytes)
 	for _, t := range due {
 		o.Told[t.UID] = notice{Alert: o.ID, Severity: o.Severity, At: r.now}
-		r.queueMessage(t, r.problemMessage(subject, o, why))
+		r.queueMessage(t, r.problemMessage(key, o, why))
 		r.waiting[t]++
 	}
-	r.unwellAt[subject] = time.Now()
-	r.putRecord(subject, o)
+	r.unwellAt[key] = time.Now()
+	r.putRecord(key, o)
 }
 
-// isDue reports whether a target is to be told now. It is told again only if a warning has become critical.
-func (r *round) isDue(subject string, e *episode, t *target) bool {
-	o := r.records[subject]
+// isDue reports whether a target is to be told now. It is told again when the problem becomes critical, and daily
+// while it is.
+func (r *round) isDue(key string, e *episode, t *target) bool {
+	o := r.records[key]
 	last := core.ValueOrZero(o).Told[t.UID]
-	began := e.began
+	age := r.now.Sub(last.At).Abs() // the clock may have been set back
+	began, rest := e.began, flapWindow
 	if o.awaitsAllClear(t) {
-		if last.Severity == model.SeverityCritical || e.critical.IsZero() {
-			return false
-		}
 		began = e.critical
+		switch {
+		case e.critical.IsZero():
+			return false
+		case last.Severity != model.SeverityCritical:
+			rest = 0
+		case e.eased.IsZero() || time.Since(e.eased) > age:
+			rest = repeatEvery
+		}
 	}
-	after := *cmp.Or(r.Problems[subject].Settings.AlertAfter, &t.After)
-	rested := r.now.Sub(last.At).Abs() >= flapWindow // the clock may have been set back
+	after := *cmp.Or(r.Problems[key].Settings.AlertAfter, &t.After)
+	rested := age >= rest
 	return time.Since(began) >= after && rested && r.waiting[t] < maxWaiting &&
 		!hasSilence(r.view, "target/"+t.Name, r.now)
 }
 
-func (r *round) isMuted(subject string) bool {
-	if f := r.Problems[subject]; f != nil && f.Settings.Alerts != nil && !*f.Settings.Alerts {
+func (r *round) isMuted(key string) bool {
+	f := core.ValueOrZero(r.Problems[key])
+	if f.Settings.Alerts != nil && !*f.Settings.Alerts || f.Owner != "" && isSilenced(r.view, f.Owner, r.now) {
 		return true
 	}
-	return isSilenced(r.view, subject, r.now)
+	return isSilenced(r.view, explain.SubjectOf(key), r.now)
 }
 
 // updateRecord closes a record whose problem is over, and deletes it when it can no longer show a flap.
-func (r *round) updateRecord(subject string) {
-	o := new(*r.records[subject])
+func (r *round) updateRecord(key string) {
+	o := new(*r.records[key])
 	if o.Closed {
-		if r.wellFor(subject) >= flapWindow && r.episodes[subject] == nil {
-			r.deleteRecord(subject)
-			delete(r.unwellAt, subject)
+		if r.wellFor(key) >= flapWindow && r.episodes[key] == nil {
+			r.deleteRecord(key)
+			delete(r.unwellAt, key)
 		}
 		return
 	}
-	o.Covers = r.effects[subject]
-	if r.isOver(subject, o) {
-		m := r.allClear(subject, o)
+	o.Covers = r.effects[key]
+	if r.isOver(key, o) {
+		m := r.allClear(key, o)
 		for _, t := range r.targets {
 			if o.awaitsAllClear(t) {
 				r.queueMessage(t, m)
@@ -182,13 +216,13 @@ func (r *round) updateRecord(subject string) {
 		}
 		o.Closed = true
 		o.Summary = m.Summary
-		r.unwellAt[subject] = time.Now()
-		delete(r.episodes, subject)
+		r.unwellAt[key] = time.Now()
+		delete(r.episodes, key)
 	}
-	r.putRecord(subject, o)
+	r.putRecord(key, o)
 }
 
-func (r *round) isOver(subject string, o *record) bool {
+func (r *round) isOver(key string, o *record) bool {
 	settle := model.DefaultAlertAfter
 	for _, t := range r.targets {
 		settle = min(settle, max(t.After, passEvery))
@@ -196,9 +230,5 @@ func (r *round) isOver(subject string, o *record) bool {
 	if o.Flapping {
 		settle = flapWindow
 	}
-	_, seen := r.unwellAt[subject]
-	if !seen && strings.HasPrefix(subject, "cluster/") { // most conditions are not stored
-		settle = max(settle, recoverFor)
-	}
-	return r.hasEnded(subject) && r.wellFor(subject) >= settle
+	return r.hasEnded(key) && r.wellFor(key) >= settle
 }

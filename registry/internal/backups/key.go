@@ -40,6 +40,9 @@ func (r *Area) LoadKey(ctx context.Context) error {
 	return err
 }
 
+// HasKey reports whether the key of backups exists.
+func HasKey(r *Area) bool { return r.volumeKey.get() != "" }
+
 // SetVolumeBackupKey stores the key that encrypts the backups of volumes, and returns it. Without a key, it creates
 // one. CONFLICT: there is another key, and replace is not set.
 func (r *Area) SetVolumeBackupKey(ctx context.Context, key string, replace bool) (string, int64, error) {

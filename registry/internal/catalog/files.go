@@ -27,28 +27,37 @@ func (r *Area) FilesInUse() (digests, checksums []string) {
 
 func pins(u state.User) bool { return u.Pins }
 
-// describeFile describes an image, upload or mounted file by its digest, checksum or id. It returns "" unless something
-// pins it.
-func describeFile(v View, id string) string {
+// describeFile describes an image, upload or mounted file by its digest, checksum or id, with the way to replace it.
+// It returns "" unless something pins it.
+func describeFile(v View, id string) (string, model.Remedy) {
+	replaceImage := model.Remedy{
+		Title:   "Replace the images",
+		Text:    "pull or import the image again, or remove it; see its source: %s",
+		Command: "muster image list",
+	}
 	for i := range v.Images() {
 		if i.Digest == id {
-			return "the image " + i.Name
+			return "the image " + i.Name, replaceImage
 		}
 	}
 	if u, found := state.FindUser(v, state.ImageDigest, id, pins); found {
-		return "the image of " + describeUser(u)
+		return "the image of " + describeUser(u), replaceImage
 	}
 	if u, found := state.FindUser(v, state.Upload, id, pins); found {
-		return "the upload of " + describeUser(u)
+		return "the upload of " + describeUser(u),
+			model.Remedy{Title: "Upload the files", Text: "deploy the same files again with --upload"}
 	}
 	for u := range state.Where(state.UsersOf(v, state.MountedFile, id), pins) {
 		for _, m := range storedFiles(u) {
 			if m.ID == id {
-				return "the mounted file " + m.Path + " of " + describeUser(u)
+				return "the mounted file " + m.Path + " of " + describeUser(u), model.Remedy{
+					Title: "Upload the mounted files",
+					Text:  "deploy the same files again with --mount-file",
+				}
 			}
 		}
 	}
-	return ""
+	return "", model.Remedy{}
 }
 
 func describeUser(u state.User) string {
@@ -61,29 +70,31 @@ func describeUser(u state.User) string {
 	return u.Name()
 }
 
-// FilesCondition returns FILES_DAMAGED, or nil. It names only what the view may see.
-func (r *Area) FilesCondition(v View) *model.Condition {
+// FileSymptoms returns FILES_DAMAGED for each such file that the view may see.
+func (r *Area) FileSymptoms(v View) (found []state.Symptom) {
 	if r.Files == nil {
 		return nil
 	}
 	ids, since := r.Files.Lost()
-	if len(ids) == 0 {
-		return nil
-	}
-	var lost []string
-	for _, id := range ids {
-		if text := describeFile(v, id); text != "" {
-			lost = append(lost, text)
+	for _, id := range slices.Sorted(slices.Values(ids)) {
+		text, remedy := describeFile(v, id)
+		if text == "" {
+			continue
 		}
+		found = append(found, state.Symptom{
+			Code:     string(model.FilesDamaged),
+			Kind:     model.KindCluster,
+			Name:     id,
+			Severity: model.SeverityWarning,
+			Since:    since,
+			Summary:  text + " is missing or damaged",
+			Because:  []string{"no server that answers has an intact copy of " + text},
+			Remedies: []model.Remedy{remedy, {
+				Title:   "List the servers",
+				Text:    "if a server is away, start it, because it may have a copy: %s",
+				Command: "muster server list",
+			}},
+		})
 	}
-	if len(lost) == 0 {
-		return nil
-	}
-	slices.Sort(lost)
-	return &model.Condition{
-		Name:   model.FilesDamaged,
-		Status: model.Holds,
-		Since:  state.Stamp(since),
-		Reason: "no server that answers has an intact copy of " + core.JoinFirst(lost, ", "),
-	}
+	return found
 }

@@ -8,11 +8,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/explain"
 )
 
-// A failed pull is a problem of the cluster until the image arrives, and at most for failureKept: it may be a typo.
-const (
-	failureKept  = 10 * time.Minute
-	mostFailures = 20
-)
+const mostFailures = 20
 
 // record stores the result of a pull. The caller holds p.mu.
 func (p *pulls) record(job *pull, now time.Time) {
@@ -34,6 +30,6 @@ func (p *pulls) Failures(v View, now time.Time) []explain.FailedPull {
 	defer p.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(p.failed), func(f explain.FailedPull) bool {
 		image := v.Image(f.Name)
-		return now.Sub(f.At) > failureKept || image != nil && image.ImportedAt.After(f.At)
+		return now.Sub(f.At) > explain.PullFailureKept || image != nil && image.ImportedAt.After(f.At)
 	})
 }

@@ -20,10 +20,6 @@ func (e Explainer) App(a *model.App) *model.Why {
 	if a.Status == model.AppCompleted {
 		w.Summary = fmt.Sprintf("app %s (%s) is %s", path, a.ID, w.State)
 	}
-	for _, host := range e.Facts.FailingHosts(a) {
-		w.because("%s", host.Message)
-		w.advise(model.Remedy{Title: "Restore the authentication", Text: host.Avoid})
-	}
 	switch {
 	case a.StatusReason != "":
 		w.because("%s", a.StatusReason)
@@ -37,6 +33,7 @@ func (e Explainer) App(a *model.App) *model.Why {
 	}
 	w.explainDependencies(a)
 	sick := w.replicas(a)
+	w.explainSymptoms(a)
 	w.explainLastKill(a)
 	for _, o := range e.Facts.VolumeRecordsOf(a) {
 		for _, kept := range o.Kept {
@@ -80,7 +77,7 @@ func (w answer) replicas(a *model.App) (own bool) {
 func (w answer) changeApp(a *model.App, title, verb, text, affects string) {
 	w.advise(model.Remedy{
 		Title: title, Text: text, Affects: affects,
-		Command: "muster app " + verb + " " + w.Name, Mutation: mutation(verb+"App", "id", a.ID),
+		Command: "muster app " + verb + " " + w.Name, Mutation: Mutation(verb+"App", "id", a.ID),
 	})
 }
 
@@ -101,7 +98,7 @@ func (w answer) room(a *model.App) {
 		w.advise(model.Remedy{
 			Title: fmt.Sprintf("Scale to %d", fit), Text: "or run only the replicas that fit: %s",
 			Command:  fmt.Sprintf("muster app scale %s %d", w.Name, fit),
-			Mutation: mutation("scaleApp", "id", a.ID, "replicas", fit),
+			Mutation: Mutation("scaleApp", "id", a.ID, "replicas", fit),
 		})
 	}
 }
@@ -128,7 +125,7 @@ func (w answer) releases(a *model.App, sick bool) {
 	case a.Paused:
 		w.advise(model.Remedy{
 			Title: "Resume the rollout", Text: "continue with %s",
-			Command: "muster app resume " + w.Name, Mutation: mutation("resumeRollout", "id", a.ID),
+			Command: "muster app resume " + w.Name, Mutation: Mutation("resumeRollout", "id", a.ID),
 		})
 		if a.CurrentRelease > 0 && a.RollsOut() {
 			back(a.CurrentRelease, "or undo the rollout with %s")

@@ -27,9 +27,14 @@ var conditionTitles = map[model.ConditionName]string{
 	model.NoIngress:              "no node answers for hosts",
 	model.AuthorityExpiring:      "the certificate authority expires within a year",
 	model.AlertsUndelivered:      "a target of alerts accepts no messages",
+	model.Insecure:               "other machines connect without TLS",
+	model.Restored:               "the database was restored from a backup",
 	model.DiskLow:                "the disk of the server is almost full",
 	model.DiskFailed:             "the server cannot write its database",
 }
+
+// IsCondition reports whether the code of a problem is a condition of the cluster.
+func IsCondition(code string) bool { return conditionTitles[model.ConditionName(code)] != "" }
 
 func conditionSeverity(name model.ConditionName) model.Severity {
 	switch name {
@@ -57,19 +62,14 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 			Title: "Back up by hand", Text: "make room at the target, or restore the access to it. Meanwhile: %s",
 			Command: "muster backup create muster.backup",
 		})
-	case model.VolumeBackupLate, model.VolumeBackupUnverified:
-		if strings.Contains(c.Reason, "muster volume key create") {
-			w.advise(model.Remedy{
-				Title: "Create the key", Text: "create the key, and keep it outside of the cluster: %s",
-				Command: "muster volume key create",
-			})
-			break
-		}
-		w.volumeBackups(c.Name)
-	case model.VolumeBackupSlow:
-		w.adviseOnPauses()
-	case model.FilesDamaged:
-		w.adviseOnLostFiles(c.Reason)
+	case model.VolumeBackupLate, model.VolumeBackupUnverified, model.VolumeBackupSlow, model.FilesDamaged,
+		model.CertificateFailing, model.AlertsUndelivered: // their symptoms have the remedies
+	case model.Insecure:
+		w.advise(model.Remedy{Title: "Use TLS", Text: "start the server without --insecure"})
+	case model.Restored:
+		w.advise(model.Remedy{
+			Title: "List the instances", Text: "adopt or terminate what is UNKNOWN: %s", Command: "muster instance list",
+		})
 	case model.ServersAtRisk:
 		if strings.Contains(c.Reason, "does not share") {
 			w.advise(model.Remedy{
@@ -78,11 +78,6 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 			})
 		}
 		w.advise(model.Remedy{Title: "List the servers", Text: "see their state: %s", Command: "muster server list"})
-	case model.CertificateFailing:
-		name, _, _ := strings.Cut(c.Reason, ":")
-		w.advise(model.Remedy{
-			Title: "Examine " + name, Text: "find the cause: %s", Command: "muster why https://" + name,
-		})
 	case model.NoIngress:
 		w.advise(model.Remedy{
 			Title: "List the nodes", Text: "see the reason of each: %s", Command: "muster host nodes",
@@ -90,13 +85,6 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 	case model.AuthorityExpiring:
 		w.advise(model.Remedy{
 			Title: "Replace the authority", Text: "replace it; nothing stops: %s", Command: "muster ca rotate",
-		})
-	case model.AlertsUndelivered:
-		name, _, _ := strings.Cut(c.Reason, ":")
-		w.advise(model.Remedy{
-			Title:   "Test " + name,
-			Text:    "repair the receiver, or correct its URL with muster alert add --replace. Then, as an ADMIN: %s",
-			Command: "muster alert test " + name,
 		})
 	case model.DiskLow, model.DiskFailed:
 		w.advise(model.Remedy{
@@ -110,27 +98,6 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 		})
 	}
 	return w.Why
-}
-
-func (w answer) adviseOnLostFiles(reason string) {
-	if strings.Contains(reason, "the image ") {
-		w.advise(model.Remedy{
-			Title:   "Replace the images",
-			Text:    "pull or import each image again, or remove it; see their sources: %s",
-			Command: "muster image list",
-		})
-	}
-	if strings.Contains(reason, "the upload ") {
-		w.advise(model.Remedy{Title: "Upload the files", Text: "deploy the same files again with --upload"})
-	}
-	if strings.Contains(reason, "the mounted file ") {
-		w.advise(model.Remedy{Title: "Upload the mounted files", Text: "deploy the same files again with --mount-file"})
-	}
-	w.advise(model.Remedy{
-		Title:   "List the servers",
-		Text:    "if a server is away, start it, because it may have a copy: %s",
-		Command: "muster server list",
-	})
 }
 
 // dialed matches the address of a NATS server that does not answer.
@@ -163,31 +130,9 @@ func (w answer) brake() {
 	w.advise(model.Remedy{Title: "Check the network", Text: "restore the network between the server and the nodes"})
 	w.advise(model.Remedy{
 		Title: "Release the brake", Text: "if the nodes are really gone: %s",
-		Command: "muster brake release", Mutation: mutation("releaseBrake"),
+		Command: "muster brake release", Mutation: Mutation("releaseBrake"),
 		Affects: "the replicas of these nodes move, and the nodes are pruned unless they return: " + some(silent),
 	})
-}
-
-func (w answer) volumeBackups(name model.ConditionName) {
-	for o := range w.View.VolumeRecords() {
-		if o.Every == 0 || !w.View.Scope.All() || len(w.Remedies) >= named {
-			continue
-		}
-		late := o.Failure != "" || len(o.Backups) > 0 && w.Now.Sub(o.Backups[0].At) > 2*o.Every
-		unverified := o.Verification != nil && !o.Verification.Restorable
-		if name == model.VolumeBackupLate && late || name == model.VolumeBackupUnverified && unverified {
-			w.advise(model.Remedy{
-				Title: "Back up " + o.Name, Text: "correct the cause, then back it up: %s",
-				Command: "muster volume backup " + o.Name, Mutation: mutation("backUpVolume", "name", o.Name),
-			})
-		}
-		if name == model.VolumeBackupUnverified && unverified {
-			w.advise(model.Remedy{
-				Title: "Verify " + o.Name, Text: "then test the backup again: %s",
-				Command: "muster volume verify " + o.Name, Mutation: mutation("verifyVolumeBackup", "name", o.Name),
-			})
-		}
-	}
 }
 
 // failedPull explains an image that the server could not pull.

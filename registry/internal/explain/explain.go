@@ -25,8 +25,9 @@ type Facts interface {
 	Refusals(*model.Instance) []*model.Refusal
 	VolumeRecordsOf(*model.App) []*model.VolumeRecord
 	WarningsOf(*model.App) []model.Warning
-	// FailingHosts describes the hosts of an app whose authentication app is missing or stopped.
-	FailingHosts(*model.App) []model.Warning
+	Symptoms() []state.Symptom
+	SymptomsOf(*model.App) []state.Symptom
+	ListServers() []*model.Server
 	Conditions() []*model.Condition
 	FailedPulls() []FailedPull
 	// ChangedAt returns the time of a change, or zero when the log no longer has it.
@@ -34,6 +35,9 @@ type Facts interface {
 	// Tag asks the registry of an image for its tag. It returns nil when the caller does not want that.
 	Tag(image string) *model.ImageTag
 }
+
+// PullFailureKept is the longest time for which a failed pull is a problem, because it may be a typo.
+const PullFailureKept = 10 * time.Minute
 
 // FailedPull is a recent pull that has failed.
 type FailedPull struct {
@@ -58,7 +62,7 @@ type answer struct {
 func (e Explainer) begin(kind model.ChangeKind, id, name string, v model.Verdict) answer {
 	return answer{e, &model.Why{
 		Verdict: v, Kind: kind, ID: id, Name: name, LogID: id, CauseID: id, Until: e.Until,
-		Because: []string{}, Remedies: []*model.Remedy{}, Problems: []*model.Why{},
+		Because: []string{}, Remedies: []*model.Remedy{}, Problems: []*model.Why{}, Notices: []*model.Why{},
 	}}
 }
 
@@ -79,8 +83,8 @@ func (w answer) look(text, id, name string) {
 	w.advise(model.Remedy{Title: "Look at " + name, Text: text, Command: "muster why " + id, Object: id})
 }
 
-// mutation returns the document of a mutation. input has the names and the values of its fields in turn.
-func mutation(name string, input ...any) string {
+// Mutation returns the document of a mutation. input has the names and the values of its fields in turn.
+func Mutation(name string, input ...any) string {
 	var fields []string
 	for pair := range slices.Chunk(input, 2) {
 		value, _ := json.Marshal(pair[1]) // strings, numbers and booleans, which GraphQL writes as JSON does

@@ -43,7 +43,7 @@ func (*scene) InstanceEvidence(*model.Instance) *model.Evidence  { return nil }
 func (*scene) ServiceEvidence(*model.Service) *model.Evidence    { return nil }
 func (*scene) LastSeen(*model.Node) time.Time                    { return now.Add(-3 * time.Second) }
 func (*scene) CheckResults(s *model.Service) []model.CheckResult { return s.CheckResults }
-func (c *scene) FailingHosts(*model.App) []model.Warning         { return nil }
+func (*scene) Symptoms() []state.Symptom                         { return nil }
 func (c *scene) Withheld(*model.Service) string                  { return c.withheld }
 func (*scene) Conditions() []*model.Condition                    { return nil }
 func (*scene) FailedPulls() []explain.FailedPull                 { return nil }
@@ -244,15 +244,15 @@ func TestExplain(t *testing.T) {
 			if strings.Contains(said, c.lacks) || t.Failed() {
 				t.Errorf("it says:\n%s", said)
 			}
-			survey := e.Survey(func(*model.Node) model.Capacity { return model.Capacity{} })
+			summaries := e.Summaries(func(*model.Node) model.Capacity { return model.Capacity{} })
 			var problems []string
-			for _, p := range survey.Why.Problems {
+			for _, p := range e.Cluster(e.JudgeAll(), summaries).Problems {
 				problems = append(problems, p.ID)
 			}
 			if got := strings.Join(problems, " "); got != c.problems {
 				t.Errorf("the problems of the cluster are %q, want %q", got, c.problems)
 			}
-			for _, line := range survey.Summaries {
+			for _, line := range summaries {
 				if line.Verdict != all[line.ID].Verdict {
 					t.Errorf("the summary of %s is %v, and its explanation %v", line.ID, line.Verdict, all[line.ID].Verdict)
 				}

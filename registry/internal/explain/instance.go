@@ -129,14 +129,14 @@ func (w answer) follow(flag, id string) {
 func (w answer) adopt(id model.InstanceID, text string) {
 	w.advise(model.Remedy{
 		Title: "Adopt it", Text: text,
-		Command: "muster instance adopt " + string(id), Mutation: mutation("adoptInstance", "id", id),
+		Command: "muster instance adopt " + string(id), Mutation: Mutation("adoptInstance", "id", id),
 	})
 }
 
 func (w answer) terminate(i *model.Instance, text string) {
 	w.advise(model.Remedy{
 		Title: "Terminate " + i.Name, Text: text,
-		Command: "muster instance terminate " + string(i.ID), Mutation: mutation("terminateInstance", "id", i.ID),
+		Command: "muster instance terminate " + string(i.ID), Mutation: Mutation("terminateInstance", "id", i.ID),
 		Affects: fmt.Sprintf("instance %s ends with its services, and its disk is deleted; volumes stay",
 			label(i.ID, i.Name)),
 	})
@@ -218,7 +218,7 @@ func (w answer) ended(i *model.Instance) {
 	}
 	start := model.Remedy{
 		Title: "Start " + i.Name, Text: "start it: %s",
-		Command: "muster instance start " + string(i.ID), Mutation: mutation("startInstance", "id", i.ID),
+		Command: "muster instance start " + string(i.ID), Mutation: Mutation("startInstance", "id", i.ID),
 	}
 	if i.Desired == model.WantStopped && i.Status == model.Stopped {
 		w.advise(start)
@@ -285,6 +285,6 @@ func pull(name, reference string) model.Remedy {
 	if model.CheckName("name", name) == nil {
 		r.Command, input = r.Command+" --as "+name, append(input, "name", name)
 	}
-	r.Mutation = mutation("pullImage", input...)
+	r.Mutation = Mutation("pullImage", input...)
 	return r
 }

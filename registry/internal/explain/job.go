@@ -90,19 +90,12 @@ func (w answer) adviseRun(j *state.Job, text string) {
 		Title:    "Run the job",
 		Text:     text,
 		Command:  "muster job run " + j.Path(),
-		Mutation: mutation("runJob", "name", j.Key()),
+		Mutation: Mutation("runJob", "name", j.Key()),
 	})
 }
 
-func (s *surveyor) jobs() {
-	for _, j := range state.Jobs.From(s.View, "") {
-		s.note("job/"+j.Path(), s.jobVerdict(j).Severity, func() *model.Why { return s.Job(j) })
-	}
-}
-
 // traceJob blames a dead node that has a run or the volumes, unless the command has failed by itself.
-func (t tracer) traceJob(f *Finding, path string) {
-	j := state.Jobs.Get(t.View, state.JobKey(path))
+func (t tracer) traceJob(f *Finding, j *state.Job) {
 	runs := t.View.RunsOf(j)
 	run := state.ProblemRun(runs, t.Now)
 	if run == nil || run.ExitCode != nil {

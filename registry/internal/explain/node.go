@@ -30,7 +30,7 @@ func (e Explainer) Node(n *model.Node) *model.Why {
 		w.advise(model.Remedy{
 			Title:   "Forget " + string(n.ID),
 			Text:    "start its agent again to bring the node back, or delete the node: %s",
-			Command: "muster node forget " + string(n.ID), Mutation: mutation("forgetNode", "id", n.ID),
+			Command: "muster node forget " + string(n.ID), Mutation: Mutation("forgetNode", "id", n.ID),
 			Affects: fmt.Sprintf("node %s is deleted%s",
 				n.ID, w.instancesOn(n, ", and these instances are terminated: ")),
 		})
@@ -58,7 +58,7 @@ func (e Explainer) Node(n *model.Node) *model.Why {
 func (w answer) uncordon(id model.NodeID, text string) {
 	w.advise(model.Remedy{
 		Title: "Uncordon " + string(id), Text: text,
-		Command: "muster node uncordon " + string(id), Mutation: mutation("uncordonNode", "id", id),
+		Command: "muster node uncordon " + string(id), Mutation: Mutation("uncordonNode", "id", id),
 	})
 }
 
@@ -81,15 +81,18 @@ func newInstances(n *model.Node) string {
 	return "new instances"
 }
 
-// noteSimulatedNodes adds why nodes are simulated.
-func (w answer) noteSimulatedNodes() {
-	for n := range w.View.LiveNodes() {
-		for _, c := range n.Conditions {
-			if c.Code == model.Simulated {
-				w.because("node %s: %s", n.ID, c.Message)
-			}
-		}
+// nodeCondition explains a node as if it had only one condition.
+func (e Explainer) nodeCondition(n *model.Node, c model.NodeCondition) *model.Why {
+	only := *n
+	only.Conditions = []model.NodeCondition{c}
+	w := e.begin(model.KindNode, string(n.ID), string(n.ID), is(degraded, model.SeverityWarning))
+	w.LogID, w.CauseID, w.Evidence = string(n.UID), string(n.UID), e.Facts.NodeEvidence(n)
+	w.Summary = fmt.Sprintf("node %s is %s", n.ID, w.State)
+	w.nodeConditions(&only, c.Object)
+	if c.Notice {
+		w.State, w.Summary, w.Because = c.Code, w.Because[0], []string{}
 	}
+	return w.Why
 }
 
 // silent adds what the server observed of an unreachable node.
@@ -122,7 +125,7 @@ func (w answer) silent(n *model.Node) {
 func (w answer) removeNode(n *model.Node) {
 	w.advise(model.Remedy{
 		Title: "Remove " + string(n.ID), Text: "if the machine will not return: %s",
-		Command: "muster node remove --force " + string(n.ID), Mutation: mutation("removeNode", "id", n.ID),
+		Command: "muster node remove --force " + string(n.ID), Mutation: Mutation("removeNode", "id", n.ID),
 		Affects: fmt.Sprintf("node %s leaves the cluster and needs a new token to join again%s",
 			n.ID, w.instancesOn(n, "; these instances are lost: ")),
 	})
@@ -187,7 +190,7 @@ func (w answer) nodeConditions(n *model.Node, objects ...string) {
 func (w answer) drain(n *model.Node) {
 	w.advise(model.Remedy{
 		Title: "Drain " + string(n.ID), Text: "or move its replicas to other nodes: %s",
-		Command: "muster node drain " + string(n.ID), Mutation: mutation("drainNode", "id", n.ID),
+		Command: "muster node drain " + string(n.ID), Mutation: Mutation("drainNode", "id", n.ID),
 		Affects: fmt.Sprintf("node %s gets no new instances, and replicas of apps move away%s",
 			n.ID, w.instancesOn(n, "; it runs ")),
 	})

@@ -103,7 +103,7 @@ func (w answer) adviseOnLostNode(apps ...*model.App) {
 				Title:    "Recover " + name,
 				Text:     "if its node or disk will not return: %s",
 				Command:  command,
-				Mutation: mutation("recoverProject", "name", name),
+				Mutation: Mutation("recoverProject", "name", name),
 				Affects: "the lost apps of " + name + " start on another node, without what they wrote after their " +
 					"last backups; keep a lost node off until it can reach the server, or it may run its own copies",
 			})
@@ -120,7 +120,7 @@ func (w answer) adviseOnVersion(p *model.Project) {
 			Title:    fmt.Sprintf("Roll back to version %d", former),
 			Text:     fmt.Sprintf("or return to version %d: %%s", former),
 			Command:  "muster project rollback " + p.Name,
-			Mutation: mutation("rollbackProject", "name", p.Name, "version", former),
+			Mutation: Mutation("rollbackProject", "name", p.Name, "version", former),
 			Affects:  fmt.Sprintf("the apps of %s are replaced by those of version %d; volumes stay", p.Name, former),
 		})
 	}

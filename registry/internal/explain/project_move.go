@@ -14,7 +14,7 @@ func (w answer) explainMove(a *model.App) {
 			Title:    "Cancel the move",
 			Text:     "wait for the move, or cancel it: %s",
 			Command:  "muster project move " + m.Project + " --cancel",
-			Mutation: mutation("cancelProjectMove", "name", m.Project),
+			Mutation: Mutation("cancelProjectMove", "name", m.Project),
 			Affects:  "the apps of " + m.Project + " stay on their nodes, and the copies are deleted",
 		})
 	}

@@ -16,45 +16,43 @@ const (
 	shutdownTakes = 5 * time.Second
 )
 
-// traceServers blames a dead node for SERVERS_AT_RISK, if each server with a problem has died with its node. A silent
-// server is noticed before a silent node, so the condition waits for the node's next heartbeat.
-func (t tracer) traceServers(servers []*model.Server) {
-	f := t.Problems[ConditionSubject(model.ServersAtRisk)]
-	if f == nil {
-		return
-	}
-	var cause string
-	var undecided bool
-	for _, s := range servers {
+// judgeServers returns SERVERS_AT_RISK for each server that has a problem, or else for the cluster. The loss of a server
+// is another problem than its earlier ones.
+func (e Explainer) judgeServers(c *model.Condition) (found []*Finding) {
+	for _, s := range e.Facts.ListServers() {
 		if len(s.Problems) == 0 {
 			continue
 		}
-		n := t.nodeOfServer(s)
-		if n == nil || s.Status != model.ServerUnreachable {
-			return
+		f := e.judgeCondition(c)
+		f.Key = keyOf(f.Key, s.Name)
+		f.Name = s.Name
+		f.Summary = "server " + s.Name + ": " + s.Problems[0]
+		f.Covered = len(found) > 0
+		if s.Status == model.ServerUnreachable {
+			f.Key = keyOf(f.Key, string(s.Status))
+			f.trace = func(t tracer, f *Finding) { t.traceLostServer(f, s, c.Since) }
 		}
-		seen := t.Facts.LastSeen(n)
-		switch {
-		case s.LastContact != nil && !seen.IsZero() && s.LastContact.Sub(seen) > sameOutage:
-			return
-		case t.deadNode(n.UID) != "":
-			cause = nodeSubject(n)
-		case t.awaitsHeartbeat(seen):
-			undecided = true
-		default:
-			return
-		}
+		found = append(found, f)
 	}
-	f.Expected = undecided
-	t.setCause(f, cause)
+	if found == nil {
+		return []*Finding{e.judgeCondition(c)}
+	}
+	return found
 }
 
-// awaitsHeartbeat reports whether the risk to the servers is new, and a node has been silent since it began.
-func (t tracer) awaitsHeartbeat(seen time.Time) bool {
-	return slices.ContainsFunc(t.Facts.Conditions(), func(c *model.Condition) bool {
-		return c.Name == model.ServersAtRisk && t.Now.Sub(c.Since).Abs() < sameOutage &&
-			seen.Before(c.Since.Add(shutdownTakes))
-	})
+// traceLostServer blames a node that has died with its server. A silent server is noticed before a silent node, so a
+// new risk waits for the node's next heartbeat.
+func (t tracer) traceLostServer(f *Finding, s *model.Server, since time.Time) {
+	n := t.nodeOfServer(s)
+	if n == nil {
+		return
+	}
+	seen := t.Facts.LastSeen(n)
+	if s.LastContact != nil && !seen.IsZero() && s.LastContact.Sub(seen) > sameOutage {
+		return
+	}
+	t.setCause(f, t.deadNode(n.UID))
+	f.Expected = f.Cause == "" && t.Now.Sub(since).Abs() < sameOutage && seen.Before(since.Add(shutdownTakes))
 }
 
 // nodeOfServer returns the only node with the address of a server, or else the only one with its name as host name,

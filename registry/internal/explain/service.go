@@ -121,7 +121,7 @@ func (w answer) service(s *model.Service) {
 func (w answer) change(s *model.Service, verb, text, effect string) {
 	r := model.Remedy{
 		Title: strings.ToUpper(verb[:1]) + verb[1:] + " " + s.Name, Text: text,
-		Command: "muster service " + verb + " " + string(s.ID), Mutation: mutation(verb+"Service", "id", s.ID),
+		Command: "muster service " + verb + " " + string(s.ID), Mutation: Mutation(verb+"Service", "id", s.ID),
 	}
 	if effect != "" {
 		r.Affects = fmt.Sprintf("service %s %s", label(s.ID, s.Name), effect)

@@ -3,47 +3,21 @@ package explain
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/internal/phrase"
 	"github.com/muster-cloud/muster/model"
 )
 
-// Survey is the state of the whole cluster in short.
-type Survey struct {
-	Summaries []*model.Summary // apps, nodes, instances and services; none that has ended for good
-	Why       *model.Why       // of the cluster
-}
-
-// problem is a problem that is explained only if it is among the worst.
-type problem struct {
-	subject  string // KIND/NAME, which stays the same while the problem lasts
-	severity model.Severity
-	explain  func() *model.Why
-}
-
 type surveyor struct {
 	Explainer
-	Survey
-	problems []problem
+	Summaries []*model.Summary
 }
 
-// Survey judges all objects. Each problem is listed once, under its cause: a silent node stands for its instances, and
-// an app for its replicas. capacity returns what a node offers.
-func (e Explainer) Survey(capacity func(*model.Node) model.Capacity) Survey {
-	s := e.judgeAll(capacity)
-	s.Why = s.cluster()
-	return s.Survey
-}
-
-func (e Explainer) judgeAll(capacity func(*model.Node) model.Capacity) *surveyor {
+// Summaries returns one line for each app, node, instance and service that has not ended for good. capacity returns
+// what a node offers.
+func (e Explainer) Summaries(capacity func(*model.Node) model.Capacity) []*model.Summary {
 	s := &surveyor{Explainer: e}
-	for _, c := range e.Facts.Conditions() {
-		if conditionTitles[c.Name] != "" {
-			s.note(ConditionSubject(c.Name), conditionSeverity(c.Name), func() *model.Why { return e.condition(c) })
-		}
-	}
 	for n := range e.View.Nodes() {
 		if gone := n.Status == model.Pruned && !n.Forgotten && e.LostNode(n.ID) == n; n.Live() || gone {
 			s.node(n, capacity(n))
@@ -57,11 +31,7 @@ func (e Explainer) judgeAll(capacity func(*model.Node) model.Capacity) *surveyor
 			s.instance(i)
 		}
 	}
-	s.jobs()
-	for _, p := range e.Facts.FailedPulls() {
-		s.note("image/"+p.Name, model.SeverityWarning, func() *model.Why { return e.failedPull(p) })
-	}
-	return s
+	return s.Summaries
 }
 
 // LostNode returns the node of that name that was pruned last, unless a node in the cluster has the name.
@@ -76,12 +46,6 @@ func (e Explainer) LostNode(id model.NodeID) (last *model.Node) {
 		}
 	}
 	return last
-}
-
-func (s *surveyor) note(subject string, severity model.Severity, explain func() *model.Why) {
-	if severity.IsProblem() {
-		s.problems = append(s.problems, problem{subject, severity, explain})
-	}
 }
 
 func (s *surveyor) node(n *model.Node, total model.Capacity) {
@@ -103,7 +67,6 @@ func (s *surveyor) node(n *model.Node, total model.Capacity) {
 		}
 	}
 	s.Summaries = append(s.Summaries, o)
-	s.note(nodeSubject(n), o.Severity, func() *model.Why { return s.Node(n) })
 }
 
 func (s *surveyor) app(a *model.App) {
@@ -116,7 +79,6 @@ func (s *surveyor) app(a *model.App) {
 		o.Image = release.Spec.Image
 	}
 	s.Summaries = append(s.Summaries, o)
-	s.note(AppSubject(a), o.Severity, func() *model.Why { return s.App(a) })
 }
 
 // instance adds an instance and its services.
@@ -149,9 +111,6 @@ func (s *surveyor) instance(i *model.Instance) {
 			}
 		}
 	}
-	if own.State == stuck || o.AppID == "" && !i.Isolated && own.State != unreachable {
-		s.note("instance/"+o.ID, own.Severity, func() *model.Why { return s.Instance(i) })
-	}
 }
 
 // service adds a service. in is the summary of its instance.
@@ -173,9 +132,6 @@ func (s *surveyor) service(v *model.Service, i *model.Instance, n *model.Node, i
 		o.Reason = s.serviceReason(v)
 	}
 	s.Summaries = append(s.Summaries, o)
-	if i.Status == model.Running && !i.Isolated && (o.State == stuck || v.Replica == nil && !o.Stale) {
-		s.note("service/"+o.ID, o.Severity, func() *model.Why { return s.Service(v) })
-	}
 	return o
 }
 
@@ -186,17 +142,27 @@ func hostPort(host string, port int) string {
 	return fmt.Sprintf("%s:%d", host, port)
 }
 
-// cluster sums the problems up.
-func (s *surveyor) cluster() *model.Why {
-	w := s.begin(model.KindCluster, "", "", is(model.ClusterHealthy, model.SeverityOK))
-	isWarning := func(p problem) int { return strings.Compare(string(p.severity), string(model.SeverityCritical)) }
-	slices.SortStableFunc(s.problems, func(a, b problem) int { return isWarning(a) - isWarning(b) })
-	w.ProblemCount = len(s.problems)
-	for _, p := range s.problems[:min(len(s.problems), model.MaxPage)] {
-		w.Problems = append(w.Problems, p.explain())
+// Cluster sums the problems up. It omits those that the explanation of another includes.
+func (e Explainer) Cluster(problems map[string]*Finding, summaries []*model.Summary) *model.Why {
+	w := e.begin(model.KindCluster, "", "", is(model.ClusterHealthy, model.SeverityOK))
+	for _, f := range Ranked(problems) {
+		list := &w.Problems
+		switch {
+		case f.Covered:
+			continue
+		case f.Notice:
+			list = &w.Notices
+		default:
+			w.ProblemCount++
+		}
+		if len(*list) < model.MaxPage {
+			why := f.Explain()
+			why.Code, why.Severity, why.Well = f.Code, f.Severity, false
+			*list = append(*list, why)
+		}
 	}
 	counts := map[model.ChangeKind]int{}
-	for _, o := range s.Summaries {
+	for _, o := range summaries {
 		if o.Severity != model.SeverityIdle || o.Kind == model.KindNode {
 			counts[o.Kind]++
 		}
@@ -219,11 +185,8 @@ func (s *surveyor) cluster() *model.Why {
 		w.Summary = fmt.Sprintf("nothing is wrong with %s and %s on %s", phrase.Counted(counts[model.KindApp], "app"),
 			phrase.Counted(counts[model.KindInstance], "instance"), phrase.Counted(counts[model.KindNode], "machine"))
 	}
-	for _, c := range s.Facts.Conditions() {
-		if c.Name == model.Insecure || c.Name == model.Restored {
-			w.because("%s", c.Reason)
-		}
+	for _, notice := range w.Notices[:min(len(w.Notices), named)] { // for clients that do not ask for notices
+		w.because("%s: %s", notice.Summary, strings.Join(notice.Because, "; "))
 	}
-	w.noteSimulatedNodes()
 	return w.Why
 }

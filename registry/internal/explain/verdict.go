@@ -183,8 +183,18 @@ func (e Explainer) runningVerdict(s *model.Service, n *model.Node) model.Verdict
 	return is(s.Health, model.SeverityOK)
 }
 
-// AppVerdict judges an app with its replicas.
+// AppVerdict judges an app with its replicas and its hosts.
 func (e Explainer) AppVerdict(a *model.App) model.Verdict {
+	v := e.replicasVerdict(a)
+	for _, s := range e.Facts.SymptomsOf(a) {
+		if failsVisitors(s) && v.Severity != model.SeverityCritical && v.Severity != model.SeverityIdle {
+			v = is(degraded, s.Severity)
+		}
+	}
+	return v
+}
+
+func (e Explainer) replicasVerdict(a *model.App) model.Verdict {
 	switch a.Status {
 	case model.AppStopped:
 		return is(a.Status, model.SeverityIdle)
@@ -199,7 +209,7 @@ func (e Explainer) AppVerdict(a *model.App) model.Verdict {
 		return is("DOWN", model.SeverityCritical)
 	case a.Status == model.AppPaused:
 		return is(a.Status, model.SeverityWarning)
-	case a.Status == model.AppDegraded, len(sick) > 0, a.Replicas > 0 && len(e.Facts.FailingHosts(a)) > 0:
+	case a.Status == model.AppDegraded, len(sick) > 0:
 		return is(degraded, model.SeverityWarning)
 	case a.WaitingReplicas > 0:
 		return is("WAITING", model.SeverityWarning)

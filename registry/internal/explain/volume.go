@@ -52,7 +52,7 @@ func (w answer) adviseOnMissingVolume(n *model.Node, c model.NodeCondition) {
 			Title:    "Accept the directory as " + c.Object,
 			Text:     "if you have replaced its directory on purpose, and that has the newest files: %s",
 			Command:  "muster volume accept " + c.Object + " --node " + string(n.ID),
-			Mutation: mutation("acceptVolume", "name", c.Object, "nodeId", n.ID),
+			Mutation: Mutation("acceptVolume", "name", c.Object, "nodeId", n.ID),
 			Affects:  "apps and backups use that directory in place of the former data of " + c.Object,
 		})
 	}

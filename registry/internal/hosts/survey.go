@@ -168,32 +168,6 @@ func (s *survey) linkTo(h *model.Host) string {
 	return scheme + address + cmp.Or(h.Path, "/")
 }
 
-// Conditions returns the conditions of the cluster that concern hosts.
-func (r *Area) Conditions(v View) (found []*model.Condition) {
-	if !anyHost(v) {
-		return nil
-	}
-	s := r.newSurvey(v)
-	add := func(name model.ConditionName, reason string, since time.Time) {
-		if reason != "" {
-			found = append(found, &model.Condition{Name: name, Status: model.Holds, Since: since, Reason: reason})
-		}
-	}
-	add(model.NoIngress, s.ingressProblem(), s.firstPublished())
-	var failing []string
-	var since time.Time
-	seen := map[string]bool{}
-	for h := range liveHosts(v, "") {
-		if problem, _ := r.certificateProblem(s.stock, h.Name); problem != "" && !seen[h.Name] {
-			seen[h.Name] = true
-			failing = append(failing, h.Name+": "+problem)
-			since = cmp.Or(since, orderedCertificate(v, h.Name).ProblemSince, s.edition.versions[h.Name].at)
-		}
-	}
-	add(model.CertificateFailing, joinSome(failing, "; "), cmp.Or(since, s.stock.now))
-	return found
-}
-
 // Expiries returns the end of the certificate that each name uses.
 func (r *Area) Expiries() map[string]time.Time {
 	s := newStock(r.core.View(), r.now())

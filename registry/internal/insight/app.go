@@ -9,12 +9,12 @@ import (
 
 // AppVerdict returns the state of an app in one word.
 func (r *Area) AppVerdict(ctx context.Context, a *model.App) model.Verdict {
-	return r.explainer(ctx, false).AppVerdict(a)
+	return r.quickExplainer(ctx).AppVerdict(a)
 }
 
 // AppStats returns the figures of the apps that the caller may see.
 func (r *Area) AppStats(ctx context.Context) (all []model.AppStats) {
-	e := r.explainer(ctx, false)
+	e := r.quickExplainer(ctx)
 	for a := range e.View.Apps() {
 		stats := model.AppStats{App: a, Verdict: e.AppVerdict(a)}
 		for s := range e.View.ReplicasOf(a.ID) {

@@ -2,16 +2,18 @@ package insight
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/muster-cloud/muster/registry/internal/alerts"
+	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
-	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/network"
+	"github.com/muster-cloud/muster/registry/internal/problems"
 	"github.com/muster-cloud/muster/registry/internal/series"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -33,8 +35,11 @@ type Area struct {
 	discovery  *discovery.Area
 	hosts      *hosts.Area
 	alerts     *alerts.Area
+	backups    *backups.Area
+	problems   *problems.Area
 
 	disk      diskState
+	symptoms  atomic.Pointer[observation] // of the last poll
 	surveys   surveys
 	histories usageHistories
 	Pasts     pasts
@@ -54,6 +59,7 @@ type Areas struct {
 	Discovery  *discovery.Area
 	Hosts      *hosts.Area
 	Alerts     *alerts.Area
+	Backups    *backups.Area
 }
 
 // New returns the area. It starts nothing.
@@ -68,20 +74,16 @@ func New(c *core.Core, uses Areas) *Area {
 		discovery:  uses.Discovery,
 		hosts:      uses.Hosts,
 		alerts:     uses.Alerts,
+		backups:    uses.Backups,
 	}
+	r.problems = problems.New(c, r.judge)
 	r.Pasts.loading = make(chan struct{}, 1)
 	r.histories.of = map[string]*series.Series{}
 	r.histories.sampled = make(chan struct{})
 	return r
 }
 
-// Run watches the server's disk, samples resource usage and sends alerts until ctx ends.
+// Run watches the server's disk, samples resource usage, tracks problems and sends alerts until ctx ends.
 func (r *Area) Run(ctx context.Context) error {
-	return core.RunAll(ctx, r.watchDisk, r.sampleUsage, r.sendAlerts)
-}
-
-func (r *Area) sendAlerts(ctx context.Context) error {
-	return r.alerts.Run(ctx, func() explain.Findings {
-		return r.explainer(ctx, false).Findings(r.ListServers())
-	})
+	return core.RunAll(ctx, r.watchDisk, r.sampleUsage, r.problems.Run, r.sendAlerts)
 }

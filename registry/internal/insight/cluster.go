@@ -54,12 +54,12 @@ func tally[S ~string](order []S, counts map[S]int) []*model.StatusCount {
 func (r *Area) conditions(v View) []*model.Condition {
 	out := []*model.Condition{}
 	for c := range v.Conditions() {
-		if c.Status == model.Holds {
+		if c.Status == model.Holds && (!state.IsDerived(c.Name) || r.past != nil && v.Scope.All()) {
 			out = append(out, c)
 		}
 	}
 	if r.past != nil {
-		return append(out, volumes.BackupConditions(v, r.Opts.Now())...)
+		return out
 	}
 	since, listening := r.heartbeats.ListeningSince()
 	if listening && time.Since(since) < r.Opts.Liveness.UnhealthyAfter {
@@ -103,9 +103,9 @@ func (r *Area) conditions(v View) []*model.Condition {
 		}
 	}
 	out = append(out, volumes.BackupConditions(v, r.Opts.Now())...)
+	out = append(out, state.ConditionsOf(r.catalog.FileSymptoms(v))...)
 	for _, c := range []*model.Condition{
-		volumes.PauseCondition(v, r.Opts.Now()), r.ServersCondition(), r.catalog.FilesCondition(v), r.disk.condition(),
-		r.authorityCondition(), r.alerts.Condition(v),
+		r.ServersCondition(), r.disk.condition(), r.authorityCondition(), r.alerts.Condition(v),
 	} {
 		if c != nil {
 			out = append(out, c)

@@ -1,3 +1,3 @@
 // Package insight answers questions about the whole cluster: health, why, the overview, subscriptions to changes,
-// timelines and past states. It commits nothing.
+// timelines and past states. It gives package problems the facts of all areas.
 package insight

@@ -9,14 +9,15 @@ import (
 
 	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 const (
 	overviewPart = 500 // summaries or changes in one event
-	// A survey is repeated after surveyEvery without a change, because verdicts also depend on time and on the feed.
-	surveyEvery = time.Second
+	// Without a change, the problems are read again after surveyEvery, and the summaries made again after summariesLast.
+	surveyEvery   = time.Second
+	summariesLast = 15 * time.Second
 	// After a survey, the next one waits for surveyRest times as long as it took, within these limits.
 	surveyRest                = 9
 	shortestRest, longestRest = 25 * time.Millisecond, 400 * time.Millisecond
@@ -24,10 +25,12 @@ const (
 
 // sharedSurvey is the result of judging all objects of a view.
 type sharedSurvey struct {
-	explain.Survey
-	cursor model.Cursor
-	at     time.Time // with its monotonic part
-	rest   time.Duration
+	Summaries []*model.Summary
+	Why       *model.Why
+	summedAt  time.Time
+	cursor    model.Cursor
+	at        time.Time // with its monotonic part
+	rest      time.Duration
 }
 
 // surveys has the newest survey of the whole cluster, which all callers without a scope share.
@@ -40,25 +43,35 @@ type surveys struct {
 // of its rest.
 func (r *Area) recentSurvey(ctx context.Context, patient bool) *sharedSurvey {
 	if !state.ScopeOf(ctx).All() {
-		return r.newSurvey(ctx)
+		return r.newSurvey(ctx, nil)
 	}
 	r.surveys.mu.Lock()
 	defer r.surveys.mu.Unlock()
+	var unchanged *sharedSurvey
 	if s := r.surveys.newest; s != nil {
 		age := time.Since(s.at)
 		current := s.cursor.Position == r.View().Head()
 		if patient && (age < s.rest || current && age < surveyEvery/2) {
 			return s
 		}
+		if patient && current && time.Since(s.summedAt) < summariesLast {
+			unchanged = s
+		}
 	}
-	r.surveys.newest = r.newSurvey(context.WithoutCancel(ctx))
+	r.surveys.newest = r.newSurvey(context.WithoutCancel(ctx), unchanged)
 	return r.surveys.newest
 }
 
-func (r *Area) newSurvey(ctx context.Context) *sharedSurvey {
+// newSurvey keeps the summaries of a survey of the same state, if there is one.
+func (r *Area) newSurvey(ctx context.Context, unchanged *sharedSurvey) *sharedSurvey {
 	began, e := time.Now(), r.explainer(ctx, false)
-	s := &sharedSurvey{Survey: e.Survey(r.Opts.Scheduler.Total), at: time.Now()}
-	s.cursor = model.Cursor{Epoch: e.View.Meta().Epoch, Position: e.View.Head()}
+	s := new(core.ValueOrZero(unchanged))
+	if unchanged == nil {
+		s.Summaries, s.summedAt = e.Summaries(r.Opts.Scheduler.Total), began
+		s.cursor = model.Cursor{Epoch: e.View.Meta().Epoch, Position: e.View.Head()}
+	}
+	s.Why = e.Cluster(r.findings(ctx, e, unchanged != nil), s.Summaries)
+	s.at = time.Now()
 	s.rest = min(max(surveyRest*s.at.Sub(began), shortestRest), longestRest)
 	return s
 }

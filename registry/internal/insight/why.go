@@ -11,7 +11,6 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
-	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/jobs"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -24,13 +23,27 @@ type facts struct {
 	ctx       context.Context
 	v         View
 	lookUpTag bool
-	authGaps  func() []hosts.AuthGap
+	observed  func() *observation
 }
 
+// explainer returns one that observes the symptoms when it first needs them.
 func (r *Area) explainer(ctx context.Context, lookUpTag bool) explain.Explainer {
 	v := r.ViewFor(ctx)
-	authGaps := sync.OnceValue(func() []hosts.AuthGap { return hosts.AuthGaps(v) })
-	e := explain.Explainer{View: v, Facts: facts{r, ctx, v, lookUpTag, authGaps}, Now: r.Opts.Now()}
+	observed := sync.OnceValue(func() *observation { return r.observeSymptoms(v) })
+	return r.explainerOf(facts{r, ctx, v, lookUpTag, observed})
+}
+
+// quickExplainer returns one with the symptoms of the last poll, for the rows of lists.
+func (r *Area) quickExplainer(ctx context.Context) explain.Explainer {
+	v, polled := r.ViewFor(ctx), r.symptoms.Load()
+	if polled == nil || !v.Scope.All() {
+		polled = &observation{}
+	}
+	return r.explainerOf(facts{r, ctx, v, false, func() *observation { return polled }})
+}
+
+func (r *Area) explainerOf(f facts) explain.Explainer {
+	e := explain.Explainer{View: f.v, Facts: f, Now: r.Opts.Now()}
 	if r.past != nil {
 		e.Until = r.past.cursor.Revision
 	}
@@ -69,6 +82,10 @@ func (f facts) Refusals(i *model.Instance) []*model.Refusal {
 	refusals, _ := f.fleet.PendingBecause(state.ScopeOf(f.ctx), i, new(model.MaxPage)) // only a length can be invalid
 	return refusals
 }
+
+func (f facts) Symptoms() []state.Symptom { return f.observed().all }
+
+func (f facts) SymptomsOf(a *model.App) []state.Symptom { return f.observed().byApp[a.ID] }
 
 func (f facts) Conditions() []*model.Condition { return f.conditions(f.v) }
 

@@ -41,5 +41,23 @@ func (v View) Conditions() iter.Seq[*model.Condition] { return tableCondition.al
 
 // WalkConditions walks the conditions of the cluster that hold, or nothing.
 func (v View) WalkConditions(wanted bool) Walk {
-	return conditions().walk(v, byID, func(c *model.Condition) bool { return wanted && c.Status == model.Holds })
+	return conditions().walk(v, byID, func(c *model.Condition) bool {
+		return wanted && c.Status == model.Holds && v.Scope.seesCondition(c.Name)
+	})
+}
+
+// IsDerived reports whether a condition is observed, and stored only for the change log. The others are state on which
+// the registry acts.
+func IsDerived(name model.ConditionName) bool {
+	return name != model.Brake && name != model.ExpiryPostponed && name != model.Restored
+}
+
+// seesCondition shows a key with a scope only those whose reasons name no app, volume, host or target.
+func (s Scope) seesCondition(name model.ConditionName) bool {
+	switch name {
+	case model.Brake, model.ExpiryPostponed, model.Restored, model.ReadOnly, model.FeedUnreachable, model.FeedFlawed,
+		model.BackupLate, model.ServersAtRisk, model.AuthorityExpiring, model.DiskLow, model.DiskFailed, model.Insecure:
+		return !s.blind
+	}
+	return s.All()
 }

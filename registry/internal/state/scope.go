@@ -67,7 +67,11 @@ func (s Scope) SeesChange(v View, c *model.Change) bool {
 		return s.SeesInstance(v, c.Instance)
 	case model.KindService:
 		return c.Service != nil && s.SeesInstance(v, v.AnyInstance(c.Service.InstanceID))
-	case model.KindCluster, model.KindImage, model.KindRegistration:
+	case model.KindCluster:
+		return s.seesCondition(model.ConditionName(c.ObjectID))
+	case model.KindProblem:
+		return c.Stored != nil && SeesProblem(v, s, Problems.Changed(c))
+	case model.KindImage, model.KindRegistration:
 		return true
 	}
 	return false

@@ -1,6 +1,14 @@
 package state
 
-import "github.com/muster-cloud/muster/model"
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
 
 // Symptom is a fault of one subject that an area observes now. The area problems stores its beginning and its end.
 type Symptom struct {
@@ -10,9 +18,36 @@ type Symptom struct {
 	App      model.AppID      // the app whose work it impairs, if any
 	Node     model.NodeUID    // the node whose silence would explain it, if any
 	Severity model.Severity   // WARNING or CRITICAL
+	Since    time.Time        // only needed if Code is a condition of the cluster
 	// Notice marks a missing precaution. It sends no alert, and changes no status or exit code.
 	Notice   bool
 	Summary  string // one sentence that names the subject, without ages or counters
 	Because  []string
 	Remedies []model.Remedy // the text of each may have one %s for its command
+}
+
+// ConditionsOf sums up symptoms whose codes are conditions of the cluster, by their first reasons.
+func ConditionsOf(symptoms []Symptom) (all []*model.Condition) {
+	const named = 3
+	byCode := map[string][]Symptom{}
+	for _, s := range symptoms {
+		byCode[s.Code] = append(byCode[s.Code], s)
+	}
+	for _, code := range slices.Sorted(maps.Keys(byCode)) {
+		group := byCode[code]
+		var reasons []string
+		for _, s := range group[:min(len(group), named)] {
+			reasons = append(reasons, s.Because[0])
+		}
+		if len(group) > named {
+			reasons = append(reasons, fmt.Sprintf("and %d more", len(group)-named))
+		}
+		all = append(all, &model.Condition{
+			Name:   model.ConditionName(code),
+			Status: model.Holds,
+			Since:  Stamp(slices.MinFunc(group, func(a, b Symptom) int { return a.Since.Compare(b.Since) }).Since),
+			Reason: strings.Join(reasons, "; "),
+		})
+	}
+	return all
 }

@@ -1,31 +1,50 @@
 package volumes
 
 import (
+	"cmp"
+	"fmt"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/phrase"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// PauseCondition returns VOLUME_BACKUP_SLOW, or nil.
-func PauseCondition(v View, now time.Time) *model.Condition {
-	var texts []string
-	since := now
-	for _, p := range explain.LongPauses(v) {
-		texts = append(texts, p.String())
-		if p.AttemptedAt != nil && p.AttemptedAt.Before(since) {
-			since = *p.AttemptedAt
-		}
+// pauseSymptom returns VOLUME_BACKUP_SLOW for a volume with an app or a schedule whose last backup has used more than
+// half of the pause that it is allowed.
+func pauseSymptom(v View, o *model.VolumeRecord, now time.Time) (s state.Symptom, holds bool) {
+	if o.Paused == 0 || o.Every == 0 && o.App == "" || !v.Scope.All() {
+		return s, false
 	}
-	if len(texts) == 0 {
-		return nil
+	limit := model.DefaultBackupPause
+	if a := v.AppAt(o.App); a != nil {
+		limit = a.Backup.Policy().Pause
 	}
-	return &model.Condition{
-		Name:   model.VolumeBackupSlow,
-		Status: model.Holds,
-		Since:  state.Stamp(since),
-		Reason: core.JoinFirst(texts, "; "),
+	s = symptomOf(v, o, model.VolumeBackupSlow, *cmp.Or(o.AttemptedAt, &now),
+		fmt.Sprintf("its last backup has paused the writers for %s, and backups fail at %s",
+			o.Paused.Round(100*time.Millisecond), phrase.Span(limit)))
+	s.Summary = "the volume " + o.Name + " is outgrowing the pause of its backups"
+	s.Remedies = pauseRemedies(o)
+	return s, limit > 0 && o.Paused > limit/2
+}
+
+func pauseRemedies(o *model.VolumeRecord) []model.Remedy {
+	reflinks := model.Remedy{
+		Title: "Use reflinks",
+		Text:  "keep the node's directory of volumes on XFS or Btrfs, where large files do not lengthen the pause",
 	}
+	if o.App == "" {
+		return []model.Remedy{reflinks}
+	}
+	deploy := "muster deploy " + o.App
+	longer := min((3 * o.Paused).Round(time.Second), model.MaxBackupPause)
+	return []model.Remedy{{
+		Title:   "Back up a dump",
+		Text:    "let the app write a dump into its volume, which needs no pause: %s",
+		Command: deploy + " --backup-pause 0s --before-backup 'COMMAND'",
+	}, {
+		Title:   "Allow a longer pause",
+		Text:    "or, if the app's clients can wait that long: %s",
+		Command: deploy + " --backup-pause " + longer.String(),
+	}, reflinks}
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -211,44 +209,4 @@ func WhereLost(v View, name string) string {
 	default:
 		return "was on node " + string(n.ID) + ", which has left the cluster"
 	}
-}
-
-// lateAfter is added to two intervals before a backup counts as overdue, because backups take time.
-const lateAfter = 10 * time.Minute
-
-// BackupConditions returns the conditions about the scheduled backups of volumes.
-func BackupConditions(v View, now time.Time) (out []*model.Condition) {
-	reasons, since := map[model.ConditionName][]string{}, map[model.ConditionName]time.Time{}
-	add := func(name model.ConditionName, o *model.VolumeRecord, at time.Time, reason string) {
-		reasons[name] = append(reasons[name], o.Name+": "+reason)
-		if len(reasons[name]) == 1 || at.Before(since[name]) {
-			since[name] = at
-		}
-	}
-	for o := range state.Where(v.VolumeRecords(), func(o *model.VolumeRecord) bool { return o.Every > 0 }) {
-		if o.Failure != "" {
-			add(model.VolumeBackupLate, o, *cmp.Or(o.AttemptedAt, &now), o.Failure)
-		} else if len(o.Backups) > 0 && now.Sub(o.Backups[0].At) > 2*o.Every+lateAfter {
-			at := o.Backups[0].At
-			add(model.VolumeBackupLate, o, at.Add(o.Every), "its newest backup is from "+at.Format(time.RFC3339))
-		}
-		if test := o.Verification; test != nil && !test.Restorable {
-			add(model.VolumeBackupUnverified, o, test.At, test.Reason)
-		}
-	}
-	for _, name := range []model.ConditionName{model.VolumeBackupLate, model.VolumeBackupUnverified} {
-		const named = 3
-		if texts := reasons[name]; len(texts) > 0 {
-			if more := len(texts) - named; more > 0 {
-				texts = append(texts[:named], fmt.Sprintf("%d more", more))
-			}
-			if !v.Scope.All() {
-				texts = []string{"the backups of some volumes need attention"}
-			}
-			out = append(out, &model.Condition{
-				Name: name, Status: model.Holds, Since: state.Stamp(since[name]), Reason: strings.Join(texts, "; "),
-			})
-		}
-	}
-	return out
 }

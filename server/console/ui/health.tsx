@@ -21,13 +21,14 @@ const hints: Record<Connection, string> = {
 };
 
 function toneOf(status: string): string {
-  if (['RUNNING', 'HEALTHY', 'CLEAR'].includes(status)) return 'ok';
-  if (['FAILED', 'LOST', 'UNHEALTHY'].includes(status)) return 'critical';
+  if (['RUNNING', 'HEALTHY', 'CLEAR', 'READY', 'RESOLVED'].includes(status)) return 'ok';
+  if (['FAILED', 'LOST', 'UNHEALTHY', 'FAILING', 'CRITICAL'].includes(status)) return 'critical';
   if (['DEGRADED', 'WARNING', 'HOLDS'].includes(status)) return 'warning';
   return status.endsWith('ING') ? 'busy' : 'plain';
 }
 
-function nameOf({ app, service, instance, node, objectId }: HealthChange): string {
+function nameOf({ app, service, instance, node, objectId, problem }: HealthChange): string {
+  if (problem) return problem.subject || problem.code;
   return app ? `${app.project}/${app.name}` : (service?.name ?? instance?.name ?? node?.id ?? objectId);
 }
 
@@ -48,7 +49,7 @@ const Row = memo(function Row({ change }: { change: HealthChange }): ReactNode {
       </div>
       <div>
         {kind.toLowerCase()}
-        {!node && name !== objectId && ` ${objectId}`}
+        {!node && !change.problem && name !== objectId && ` ${objectId}`}
         {reason && ` · ${reason}`}
       </div>
     </li>
@@ -88,7 +89,7 @@ export function HealthList({ session, onEnd }: Entry): ReactNode {
         {changes.length === 0 && <p>{hints[connection]}</p>}
         <ol>
           {changes.map((change) => (
-            <Row key={change.cursor} change={change} />
+            <Row key={`${change.cursor} ${change.problem?.id ?? change.objectId} ${change.at}`} change={change} />
           ))}
         </ol>
         {gap && <p>The list has started again: the server no longer has the changes that this page missed.</p>}

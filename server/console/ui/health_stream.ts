@@ -14,6 +14,7 @@ export interface HealthChange {
   previousStatus: string;
   status: string;
   reason: string;
+  problem: { id: string; code: string; subject: string } | null;
   node: { id: string } | null;
   instance: { name: string } | null;
   service: { name: string; health: string } | null;

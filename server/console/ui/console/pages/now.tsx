@@ -11,7 +11,7 @@ import { type Period, periods, useTraffic } from '../overview/traffic';
 import { ClusterProblems, type ExplanationFragment } from '../operations';
 import { FailingRequests, mostlyFail } from '../parts/failing';
 import { Page, Trouble } from '../parts/page';
-import { Problem } from '../parts/why';
+import { Notice, Problem } from '../parts/why';
 import { href, setParam, useRoute } from '../route';
 import '../styles/home.css';
 
@@ -126,14 +126,9 @@ function Problems(): ReactNode {
       <p className="unseen" role="status">
         {why.summary}
       </p>
-      {why.because.slice(Math.min(why.problemCount, 5)).map((note) => (
-        <p key={note} className="muted">
-          {sentence(note)}
-        </p>
-      ))}
       {why.problems.length > 0 && <h2 className="unseen">Problems, worst first</h2>}
       {why.problems.map((problem, position) => (
-        <Settled key={problem.kind + problem.id} position={position}>
+        <Settled key={keyOf(problem, why.problems)} position={position}>
           <Problem of={withoutRepeats(problem)} />
         </Settled>
       ))}
@@ -143,6 +138,15 @@ function Problems(): ReactNode {
           <a href={href('instances')}>instances and services</a> begin with them.
         </p>
       )}
+      {why.notices.map((notice) => (
+        <Notice key={keyOf(notice, why.notices)} of={notice} />
+      ))}
     </>
   );
+}
+
+// keyOf numbers the entries that differ only in their texts, such as two missing volumes of one machine.
+function keyOf(entry: ExplanationFragment, all: ExplanationFragment[]): string {
+  const nameOf = (p: ExplanationFragment): string => [p.kind, p.id, p.name, p.code].join(' ');
+  return `${nameOf(entry)} ${all.filter((p) => nameOf(p) === nameOf(entry)).indexOf(entry)}`;
 }

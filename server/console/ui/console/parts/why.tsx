@@ -37,7 +37,7 @@ function pageOf(remedy: Remedy): string | undefined {
 // Remedies shows mutations as buttons, other objects as links, and the rest as text with its command.
 function Remedies({ of }: { of: ExplanationFragment }): ReactNode {
   const { at } = useConsole();
-  const whole = of.kind === 'CLUSTER' || of.kind === 'IMAGE';
+  const whole = !['NODE', 'INSTANCE', 'SERVICE', 'APP', 'JOB', 'PROJECT'].includes(of.kind);
   const may = useMay('OPERATOR', whole);
   const written = at ? [] : of.remedies.filter((r) => !r.mutation && !pageOf(r));
   const mutations = at ? [] : of.remedies.filter((r) => r.mutation);
@@ -117,6 +117,23 @@ export function Problem({ of }: { of: ExplanationFragment }): ReactNode {
         <span className="muted">{detail}</span>
       </Explanation>
     </article>
+  );
+}
+
+// Notice is a missing precaution, or a state that may be intended. It shows its remedies on request.
+export function Notice({ of }: { of: ExplanationFragment }): ReactNode {
+  const title = <bdi>{sentence(prose(of.summary))}</bdi>;
+  if (of.because.length + of.remedies.length === 0) return <p className="muted">{title}</p>;
+  return (
+    <details data-code={of.code}>
+      <summary className="muted">{title}</summary>
+      <ul className="reasons">
+        {of.because.map((text) => (
+          <Reason key={text} text={text} />
+        ))}
+      </ul>
+      <Remedies of={of} />
+    </details>
   );
 }
 

@@ -1,0 +1,57 @@
+package agent
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/muster-cloud/muster/internal/volumefill"
+	"github.com/muster-cloud/muster/model"
+)
+
+// withheldFills remembers which running machines lack the changes of a local path, by machine. Only examine uses it.
+type withheldFills map[string][]model.NodeConditionInput
+
+// find returns FILES_WITHHELD. It reads the records of a machine's volumes once, because fills precede its launch.
+func (known withheldFills) find(a *Agent) (found []model.NodeConditionInput) {
+	host, fills := a.o.Driver.(fillHost)
+	a.mu.Lock()
+	desired, reported := a.state.desired, a.state.accepted
+	a.mu.Unlock()
+	if !fills || desired == nil || reported == nil {
+		return slices.Concat(slices.Collect(maps.Values(known))...)
+	}
+	running := map[string]bool{}
+	for _, m := range reported.Instances {
+		running[m.Machine] = m.Status == model.Running
+	}
+	maps.DeleteFunc(known, func(machine string, _ []model.NodeConditionInput) bool { return !running[machine] })
+	for _, i := range desired.Instances {
+		if !running[i.Machine] {
+			continue
+		}
+		if before, read := known[i.Machine]; !read || before != nil { // another app's launch may have applied them
+			known[i.Machine] = readWithheld(host, i.ID, i.Runtime.VolumeFills)
+		}
+		found = append(found, known[i.Machine]...)
+	}
+	return found
+}
+
+func readWithheld(host fillHost, id model.InstanceID, fills []model.VolumeFill) []model.NodeConditionInput {
+	for _, f := range fills {
+		dir, err := volumePath(host, f.Volume)
+		if err != nil {
+			continue
+		}
+		if names := volumefill.Withheld(dir); len(names) > 0 {
+			return []model.NodeConditionInput{{
+				Code:   model.FilesWithheld,
+				Object: string(id),
+				Message: fmt.Sprintf("the local changes for the volume %s were not applied, because it was not safe to "+
+					"change %q: run muster up again, which shows the ways to go on", f.Volume, names[0]),
+			}}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,207 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// listedNode returns the node with a name that is in the cluster or was lost, or nil.
+func (e Explainer) listedNode(name string) *model.Node {
+	if n := e.View.LiveNode(name); n != nil {
+		return n
+	}
+	return e.LostNode(model.NodeID(name))
+}
+
+func (e Explainer) judgeNode(n *model.Node) (found []*Finding) {
+	if n == nil {
+		return nil
+	}
+	if v := e.NodeVerdict(n); v.Stale {
+		f := nodeFinding(n, NodeSilent, v.Severity)
+		f.Summary = fmt.Sprintf("node %s is %s", n.ID, n.Status)
+		f.Explain = func() *model.Why { return e.Node(n) }
+		f.trace = func(t tracer, f *Finding) { t.traceSilence(f, n) }
+		found = append(found, f)
+	}
+	for _, c := range n.Conditions {
+		if n.Live() && c.Code != model.FailedService { // the service or its app has that problem
+			found = append(found, e.judgeNodeCondition(n, c))
+		}
+	}
+	return found
+}
+
+func nodeFinding(n *model.Node, code string, severity model.Severity) *Finding {
+	return &Finding{
+		Key:       nodeSubject(n),
+		Code:      code,
+		Kind:      model.KindNode,
+		SubjectID: string(n.UID),
+		Name:      string(n.ID),
+		Node:      n.UID,
+		Severity:  severity,
+	}
+}
+
+func nodeConditionKey(n *model.Node, code, object string) string {
+	return keyOf(nodeSubject(n), code, object)
+}
+
+// judgeNodeCondition makes the instance, service or volume of a condition the subject of its problem.
+func (e Explainer) judgeNodeCondition(n *model.Node, c model.NodeCondition) *Finding {
+	f := nodeFinding(n, c.Code, model.SeverityWarning)
+	f.Explain = func() *model.Why { return e.nodeCondition(n, c) }
+	i := e.View.Instance(model.InstanceID(c.Object))
+	if s := e.View.Service(model.ServiceID(c.Object)); s != nil {
+		i = e.View.AnyInstance(s.InstanceID)
+		f = e.serviceFinding(s, i, model.SeverityWarning)
+	} else if i != nil {
+		f = e.instanceFinding(i, model.SeverityWarning)
+	} else if c.Code == model.MissingVolume {
+		f.Kind, f.SubjectID, f.Name = model.KindVolume, loggedID(model.KindVolume, c.Object), c.Object
+	}
+	if c.Notice {
+		f.Explain = func() *model.Why { return e.nodeCondition(n, c) }
+	}
+	f.Key = nodeConditionKey(n, c.Code, c.Object)
+	f.Code = c.Code
+	f.Notice = c.Notice
+	f.Summary = fmt.Sprintf("node %s: %s", n.ID, c.Message)
+	f.trace = func(t tracer, f *Finding) { t.traceNodeCondition(f, n, c, i) }
+	return f
+}
+
+// judgeApp keeps a failed release and a paused rollout apart, because they can last for weeks while the app serves.
+func (e Explainer) judgeApp(a *model.App) (found []*Finding) {
+	if a == nil {
+		return nil
+	}
+	path := model.AppPath(a.Project, a.Name)
+	add := func(key, code string, severity model.Severity, summary string) {
+		found = append(found, &Finding{
+			Key:       key,
+			Code:      code,
+			Kind:      model.KindApp,
+			SubjectID: string(a.ID),
+			Name:      path,
+			Project:   strings.ToLower(a.Project),
+			Severity:  severity,
+			Summary:   summary,
+			Explain:   func() *model.Why { return e.App(a) },
+			Covered:   len(found) > 0 && !found[0].Tolerated,
+			Settings:  a.AlertSettings,
+			trace:     func(t tracer, f *Finding) { t.traceApp(f, a) },
+		})
+	}
+	v := e.replicasVerdict(a)
+	if v.State == string(model.AppPaused) {
+		if sick, _ := e.sickReplicas(a); len(sick) > 0 {
+			v.State = degraded
+		}
+	}
+	if v.Severity.IsProblem() && v.State != rolledBack && v.State != string(model.AppPaused) {
+		add(AppSubject(a), AppUnhealthy, v.Severity, fmt.Sprintf("app %s is %s", path, v.State))
+	} else if isInterrupted(a) {
+		add(AppSubject(a), AppUnhealthy, model.SeverityCritical, "app "+path+" has no ready replica")
+		found[0].Tolerated = true
+	}
+	if a.Status == model.AppPaused {
+		add(keyOf(AppSubject(a), RolloutPaused), RolloutPaused, model.SeverityWarning,
+			fmt.Sprintf("the rollout of app %s is paused", path))
+	}
+	if failed := e.failedRelease(a); failed != nil && a.Desired == model.WantRunning && a.CurrentRelease > 0 {
+		add(keyOf(AppSubject(a), ReleaseFailed), ReleaseFailed, model.SeverityWarning,
+			fmt.Sprintf("release %d of app %s has failed", failed.Number, path))
+	}
+	return found
+}
+
+// isInterrupted reports whether an app that has served is being updated, started or moved, and has no ready replica.
+func isInterrupted(a *model.App) bool {
+	return a.Status == model.AppDeploying && a.CurrentRelease > 0 && a.Replicas > 0 && a.ReadyReplicas == 0 &&
+		(a.Member == nil || !a.Member.OneShot)
+}
+
+// judgeInstance leaves replicas to their apps, and what is only unreachable to its node.
+func (e Explainer) judgeInstance(i *model.Instance) (found []*Finding, unsettled bool) {
+	if i == nil || i.Status == model.Terminated {
+		return nil, false
+	}
+	n := e.View.NodeByUID(i.NodeUID)
+	isReplica := false
+	for _, s := range e.View.ServicesOf(i.ID) {
+		if s.Gone() {
+			continue
+		}
+		v := e.serviceVerdict(s, i, n)
+		isReplica = isReplica || s.Replica != nil
+		awaitsEntries := v.Severity == model.SeverityOK && len(s.RegisterWhenStable) > 0 && !e.View.HasEntries(s.ID)
+		unsettled = unsettled || awaitsEntries || v.Severity == model.SeverityBusy
+		own := v.State == stuck || s.Replica == nil && !v.Stale
+		if own && v.Severity.IsProblem() && i.Status == model.Running && !i.Isolated {
+			found = append(found, e.serviceFinding(s, i, v.Severity))
+		}
+	}
+	v := e.machineVerdict(i, n)
+	own := v.State == stuck || !isReplica && !i.Isolated && v.State != unreachable
+	if own && v.Severity.IsProblem() && v.State != degraded { // a condition is a problem by itself
+		found = append(found, e.instanceFinding(i, v.Severity))
+	}
+	return found, unsettled || v.Severity == model.SeverityBusy
+}
+
+func (e Explainer) instanceFinding(i *model.Instance, severity model.Severity) *Finding {
+	return &Finding{
+		Key:       "instance/" + string(i.ID),
+		Code:      InstanceUnhealthy,
+		Kind:      model.KindInstance,
+		SubjectID: string(i.ID),
+		Name:      i.Name,
+		Project:   ProjectOfPath(i.AppPath),
+		Node:      cmp.Or(i.NodeUID, i.PinnedNode),
+		Instance:  i.ID,
+		Severity:  severity,
+		Explain:   func() *model.Why { return e.Instance(i) },
+		trace:     func(t tracer, f *Finding) { t.traceInstance(f, i) },
+	}
+}
+
+func (e Explainer) serviceFinding(s *model.Service, i *model.Instance, severity model.Severity) *Finding {
+	f := e.instanceFinding(i, severity)
+	f.Key = "service/" + string(s.ID)
+	f.Code = ServiceUnhealthy
+	f.Kind, f.SubjectID, f.Name = model.KindService, string(s.ID), s.Name
+	f.Explain = func() *model.Why { return e.Service(s) }
+	return f
+}
+
+// ProjectOfPath returns the project of [PROJECT/]NAME, or "" for an empty path.
+func ProjectOfPath(path string) string {
+	project, _, found := strings.Cut(path, "/")
+	if !found && path != "" {
+		return model.DefaultProject
+	}
+	return strings.ToLower(project)
+}
+
+func (e Explainer) judgeJob(j *state.Job) []*Finding {
+	if j == nil || !e.jobVerdict(j).Severity.IsProblem() {
+		return nil
+	}
+	return []*Finding{{
+		Key:       "job/" + j.Path(),
+		Code:      JobFailing,
+		Kind:      model.KindJob,
+		SubjectID: state.Jobs.ID(j.Key()),
+		Name:      j.Path(),
+		Project:   ProjectOfPath(j.Path()),
+		Severity:  model.SeverityWarning,
+		Explain:   func() *model.Why { return e.Job(j) },
+		trace:     func(t tracer, f *Finding) { t.traceJob(f, j) },
+	}}
+}

@@ -1,0 +1,134 @@
+package explain
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// judgeCluster returns the problems of conditions, symptoms and pulls. Symptoms stand for the condition of their code.
+func (e Explainer) judgeCluster() (found []*Finding) {
+	detailed := map[string]bool{string(model.StartupGrace): true}
+	for _, s := range e.Facts.Symptoms() {
+		detailed[s.Code] = true
+		found = append(found, e.judgeSymptom(s))
+	}
+	for _, c := range e.Facts.Conditions() {
+		if c.Name == model.ServersAtRisk {
+			found = append(found, e.judgeServers(c)...)
+		} else if !detailed[string(c.Name)] {
+			found = append(found, e.judgeCondition(c))
+		}
+	}
+	for _, p := range e.Facts.FailedPulls() {
+		found = append(found, &Finding{
+			Key:       "image/" + p.Name,
+			Code:      PullFailed,
+			Kind:      model.KindImage,
+			SubjectID: loggedID(model.KindImage, p.Name),
+			Name:      p.Name,
+			Severity:  model.SeverityWarning,
+			Summary:   "image " + p.Reference + " could not be pulled",
+			Explain:   func() *model.Why { return e.failedPull(p) },
+		})
+	}
+	return found
+}
+
+func (e Explainer) judgeCondition(c *model.Condition) *Finding {
+	return &Finding{
+		Key:       ConditionSubject(c.Name),
+		Code:      string(c.Name),
+		Kind:      model.KindCluster,
+		SubjectID: string(c.Name),
+		Severity:  conditionSeverity(c.Name),
+		Notice:    c.Name == model.Insecure || c.Name == model.Restored,
+		Explain:   func() *model.Why { return e.condition(c) },
+		trace:     func(t tracer, f *Finding) { t.traceCondition(f, c.Name) },
+	}
+}
+
+func (e Explainer) judgeSymptom(s state.Symptom) *Finding {
+	f := &Finding{
+		Key:       keyOf(strings.ToLower(string(s.Kind))+"/"+s.Name, s.Code),
+		Code:      s.Code,
+		Kind:      s.Kind,
+		SubjectID: loggedID(s.Kind, s.Name),
+		Name:      s.Name,
+		Severity:  s.Severity,
+		Notice:    s.Notice,
+		trace:     func(t tracer, f *Finding) { t.traceSymptom(f, s) },
+	}
+	if a := e.View.App(s.App); a != nil {
+		f.Project = strings.ToLower(a.Project)
+	}
+	kind, id := s.Kind, s.Name
+	switch s.Kind {
+	case model.KindCluster:
+		f.SubjectID = s.Code
+	case model.KindNode:
+		f.SubjectID, f.Node = string(s.Node), s.Node
+	case model.KindApp:
+		f.SubjectID, id = string(s.App), string(s.App)
+	case model.KindProject:
+		f.Project = s.Name
+	}
+	if IsCondition(s.Code) || s.Kind == model.KindCluster { // receivers and silences know these subjects
+		f.Key = keyOf(ConditionSubject(model.ConditionName(s.Code)), s.Name)
+		kind, id = model.KindCluster, s.Code
+	}
+	f.Explain = func() *model.Why {
+		w := e.begin(kind, id, cmp.Or(s.Name, s.Code), is(s.Code, s.Severity))
+		w.LogID, w.CauseID = f.SubjectID, f.SubjectID
+		w.Summary = s.Summary
+		w.addSymptom(s)
+		w.Evidence = &model.Evidence{Reason: strings.Join(s.Because, "; ")}
+		return w.Why
+	}
+	return f
+}
+
+func (w answer) addSymptom(s state.Symptom) {
+	w.Because = append(w.Because, s.Because...)
+	for _, r := range s.Remedies {
+		w.advise(r)
+	}
+}
+
+// loggedID returns the id in the change log of an object that is stored by its name.
+func loggedID(kind model.ChangeKind, name string) string {
+	if kind == model.KindImage || kind == model.KindVolume {
+		return strings.ToLower(string(kind)) + "/" + name
+	}
+	return state.Kind[any](kind).ID(name)
+}
+
+// failsVisitors reports whether a symptom says that requests to an app fail.
+func failsVisitors(s state.Symptom) bool {
+	return s.Kind == model.KindHost && !s.Notice && !IsCondition(s.Code)
+}
+
+// explainSymptoms adds those of the hosts and the volumes of an app.
+func (w answer) explainSymptoms(a *model.App) {
+	for _, s := range w.Facts.SymptomsOf(a) {
+		w.Well = w.Well && !failsVisitors(s)
+		w.because("%s", s.Summary)
+		w.addSymptom(s)
+	}
+}
+
+func (t tracer) traceSymptom(f *Finding, s state.Symptom) {
+	if a := t.View.App(s.App); a != nil && failsVisitors(s) {
+		f.Settings = a.AlertSettings
+		f.Owner = AppSubject(a)
+		// A mere warning about the app must not stand for its outage.
+		own := t.Problems[AppSubject(a)]
+		if own != nil && (own.Severity == model.SeverityCritical || own.Severity == f.Severity) {
+			f.Cause, f.Covered = own.Key, true
+		}
+		t.traceDependencies(f, a)
+	}
+	t.setCause(f, t.deadNode(s.Node))
+}

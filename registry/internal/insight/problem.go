@@ -1,0 +1,92 @@
+package insight
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/alerts"
+	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// observation has the symptoms of one moment.
+type observation struct {
+	all   []state.Symptom
+	byApp map[model.AppID][]state.Symptom
+}
+
+// observeSymptoms asks all areas. A key with a scope sees no symptoms, and the past has only the stored conditions.
+func (r *Area) observeSymptoms(v View) *observation {
+	o := &observation{byApp: map[model.AppID][]state.Symptom{}}
+	if !v.Scope.All() {
+		return o
+	}
+	o.all = volumes.BackupSymptoms(v, r.Opts.Now(), r.past != nil || backups.HasKey(r.backups))
+	if r.past == nil {
+		o.all = slices.Concat(o.all,
+			r.catalog.FileSymptoms(v),
+			hosts.SettingSymptoms(r.hosts, v),
+			alerts.Symptoms(r.alerts, v),
+		)
+	}
+	for _, s := range o.all {
+		o.byApp[s.App] = append(o.byApp[s.App], s)
+	}
+	return o
+}
+
+// judge returns an explainer of the whole cluster. Unless it is to poll, it has the symptoms of the last poll.
+func (r *Area) judge(poll bool) explain.Explainer {
+	if poll {
+		r.symptoms.Store(r.observeSymptoms(r.View()))
+	}
+	return r.quickExplainer(context.Background())
+}
+
+// findings returns the problems for the caller of an explainer. Those of the past and of a scope are judged anew, so
+// that their texts name nothing else. With patient, they may be a few seconds old.
+func (r *Area) findings(ctx context.Context, e explain.Explainer, patient bool) map[string]*explain.Finding {
+	switch {
+	case r.past == nil && e.View.Scope.All() && patient:
+		return r.problems.Recent()
+	case r.past == nil && e.View.Scope.All():
+		return r.problems.Current(ctx)
+	}
+	found := e.JudgeAll()
+	for _, p := range state.Problems.From(e.View, "") {
+		if found[p.Key] == nil && p.Kind == model.KindHost && !explain.IsCondition(p.Code) {
+			found[p.Key] = e.Recall(p)
+		}
+	}
+	return found
+}
+
+// Problems returns the problems and notices that the caller may see, worst first. The first ones, up to explained, have
+// their texts.
+func (r *Area) Problems(ctx context.Context, explained int) []*model.Problem {
+	if r.past == nil {
+		return r.problems.List(ctx, explained)
+	}
+	all := []*model.Problem{}
+	for _, p := range state.Problems.From(r.ViewFor(ctx), "") {
+		all = append(all, &p.Problem)
+	}
+	return all
+}
+
+func (r *Area) sendAlerts(ctx context.Context) error {
+	return r.alerts.Run(ctx, func() explain.Findings {
+		found := r.problems.Recent()
+		if found == nil {
+			found = r.problems.Current(ctx)
+		}
+		found = maps.Clone(found)
+		maps.DeleteFunc(found, func(_ string, f *explain.Finding) bool { return f.Notice })
+		return r.judge(false).Findings(found)
+	})
+}

@@ -1,0 +1,192 @@
+package problems
+
+import (
+	"cmp"
+	"crypto/rand"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// The times for which a state must last before the change log gets it.
+const (
+	beginAfter         = time.Second
+	beginExpectedAfter = 20 * time.Second // for a usual part of a rollout or a drain
+	endAfter           = 3 * time.Second  // also for a lower severity
+	// endFlappingAfter applies to a problem that has returned, or become critical again, within flapWindow.
+	endFlappingAfter = 30 * time.Second
+	flapWindow       = 10 * time.Minute
+)
+
+// episode is the course of the problems with one key. It measures with the monotonic clock.
+type episode struct {
+	id    string // empty after its end
+	since time.Time
+	open  *state.Problem // as the change log has it; nil before its beginning and after its end
+
+	firstSeen time.Time
+	lastSeen  time.Time
+	confirmed time.Time // when it last had the status of open
+	improved  time.Time // when it last ended or got a lower severity
+	flapping  bool
+	inherited bool // from an earlier leader, and not observed since
+}
+
+// observe returns the findings of all units that count, and those of inherited problems whose end is not certain.
+func (r *Area) observe(e explain.Explainer) (all []*explain.Finding) {
+	tolerated := map[string]time.Time{}
+	for _, found := range r.units {
+		for _, f := range found {
+			o := cmp.Or(r.episodes[f.Key], &episode{})
+			first := cmp.Or(r.tolerated[f.Key], time.Now())
+			if f.Tolerated {
+				tolerated[f.Key] = first
+				if o.open == nil && time.Since(first) < beginExpectedAfter {
+					continue
+				}
+			}
+			if o.id == "" {
+				o.id = state.Problems.ID(strings.ToLower(rand.Text()[:16]))
+				o.since = state.Stamp(r.now().Add(-time.Since(first)))
+				o.firstSeen = first
+			}
+			o.lastSeen = time.Now()
+			o.inherited = false
+			r.episodes[f.Key] = o
+			all = append(all, f)
+		}
+	}
+	r.tolerated = tolerated
+	for _, o := range r.episodes {
+		if o.inherited && r.awaitsObservation(e.View, o.open) {
+			all = append(all, e.Recall(o.open,
+				"this was found before the server started or took over, and has not been checked again yet"))
+		}
+	}
+	return all
+}
+
+// advanceEpisodes returns the changes that are due, causes first. It needs r.mu.
+func (r *Area) advanceEpisodes() (changes []*model.Change) {
+	due := map[string]*explain.Finding{}
+	var ends []*model.Change
+	for key, o := range r.episodes {
+		switch f := r.current[key]; {
+		case f != nil:
+			o.lastSeen = time.Now()
+			if o.isDue(f) {
+				due[key] = f
+			}
+		case time.Since(o.lastSeen) < o.damping():
+		case o.open != nil:
+			ends = append(ends, o.end(r.now()))
+		case time.Since(o.improved) >= flapWindow:
+			delete(r.episodes, key)
+		default:
+			o.id = ""
+		}
+	}
+	var declare func(key string)
+	declare = func(key string) {
+		if f := due[key]; f != nil {
+			delete(due, key)
+			declare(f.Cause)
+			changes = append(changes, r.declareFinding(f))
+		}
+	}
+	for _, f := range explain.Ranked(due) {
+		declare(f.Key)
+	}
+	slices.SortFunc(ends, func(a, b *model.Change) int { return strings.Compare(a.Reason, b.Reason) })
+	return slices.Concat(changes, ends, r.advanceConditions())
+}
+
+func (o *episode) damping() time.Duration {
+	if o.flapping {
+		return endFlappingAfter
+	}
+	return endAfter
+}
+
+// isDue reports whether the change log is to get the status of a finding now.
+func (o *episode) isDue(f *explain.Finding) bool {
+	switch {
+	case o.open == nil && f.Expected:
+		return time.Since(o.firstSeen) >= beginExpectedAfter
+	case o.open == nil:
+		return time.Since(o.firstSeen) >= beginAfter
+	case o.open.Severity == f.Severity && o.open.Notice == f.Notice:
+		o.confirmed = time.Now()
+		return false
+	}
+	return o.worsens(f) || time.Since(o.confirmed) >= o.damping()
+}
+
+func (o *episode) worsens(f *explain.Finding) bool {
+	return o.open == nil || !f.Notice && (o.open.Notice || f.Severity == model.SeverityCritical)
+}
+
+func (r *Area) declareFinding(f *explain.Finding) *model.Change {
+	o, from := r.episodes[f.Key], ""
+	if o.open != nil {
+		from = o.open.Status()
+	}
+	if o.worsens(f) {
+		o.flapping = time.Since(o.improved) < flapWindow
+	} else {
+		o.improved = time.Now()
+	}
+	o.confirmed = time.Now()
+	o.open = r.identify(f)
+	addTexts(o.open, f)
+	return o.open.Change(from, r.now())
+}
+
+func (o *episode) end(now time.Time) *model.Change {
+	ended := *o.open
+	ended.EndedAt = &now
+	change := ended.Change(o.open.Status(), now)
+	*o = episode{improved: time.Now()}
+	return change
+}
+
+// identify returns the problem of a finding without its texts.
+func (r *Area) identify(f *explain.Finding) *state.Problem {
+	o := r.episodes[f.Key]
+	p := &state.Problem{Key: f.Key, NodeUID: f.Node, InstanceID: f.Instance}
+	p.Problem = model.Problem{
+		ID:        o.id,
+		Code:      f.Code,
+		Kind:      f.Kind,
+		SubjectID: f.SubjectID,
+		Subject:   f.Name,
+		Project:   f.Project,
+		Severity:  f.Severity,
+		Notice:    f.Notice,
+		Since:     o.since,
+	}
+	if cause := r.episodes[f.Cause]; cause != nil && cause.open != nil {
+		p.CauseID = new(cause.id)
+	}
+	return p
+}
+
+// addTexts leaves out the output that a reason quotes on further lines, which stays out of the change log.
+func addTexts(p *state.Problem, f *explain.Finding) {
+	why := f.Explain()
+	p.Summary = model.Printable(cmp.Or(f.Summary, why.Summary), model.MaxReasonBytes)
+	p.Remedies = why.Remedies
+	p.Because = []string{}
+	for _, text := range why.Because[:min(len(why.Because), core.MaxNamedObjects)] {
+		if line, _, quotes := strings.Cut(text, "\n"); quotes {
+			p.Because = append(p.Because, line+" …")
+		} else if text != p.Summary {
+			p.Because = append(p.Because, text)
+		}
+	}
+}

@@ -1,0 +1,72 @@
+package state
+
+import (
+	"encoding/json"
+	"sync/atomic"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// Problems has the open problems, by the random part of their ids.
+const Problems = Kind[Problem](model.KindProblem)
+
+// Problem is a stored problem.
+type Problem struct {
+	model.Problem
+	Key string `json:"key"` // of its finding, which is the same each time that it returns
+	// The node and the instance of a subject that is a node, an instance or a service.
+	NodeUID    model.NodeUID    `json:"nodeUid,omitempty"`
+	InstanceID model.InstanceID `json:"instanceId,omitempty"`
+}
+
+func problems() kind[string, model.Object] {
+	k := objects(model.KindProblem)
+	k.status = func(o *model.Object) (string, string) {
+		p := Problems.decode(o)
+		return p.Status(), p.Summary
+	}
+	return k
+}
+
+// Change returns the change that brings a problem from a status to its present one. It has no revision yet.
+func (p *Problem) Change(from string, at time.Time) *model.Change {
+	body, _ := json.Marshal(p) // cannot fail for texts and present times
+	return &model.Change{
+		At:             at,
+		Kind:           model.KindProblem,
+		ObjectID:       p.ID,
+		Deleted:        p.EndedAt != nil,
+		PreviousStatus: from,
+		Status:         p.Status(),
+		Reason:         p.Summary,
+		Stored:         &model.Object{ID: p.ID, Kind: model.KindProblem, Body: string(body)},
+	}
+}
+
+// WriteProblem applies a result of Problem.Change, unless the view has it already.
+func WriteProblem(v View, w *Writes, c *model.Change) {
+	k, o := problems(), new(*c.Stored)
+	o.Decoded = new(atomic.Value)
+	switch before := k.get(v, o.ID); {
+	case c.Deleted && before != nil:
+		w.add(k.remove(o, c.Reason))
+	case !c.Deleted && (before == nil || before.Body != o.Body):
+		w.add(k.write(o, c.Reason))
+	}
+}
+
+// WalkProblems walks the open problems that the view may see and keep selects.
+func WalkProblems(v View, keep func(*Problem) bool) Walk {
+	return problems().walk(v, byID, func(o *model.Object) bool {
+		return o.Kind == model.KindProblem && SeesProblem(v, v.Scope, Problems.decode(o)) && keep(Problems.decode(o))
+	})
+}
+
+// SeesProblem reports whether the subject of a problem is in a scope.
+func SeesProblem(v View, s Scope, p *Problem) bool {
+	if name := model.ConditionName(p.Code); p.Kind == model.KindCluster {
+		return s.All() || s.seesCondition(name) && name != model.Brake // whose texts name the silent nodes
+	}
+	return s.SeesNode(v.NodeByUID(p.NodeUID))
+}

@@ -1,0 +1,94 @@
+package volumes
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// lateAfter is added to two intervals before a backup counts as overdue, because backups take time.
+const lateAfter = 10 * time.Minute
+
+// BackupSymptoms returns what is wrong with the scheduled backups of each volume. hasKey reports whether the key of
+// backups exists.
+func BackupSymptoms(v View, now time.Time, hasKey bool) (found []state.Symptom) {
+	for o := range v.VolumeRecords() {
+		if since, reason := whyLate(o, now); reason != "" {
+			s := symptomOf(v, o, model.VolumeBackupLate, since, reason)
+			s.Summary = "the backup of the volume " + o.Name + " is late"
+			s.Node = o.Home
+			s.Remedies = []model.Remedy{backUpRemedy(o, hasKey)}
+			found = append(found, s)
+		}
+		if test := o.Verification; o.Every > 0 && test != nil && !test.Restorable {
+			s := symptomOf(v, o, model.VolumeBackupUnverified, test.At, test.Reason)
+			s.Summary = "the backup of the volume " + o.Name + " could not be restored"
+			s.Remedies = []model.Remedy{backUpRemedy(o, hasKey), {
+				Title:    "Verify " + o.Name,
+				Text:     "then test the backup again: %s",
+				Command:  "muster volume verify " + o.Name,
+				Mutation: explain.Mutation("verifyVolumeBackup", "name", o.Name),
+			}}
+			found = append(found, s)
+		}
+		if s, holds := pauseSymptom(v, o, now); holds {
+			found = append(found, s)
+		}
+	}
+	return found
+}
+
+// BackupConditions returns the conditions about the scheduled backups of volumes. A view with a scope gets no names.
+func BackupConditions(v View, now time.Time) []*model.Condition {
+	all := state.ConditionsOf(BackupSymptoms(v, now, true))
+	for _, c := range all {
+		if !v.Scope.All() {
+			c.Reason = "the backups of some volumes need attention"
+		}
+	}
+	return all
+}
+
+func whyLate(o *model.VolumeRecord, now time.Time) (since time.Time, reason string) {
+	switch {
+	case o.Every == 0:
+	case o.Failure != "":
+		return *cmp.Or(o.AttemptedAt, &now), o.Failure
+	case len(o.Backups) > 0 && now.Sub(o.Backups[0].At) > 2*o.Every+lateAfter:
+		at := o.Backups[0].At
+		return at.Add(o.Every), "its newest backup is from " + at.Format(time.RFC3339)
+	}
+	return since, ""
+}
+
+func symptomOf(v View, o *model.VolumeRecord, name model.ConditionName, since time.Time, reason string) state.Symptom {
+	return state.Symptom{
+		Code:     string(name),
+		Kind:     model.KindVolume,
+		Name:     o.Name,
+		App:      core.ValueOrZero(v.AppAt(o.App)).ID,
+		Severity: model.SeverityWarning,
+		Since:    since,
+		Because:  []string{o.Name + ": " + reason},
+	}
+}
+
+func backUpRemedy(o *model.VolumeRecord, hasKey bool) model.Remedy {
+	if !hasKey {
+		return model.Remedy{
+			Title:   "Create the key",
+			Text:    "create the key, and keep it outside of the cluster: %s",
+			Command: "muster volume key create",
+		}
+	}
+	return model.Remedy{
+		Title:    "Back up " + o.Name,
+		Text:     "correct the cause, then back it up: %s",
+		Command:  "muster volume backup " + o.Name,
+		Mutation: explain.Mutation("backUpVolume", "name", o.Name),
+	}
+}

@@ -21,6 +21,9 @@ skip_validation: true
 skip_mod_tidy: true
 omit_gqlgen_version_in_file_notice: true
 struct_fields_always_pointers: true
+directives:
+  backLink:
+    skip_runtime: true
 models:
   ID:
     model:
@@ -243,3 +246,21 @@ models:
     fields:
       node: {resolver: true}
       instances: {resolver: true}
+  Project:
+    fields:
+      id: {fieldName: ObjectID}
+  Job:
+    fields:
+      id: {fieldName: ObjectID}
+  JobRun:
+    fields:
+      id: {fieldName: ObjectID}
+  Host:
+    fields:
+      id: {fieldName: ObjectID}
+  Secret:
+    fields:
+      id: {fieldName: ObjectID}
+  Image:
+    fields:
+      id: {fieldName: ObjectID}

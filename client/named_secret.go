@@ -29,7 +29,7 @@ func (c *Client) Secrets(ctx context.Context) ([]*model.Secret, error) {
 // SetSecret creates a secret or replaces its value. It returns while the value is rolled out.
 func (c *Client) SetSecret(ctx context.Context, input model.SetSecretInput) (*model.SetSecretPayload, error) {
 	pick := func(r *operations.SetSecretResponse) *model.SetSecretPayload { return r.SetSecret }
-	if input.Generate && !input.IfMissing { // a repetition would generate another value
+	if input.Generate && !input.IfMissing && input.RequestID == "" { // a repetition would generate another value
 		return once(ctx, c, newCall(operations.SetSecret, input, pick))
 	}
 	return repeat(ctx, c, newCall(operations.SetSecret, input, pick))

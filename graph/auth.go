@@ -27,7 +27,7 @@ func (g gate) auth(ctx context.Context, _ any, next graphql.Resolver, requires m
 		return next(ctx)
 	}
 	p = doing(ctx, p, field)
-	out, err := next(model.WithPrincipal(ctx, p))
+	out, err := g.resolveOnce(model.WithPrincipal(ctx, p), field, next)
 	if err != nil {
 		g.registry.AuditRefused(p, err)
 	}

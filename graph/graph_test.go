@@ -53,6 +53,7 @@ func newAPIWith(t *testing.T, shortcuts bool, options transport.Options) *api {
 	hub := watch.New(st, watch.Options{})
 	r, err := registry.Open(t.Context(), registry.Deps{
 		Store: st, History: st, Hub: hub, Agents: deafAgents{}, Logger: slog.New(slog.DiscardHandler),
+		HasVolumeTarget: true,
 	}, registry.Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -104,19 +104,43 @@ func (stateResolver) Apps(
 }
 
 func (stateResolver) Volumes(
-	ctx context.Context, s *model.PastState, nodeID *string, first *int, after *string,
+	ctx context.Context, s *model.PastState, nodeID *string, first *int, after *string, filter *model.ProjectFilter,
 ) (*model.VolumeConnection, error) {
-	return queryOf(s).Volumes(ctx, nodeID, first, after)
+	return queryOf(s).Volumes(ctx, nodeID, first, after, filter)
 }
 
 func (stateResolver) VolumeRecords(
-	ctx context.Context, s *model.PastState, first *int, after *string,
+	ctx context.Context, s *model.PastState, first *int, after *string, filter *model.ProjectFilter,
 ) (*model.VolumeRecordConnection, error) {
-	return queryOf(s).VolumeRecords(ctx, first, after)
+	return queryOf(s).VolumeRecords(ctx, first, after, filter)
 }
 
 func (stateResolver) VolumeJobs(
-	ctx context.Context, s *model.PastState, first *int, after *string,
+	ctx context.Context, s *model.PastState, first *int, after *string, filter *model.ProjectFilter,
 ) (*model.VolumeJobConnection, error) {
-	return queryOf(s).VolumeJobs(ctx, first, after)
+	return queryOf(s).VolumeJobs(ctx, first, after, filter)
+}
+
+func (stateResolver) Projects(
+	ctx context.Context, s *model.PastState, first *int, after *string,
+) (*model.ProjectConnection, error) {
+	return queryOf(s).Projects(ctx, first, after)
+}
+
+func (stateResolver) Jobs(
+	ctx context.Context, s *model.PastState, first *int, after *string, filter *model.ProjectFilter,
+) (*model.JobConnection, error) {
+	return queryOf(s).Jobs(ctx, first, after, filter)
+}
+
+func (stateResolver) Hosts(
+	ctx context.Context, s *model.PastState, first *int, after *string, filter *model.ProjectFilter,
+) (*model.HostConnection, error) {
+	return queryOf(s).Hosts(ctx, first, after, filter)
+}
+
+func (stateResolver) Secrets(
+	ctx context.Context, s *model.PastState, first *int, after *string, filter *model.ProjectFilter,
+) (*model.SecretConnection, error) {
+	return queryOf(s).Secrets(ctx, first, after, filter)
 }

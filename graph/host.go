@@ -23,14 +23,23 @@ func (r *hostChangeResolver) Certificate(_ context.Context, e *model.Event) (*mo
 }
 
 func (r *appResolver) Hosts(ctx context.Context, a *model.App) ([]*model.Host, error) {
-	return r.registry.Hosts().OfApp(ctx, a.ID), nil
+	return r.at(ctx).Hosts().OfApp(ctx, a.ID), nil
 }
 
-func (r *appResolver) Requests(_ context.Context, a *model.App) (*model.RequestStats, error) {
-	return r.registry.Hosts().Requests(a.ID), nil
+func (r *appResolver) Requests(ctx context.Context, a *model.App) (*model.RequestStats, error) {
+	return r.at(ctx).Hosts().Requests(a.ID), nil
 }
 
-func (r *queryResolver) Hosts(ctx context.Context, first *int, after *string) (*model.HostConnection, error) {
+func (r *queryResolver) Host(ctx context.Context, id string) (*model.Host, error) {
+	return r.registry.Seen(ctx).Host(id), nil
+}
+
+func (r *queryResolver) Hosts(
+	ctx context.Context, first *int, after *string, filter *model.ProjectFilter,
+) (*model.HostConnection, error) {
+	if filter.Selects() {
+		return r.registry.Seen(ctx).LinkedHosts(filter.Source(), pageOf(first, after))
+	}
 	return r.registry.Hosts().List(ctx, model.PageInput{First: first, After: after})
 }
 
@@ -98,7 +107,12 @@ func (r *mutationResolver) ReportIngress(
 	return &generated.ReportIngressPayload{Revision: revision}, nil
 }
 
-func (r *subscriptionResolver) HostChanges(ctx context.Context, _ *model.Cursor, _ *bool) (<-chan *model.Event, error) {
+func (r *subscriptionResolver) HostChanges(
+	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.ProjectFilter,
+) (<-chan *model.Event, error) {
+	if filter.Selects() {
+		return r.registry.WatchInProject(ctx, model.KindHost, *filter.Project, watch.Request{})
+	}
 	return r.registry.Hosts().Watch(ctx, watch.Request{})
 }
 

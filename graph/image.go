@@ -2,19 +2,28 @@ package graph
 
 import (
 	"context"
+	"strings"
 
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/model"
 )
 
 func (r *queryResolver) Image(_ context.Context, name string) (*model.Image, error) {
+	if bare, isID := strings.CutPrefix(name, "image/"); isID && r.registry.Image(name) == nil {
+		name = bare
+	}
 	if err := model.CheckImageName("name", name); err != nil {
 		return nil, err
 	}
 	return r.registry.Image(name), nil
 }
 
-func (r *queryResolver) Images(_ context.Context, first *int, after *string) (*model.ImageConnection, error) {
+func (r *queryResolver) Images(
+	ctx context.Context, first *int, after *string, filter *model.ProjectFilter,
+) (*model.ImageConnection, error) {
+	if filter.Selects() {
+		return r.registry.Seen(ctx).LinkedImages(filter.Source(), pageOf(first, after))
+	}
 	return r.registry.Images(model.PageInput{First: first, After: after})
 }
 
@@ -30,8 +39,8 @@ func (r *Resolver) Image() generated.ImageResolver { return &imageResolver{r} }
 
 type imageResolver struct{ *Resolver }
 
-func (r *imageResolver) SharedSize(_ context.Context, i *model.Image) (int64, error) {
-	return r.registry.SharedSize(i), nil
+func (r *imageResolver) SharedSize(ctx context.Context, i *model.Image) (int64, error) {
+	return r.at(ctx).SharedSize(i), nil
 }
 
 func (r *queryResolver) ImageTag(ctx context.Context, name string) (*model.ImageTag, error) {

@@ -21,11 +21,11 @@ func (r *Resolver) Job() generated.JobResolver { return &jobResolver{r} }
 func (r *Resolver) JobChange() generated.JobChangeResolver { return &jobChangeResolver{r} }
 
 func (r *jobResolver) Runs(ctx context.Context, j *model.Job) ([]*model.JobRun, error) {
-	return r.registry.Jobs().RunsOf(ctx, j), nil
+	return r.at(ctx).Jobs().RunsOf(ctx, j), nil
 }
 
 func (r *jobResolver) Warnings(ctx context.Context, j *model.Job) ([]*model.Warning, error) {
-	return pointers(r.registry.Jobs().WarningsOf(ctx, j)), nil
+	return pointers(r.at(ctx).Jobs().WarningsOf(ctx, j)), nil
 }
 
 func (r *jobChangeResolver) Job(_ context.Context, e *model.Event) (*model.Job, error) {
@@ -36,7 +36,12 @@ func (r *jobChangeResolver) Run(_ context.Context, e *model.Event) (*model.JobRu
 	return r.registry.Jobs().ChangedRun(e.Change), nil
 }
 
-func (r *queryResolver) Jobs(ctx context.Context, first *int, after *string) (*model.JobConnection, error) {
+func (r *queryResolver) Jobs(
+	ctx context.Context, first *int, after *string, filter *model.ProjectFilter,
+) (*model.JobConnection, error) {
+	if filter.Selects() {
+		return r.registry.Seen(ctx).LinkedJobs(filter.Source(), pageOf(first, after))
+	}
 	return r.registry.Jobs().List(ctx, model.PageInput{First: first, After: after})
 }
 
@@ -84,7 +89,12 @@ func (r *mutationResolver) RemoveJob(
 	return &generated.RemoveJobPayload{Job: j, Revision: revision}, nil
 }
 
-func (r *subscriptionResolver) JobChanges(ctx context.Context, _ *model.Cursor, _ *bool) (<-chan *model.Event, error) {
+func (r *subscriptionResolver) JobChanges(
+	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.ProjectFilter,
+) (<-chan *model.Event, error) {
+	if filter.Selects() {
+		return r.registry.WatchInProject(ctx, model.KindJob, *filter.Project, watch.Request{})
+	}
 	return r.registry.Jobs().Watch(ctx, watch.Request{})
 }
 

@@ -21,7 +21,7 @@ func (r *Resolver) Project() generated.ProjectResolver { return &projectResolver
 func (r *Resolver) ProjectChange() generated.ProjectChangeResolver { return &projectChangeResolver{r} }
 
 func (r *queryResolver) Project(ctx context.Context, name string) (*model.Project, error) {
-	return r.registry.Projects().Get(ctx, name), nil
+	return r.registry.Projects().Get(ctx, model.ProjectName(name)), nil
 }
 
 func (r *queryResolver) Projects(ctx context.Context, first *int, after *string) (*model.ProjectConnection, error) {
@@ -32,16 +32,16 @@ func (r *queryResolver) Reach(ctx context.Context, from, to string) (*model.Reac
 	return r.registry.Traffic().Reach(ctx, from, to)
 }
 
-func (r *projectResolver) Apps(_ context.Context, p *model.Project) ([]*model.App, error) {
-	return r.registry.Projects().Apps(p), nil
+func (r *projectResolver) Apps(ctx context.Context, p *model.Project) ([]*model.App, error) {
+	return r.at(ctx).Projects().Apps(p), nil
 }
 
-func (r *projectResolver) Networks(_ context.Context, p *model.Project) ([]*model.ProjectNetwork, error) {
-	return r.registry.Projects().Networks(p), nil
+func (r *projectResolver) Networks(ctx context.Context, p *model.Project) ([]*model.ProjectNetwork, error) {
+	return r.at(ctx).Projects().Networks(p), nil
 }
 
-func (r *projectResolver) Exceptions(_ context.Context, p *model.Project) ([]string, error) {
-	return r.registry.Projects().Exceptions(p), nil
+func (r *projectResolver) Exceptions(ctx context.Context, p *model.Project) ([]string, error) {
+	return r.at(ctx).Projects().Exceptions(p), nil
 }
 
 func (r *projectChangeResolver) Project(_ context.Context, e *model.Event) (*model.Project, error) {
@@ -79,8 +79,11 @@ func (r *mutationResolver) AllowProject(
 }
 
 func (r *subscriptionResolver) ProjectChanges(
-	ctx context.Context, _ *model.Cursor, _ *bool,
+	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.ProjectFilter,
 ) (<-chan *model.Event, error) {
+	if filter.Selects() {
+		return r.registry.WatchInProject(ctx, model.KindProject, *filter.Project, watch.Request{})
+	}
 	return r.registry.Projects().Watch(ctx, watch.Request{})
 }
 

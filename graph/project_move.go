@@ -48,8 +48,11 @@ func (r *mutationResolver) CancelProjectMove(
 }
 
 func (r *subscriptionResolver) ProjectMoveChanges(
-	ctx context.Context, _ *model.Cursor, _ *bool,
+	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.ProjectFilter,
 ) (<-chan *model.Event, error) {
+	if filter.Selects() {
+		return r.registry.WatchInProject(ctx, model.KindProjectMove, *filter.Project, watch.Request{})
+	}
 	return r.registry.Backups().WatchMoves(ctx, watch.Request{})
 }
 

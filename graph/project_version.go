@@ -7,8 +7,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-func (r *projectResolver) Versions(_ context.Context, p *model.Project) ([]*model.ProjectVersion, error) {
-	return r.registry.Versions().Of(p), nil
+func (r *projectResolver) Versions(ctx context.Context, p *model.Project) ([]*model.ProjectVersion, error) {
+	return r.at(ctx).Versions().Of(p), nil
 }
 
 func (r *queryResolver) PlanProject(

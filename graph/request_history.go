@@ -8,7 +8,7 @@ import (
 )
 
 func (r *appResolver) RequestHistory(
-	_ context.Context, a *model.App, span *time.Duration,
+	ctx context.Context, a *model.App, span *time.Duration,
 ) (*model.RequestHistory, error) {
-	return r.registry.Hosts().RequestHistory(a.ID, spanOf(span))
+	return r.at(ctx).Hosts().RequestHistory(a.ID, spanOf(span))
 }

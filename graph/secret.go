@@ -17,7 +17,16 @@ func (r *secretChangeResolver) Secret(_ context.Context, e *model.Event) (*model
 	return r.registry.ChangedSecret(e.Change), nil
 }
 
-func (r *queryResolver) Secrets(ctx context.Context, first *int, after *string) (*model.SecretConnection, error) {
+func (r *queryResolver) Secret(ctx context.Context, id string) (*model.Secret, error) {
+	return r.registry.Seen(ctx).Secret(id), nil
+}
+
+func (r *queryResolver) Secrets(
+	ctx context.Context, first *int, after *string, filter *model.ProjectFilter,
+) (*model.SecretConnection, error) {
+	if filter.Selects() {
+		return r.registry.Seen(ctx).LinkedSecrets(filter.Source(), pageOf(first, after))
+	}
 	return r.registry.Secrets(ctx, model.PageInput{First: first, After: after})
 }
 
@@ -36,8 +45,11 @@ func (r *mutationResolver) RemoveSecret(
 }
 
 func (r *subscriptionResolver) SecretChanges(
-	ctx context.Context, _ *model.Cursor, _ *bool,
+	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.ProjectFilter,
 ) (<-chan *model.Event, error) {
+	if filter.Selects() {
+		return r.registry.WatchInProject(ctx, model.KindSecret, *filter.Project, watch.Request{})
+	}
 	return r.registry.WatchSecrets(ctx, watch.Request{})
 }
 

@@ -8,7 +8,12 @@ import (
 )
 
 // Volumes lists the volumes of all nodes.
-func (r *queryResolver) Volumes(ctx context.Context, nodeID *string, first *int, after *string) (*model.VolumeConnection, error) {
+func (r *queryResolver) Volumes(
+	ctx context.Context, nodeID *string, first *int, after *string, filter *model.ProjectFilter,
+) (*model.VolumeConnection, error) {
+	if filter.Selects() {
+		return r.registry.Seen(ctx).LinkedVolumes(filter.Source(), nodeID, pageOf(first, after))
+	}
 	return r.registry.Seen(ctx).Volumes(nodeID, model.PageInput{First: first, After: after})
 }
 

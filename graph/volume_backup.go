@@ -28,8 +28,11 @@ func (r *queryResolver) VolumeRecord(ctx context.Context, name string) (*model.V
 }
 
 func (r *queryResolver) VolumeRecords(
-	ctx context.Context, first *int, after *string,
+	ctx context.Context, first *int, after *string, filter *model.ProjectFilter,
 ) (*model.VolumeRecordConnection, error) {
+	if filter.Selects() {
+		return r.registry.Seen(ctx).LinkedVolumeRecords(filter.Source(), pageOf(first, after))
+	}
 	return r.registry.Seen(ctx).VolumeRecords(model.PageInput{First: first, After: after})
 }
 
@@ -38,8 +41,11 @@ func (r *queryResolver) VolumeJob(ctx context.Context, id string) (*model.Volume
 }
 
 func (r *queryResolver) VolumeJobs(
-	ctx context.Context, first *int, after *string,
+	ctx context.Context, first *int, after *string, filter *model.ProjectFilter,
 ) (*model.VolumeJobConnection, error) {
+	if filter.Selects() {
+		return r.registry.Seen(ctx).LinkedVolumeJobs(filter.Source(), pageOf(first, after))
+	}
 	return r.registry.Seen(ctx).VolumeJobs(model.PageInput{First: first, After: after})
 }
 

@@ -82,6 +82,8 @@ type Facets struct {
 	NodeUID     NodeUID  `json:"nodeUid,omitempty"`
 	// Health is the health of a service.
 	Health ServiceHealth `json:"health,omitempty"`
+	// App is the path of the app that had a host.
+	App string `json:"app,omitempty"`
 }
 
 // TableName returns the name of the database table.

@@ -232,6 +232,9 @@ type InstanceFilter struct {
 	Name    *string          `json:"name,omitempty"`
 	Labels  Map              `json:"labels,omitempty"`
 	NodeUID NodeUID          `json:"-"`
+	Project *string          `json:"project,omitempty"`
+	// InProject is set by the registry from Project, as NodeUID is from NodeID.
+	InProject func(*Instance) bool `json:"-"`
 }
 
 // Matches reports whether the filter selects i. A nil filter selects all instances.
@@ -243,6 +246,7 @@ func (f *InstanceFilter) Matches(i *Instance) bool {
 		(f.NodeUID == "" || f.NodeUID == i.NodeUID) &&
 		(f.Type == nil || *f.Type == i.Type) &&
 		(f.Name == nil || *f.Name == i.Name) &&
+		(f.InProject == nil || f.InProject(i)) &&
 		i.Labels.Matches(f.Labels)
 }
 

@@ -257,6 +257,8 @@ type CreateJoinTokenInput struct {
 	Role   NodeRole       `json:"role,omitempty"`
 	Labels Map            `json:"labels,omitempty"`
 	Server bool           `json:"server,omitempty"` // for servers, and not for nodes
+	// RequestID makes a request to the API safe to repeat for 24 hours.
+	RequestID string `json:"requestId,omitempty"`
 }
 
 // Validate refuses invalid settings.

@@ -48,6 +48,8 @@ type SetSecretInput struct {
 	Value     []byte `json:"value,omitempty"`
 	Generate  bool   `json:"generate,omitempty"`  // the server chooses a random value
 	IfMissing bool   `json:"ifMissing,omitempty"` // an existing secret keeps its value
+	// RequestID makes a request to the API safe to repeat for 24 hours.
+	RequestID string `json:"requestId,omitempty"`
 }
 
 // SetSecretPayload is the result of setting a secret.

@@ -195,6 +195,7 @@ type ServiceFilter struct {
 	Name       *string         `json:"name,omitempty"`
 	InstanceID *InstanceID     `json:"instanceId,omitempty"`
 	NodeID     *string         `json:"nodeId,omitempty"`
+	Project    *string         `json:"project,omitempty"`
 }
 
 // Matches reports whether the filter selects s by status, name and instance. The registry checks the node and the

@@ -174,6 +174,8 @@ type RestoreVolumeInput struct {
 	NodeID *string `json:"nodeId,omitzero"` // nil: the node of the volume if that is HEALTHY, else any
 	// Alone leaves out the volumes that were backed up together with it. As implies it.
 	Alone bool `json:"alone,omitzero"`
+	// RequestID makes a request to the API safe to repeat for 24 hours.
+	RequestID string `json:"requestId,omitempty"`
 }
 
 // Validate refuses invalid input.

@@ -15,6 +15,8 @@ type ImportVolumeInput struct {
 	Name string `json:"name"`
 	// NodeID defaults to the node of the volume, or else to one with other volumes of its project.
 	NodeID *string `json:"nodeId,omitempty"`
+	// RequestID makes a request to the API safe to repeat for 24 hours.
+	RequestID string `json:"requestId,omitempty"`
 }
 
 // VolumeTransfer connects the streams of a session to a tar file of a volume.

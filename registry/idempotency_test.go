@@ -69,16 +69,9 @@ func TestCanonicalInput_Defaults(t *testing.T) {
 		}](),
 		"removeProject": reflect.TypeFor[model.RemoveProjectInput](),
 	}
-	for _, mutation := range schema.Mutation.Fields {
-		input := mutation.Arguments.ForName("input")
-		if input == nil || schema.Types[input.Type.Name()].Fields.ForName("requestId") == nil {
-			continue
-		}
-		if inputs[mutation.Name] == nil {
-			t.Errorf("%s has a requestId: add its input here and to firstFormat", mutation.Name)
-			continue
-		}
-		checkDefaults(t, schema, input.Type.Name(), inputs[mutation.Name])
+	// Package graph compares the inputs of all other mutations with a requestId, and tests that none is forgotten.
+	for name, input := range inputs {
+		checkDefaults(t, schema, schema.Mutation.Fields.ForName(name).Arguments[0].Type.Name(), input)
 	}
 }
 

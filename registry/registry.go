@@ -21,6 +21,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/insight"
 	"github.com/muster-cloud/muster/registry/internal/jobs"
+	"github.com/muster-cloud/muster/registry/internal/links"
 	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/nodesync"
 	"github.com/muster-cloud/muster/registry/internal/projects"
@@ -48,6 +49,7 @@ type Registry struct {
 	insight    *insight.Area
 	projects   *projects.Area
 	traffic    *traffic.Area
+	links      *links.Area
 	hosts      *hosts.Area
 	jobs       *jobs.Area
 	versions   *versions.Area
@@ -71,6 +73,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 	})
 	r.discovery = discovery.New(c, r.heartbeats, r.fleet)
 	r.projects = projects.New(c)
+	r.links = links.New(c, r.catalog, r.hosts)
 	r.traffic = traffic.New(c, r.network, r.agentcalls)
 	r.apps = apps.New(c, apps.Areas{
 		Network:    r.network,
@@ -194,8 +197,9 @@ func (r *Registry) newestAt(ctx context.Context, s *model.State) (time.Time, err
 // Run commits mutations and does all background work until ctx ends. It then completes the commit in progress and
 // stores when nodes and keys were last seen.
 func (r *Registry) Run(ctx context.Context) error {
+	recordHosts := func(ctx context.Context) error { return hosts.RecordStatuses(ctx, r.hosts) }
 	err := core.RunAll(ctx, r.core.Commits.Run, r.core.WriteRefusals, r.collectGarbage, r.heartbeats.Run, r.catalog.Run,
-		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.jobs.Run, r.versions.Run,
+		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.jobs.Run, r.versions.Run, recordHosts,
 		r.backups.Run, r.insight.Run, r.traffic.Run, r.hosts.Run)
 	flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()

@@ -84,6 +84,8 @@ func queries() map[string]rule {
 		"encryption":          only(admin, plain(`encryption { status }`)),
 		"jobs":                reading(plain(`jobs { totalCount }`), nil, ""),
 		"job":                 none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`job(name: "none") { name }`)),
+		"host":                none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`host(id: "none") { id }`)),
+		"secret":              none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`secret(id: "none") { id }`)),
 		"hostCertificates":    reading(plain(`hostCertificates { totalCount }`), nil, ""),
 		"forwarding":          only(admin+operator+viewer, plain(`forwarding { mode }`)),
 		"ingress":             only(admin+operator+viewer, plain(`ingress { internalRoot }`)),

@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"encoding/json"
+	"strconv"
 	"strings"
 
 	"github.com/99designs/gqlgen/graphql"
@@ -34,13 +35,26 @@ func (g *guard) MutateOperationContext(_ context.Context, operation *graphql.Ope
 		cost = costOf(operation.Operation, operation.Variables).total
 	}
 	if cost > g.limits.Complexity {
-		return g.over("complexity", g.limits.Complexity)
+		return g.tooCostly(cost)
 	}
 	if p.conditional {
 		return gqlerror.Wrap(model.Errorf(model.Invalid,
 			"the field %s of a subscription cannot have directives; remove them", p.root.Name))
 	}
 	return nil
+}
+
+func (g *guard) tooCostly(cost int) *gqlerror.Error {
+	amount := strconv.Itoa(cost)
+	if cost >= enough {
+		amount = "at least " + amount
+	}
+	e := g.handler.refuse("complexity", "the operation costs %s, and the limit of complexity is %d: a list multiplies "+
+		"the cost of its fields by `first`, or without pages by %d (%d after a @backLink); lower `first`, or nest "+
+		"fewer lists", amount, g.limits.Complexity, unpagedList, model.MaxPage)
+	e.Details["cost"] = cost
+	e.Details["maxCost"] = g.limits.Complexity
+	return gqlerror.Wrap(e)
 }
 
 func (g *guard) planOf(operation *graphql.OperationContext) *plan {
@@ -58,11 +72,17 @@ func (g *guard) planOf(operation *graphql.OperationContext) *plan {
 	return p
 }
 
-// coster computes the maximum number of fields in a response.
+// coster estimates the number of fields in a response.
 type coster struct {
 	variables map[string]any
-	fragments map[*ast.FragmentDefinition]int
+	fragments map[spread]int
 	variable  bool // the result depends on a variable
+}
+
+// spread is a fragment with the assumed length of its lists without pages.
+type spread struct {
+	fragment *ast.FragmentDefinition
+	unpaged  int
 }
 
 type cost struct {
@@ -74,23 +94,23 @@ type cost struct {
 const unpagedList = 10
 
 func costOf(operation *ast.OperationDefinition, variables map[string]any) cost {
-	c := coster{variables: variables, fragments: map[*ast.FragmentDefinition]int{}}
-	total := c.selections(operation.SelectionSet)
+	c := coster{variables: variables, fragments: map[spread]int{}}
+	total := c.selections(operation.SelectionSet, unpagedList)
 	return cost{total, c.variable}
 }
 
-func (c *coster) selections(set ast.SelectionSet) (total int) {
+func (c *coster) selections(set ast.SelectionSet, unpaged int) (total int) {
 	for _, selection := range set {
 		switch s := selection.(type) {
 		case *ast.Field:
-			total += c.field(s)
+			total += c.field(s, unpaged)
 		case *ast.InlineFragment:
-			total += c.selections(s.SelectionSet)
+			total += c.selections(s.SelectionSet, unpaged)
 		case *ast.FragmentSpread:
-			part, ok := c.fragments[s.Definition]
+			part, ok := c.fragments[spread{s.Definition, unpaged}]
 			if !ok {
-				part = c.selections(s.Definition.SelectionSet)
-				c.fragments[s.Definition] = part
+				part = c.selections(s.Definition.SelectionSet, unpaged)
+				c.fragments[spread{s.Definition, unpaged}] = part
 			}
 			total += part
 		}
@@ -101,14 +121,18 @@ func (c *coster) selections(set ast.SelectionSet) (total int) {
 
 // field returns the cost of a field with its children, multiplied by the maximum length of its list. For a connection
 // that is the argument `first`.
-func (c *coster) field(f *ast.Field) int {
-	children := c.selections(f.SelectionSet)
+func (c *coster) field(f *ast.Field, unpaged int) int {
+	below := unpagedList
+	if f.Definition.Directives.ForName("backLink") != nil {
+		below = model.MaxPage
+	}
+	children := c.selections(f.SelectionSet, below)
 	times := 1
 	switch {
 	case f.Definition.Arguments.ForName("first") != nil:
 		times = c.first(f)
 	case f.Definition.Type.Elem != nil && !strings.HasSuffix(f.ObjectDefinition.Name, "Connection"):
-		times = unpagedList
+		times = unpaged
 	}
 	if children > enough/times {
 		return enough

@@ -6,6 +6,10 @@ import { build } from 'esbuild';
 const lock = readFileSync('package-lock.json');
 const licences = Object.entries(JSON.parse(lock).packages).filter(([dir, p]) => dir && !p.dev).map(([dir, p]) => {
   const file = readdirSync(dir).find((name) => /^licen[cs]e/i.test(name));
+  if (!file) {
+    const { name, license, author } = JSON.parse(readFileSync(`${dir}/package.json`));
+    return `${name} ${p.version}\n\n${license} licence, by ${author.name ?? author}`;
+  }
   return `${dir.replace('node_modules/', '')} ${p.version}\n\n${readFileSync(`${dir}/${file}`, 'utf8').replace(/\r\n/g, '\n').trim()}`;
 });
 await build({
@@ -13,6 +17,7 @@ await build({
     contents: `
       export { createClient } from 'graphql-ws';
       export { createClient as createSSEClient } from 'graphql-sse';
+      export { ApolloClient, HttpLink, InMemoryCache, gql } from '@apollo/client';
       export { serverAudits } from 'graphql-http';
       export { buildSchema, findBreakingChanges, findDangerousChanges } from 'graphql';
       export { default as WebSocket } from 'ws';`,

@@ -1,6 +1,6 @@
-// Package audit tests the API from outside: with the audits of the npm package graphql-http, the clients graphql-ws and
-// graphql-sse, the rules of graphql-js, and a corpus of oversized queries. The tests run the scripts of this directory
-// with Node.js against a real server in its own process.
+// Package audit tests the API from outside: with the audits of the npm package graphql-http, the clients graphql-ws,
+// graphql-sse and Apollo, the rules of graphql-js, and a corpus of oversized queries. The tests run the scripts of this
+// directory and of examples/javascript with Node.js against a real server in its own process.
 //
 // The npm packages are bundled in clients.mjs, so the tests need neither npm nor a registry. To update them, change
 // package.json, run `npm install --package-lock-only`, and then `make generate`.

@@ -141,8 +141,10 @@ func TestSchema_Lists(t *testing.T) {
 				t.Errorf("%s.%s is a connection and must take `after`, or `since` on the change log", name, f.Name)
 			}
 		}
-		if strings.HasSuffix(name, "Connection") && (d.Fields.ForName("edges") == nil || d.Fields.ForName("pageInfo") == nil) {
-			t.Errorf("%s has no edges and pageInfo", name)
+		for _, field := range []string{"edges", "nodes", "pageInfo"} {
+			if strings.HasSuffix(name, "Connection") && d.Fields.ForName(field) == nil {
+				t.Errorf("%s has no %s", name, field)
+			}
 		}
 	}
 }

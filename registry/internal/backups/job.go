@@ -101,6 +101,7 @@ func (r *Area) enqueue(v View, w *Writes, j *model.VolumeJob) *model.VolumeJob {
 	for other := range v.OpenVolumeJobs() {
 		if other.Status == model.JobWaiting && other.Kind == j.Kind && j.Kind != model.RestoreJob &&
 			slices.EqualFunc(other.Volumes, j.Volumes, sameName) {
+			state.AddResult(w, other.ID)
 			return other
 		}
 	}

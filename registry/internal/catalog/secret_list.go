@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"context"
 	"maps"
 	"slices"
@@ -52,6 +53,27 @@ func (ids secretValueIDs) describe(v View, s *namedSecret) *model.Secret {
 // DescribeSecret returns the secret [PROJECT/]NAME with its users, or nil.
 func DescribeSecret(v View, name string) *model.Secret {
 	return findValueIDs(v).describe(v, secrets.Get(v, state.SecretKey("", name)))
+}
+
+// SecretKeys returns the keys of all secrets, sorted.
+func SecretKeys(v View) (keys []string) {
+	for key := range secrets.From(v, "") {
+		keys = append(keys, key)
+	}
+	return keys
+}
+
+// WalkSecrets walks the secrets as the first events of a subscription.
+func WalkSecrets(v View) state.Walk { return secrets.Walk(v) }
+
+// SecretHasValue reports whether value is the present one of the secret [PROJECT/]NAME.
+func SecretHasValue(v View, name string, value []byte) bool {
+	s := secrets.Get(v, state.SecretKey("", name))
+	if s == nil {
+		return false
+	}
+	present, _ := core.LoadSecret(v, s.ValueID)
+	return bytes.Equal(present, value)
 }
 
 // Secrets returns a page of the secrets.

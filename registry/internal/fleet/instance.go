@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -62,7 +63,7 @@ func (r *Area) Instances(
 
 // ResolveInstanceFilter replaces the node id of a filter by the node's uid.
 func ResolveInstanceFilter(v View, f *model.InstanceFilter) (*model.InstanceFilter, error) {
-	if f == nil || f.NodeID == nil {
+	if f == nil || f.NodeID == nil && f.Project == nil {
 		return f, nil
 	}
 	uid, err := core.ResolveNodeUID(v, f.NodeID)
@@ -70,7 +71,11 @@ func ResolveInstanceFilter(v View, f *model.InstanceFilter) (*model.InstanceFilt
 		return nil, err
 	}
 	resolved := *f
-	resolved.NodeUID = uid
+	resolved.NodeUID = cmp.Or(uid, f.NodeUID)
+	if f.Project != nil {
+		project := model.ProjectName(*f.Project)
+		resolved.InProject = func(i *model.Instance) bool { return project != "" && ProjectOfInstance(v, i) == project }
+	}
 	return &resolved, nil
 }
 

@@ -70,6 +70,7 @@ func ServiceMatcher(v View, f *model.ServiceFilter) (func(*model.Service) bool, 
 	return func(o *model.Service) bool {
 		return f.Matches(o) && (!o.Gone() || len(f.Status) > 0) &&
 			(uid == "" || state.NodeOf(v.AnyInstance(o.InstanceID)) == uid) &&
+			(f.Project == nil || *f.Project != "" && ProjectOfService(v, o) == model.ProjectName(*f.Project)) &&
 			(len(f.Health) == 0 || slices.Contains(f.Health, HealthOf(v, o).Health))
 	}, nil
 }

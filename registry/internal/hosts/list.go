@@ -3,7 +3,9 @@ package hosts
 import (
 	"context"
 	"slices"
+	"strings"
 
+	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -46,8 +48,12 @@ func takePage[T any](
 
 // List returns a page of the hosts.
 func (r *Area) List(ctx context.Context, page model.PageInput) (*model.HostConnection, error) {
-	v := r.core.ViewFor(ctx)
-	all := slices.Collect(listedHosts(v, ""))
+	return Select(r, r.core.ViewFor(ctx), func(*model.Host) bool { return true }, page)
+}
+
+// Select returns a page of some hosts.
+func Select(r *Area, v View, selects func(*model.Host) bool, page model.PageInput) (*model.HostConnection, error) {
+	all := slices.Collect(state.Where(listedHosts(v, ""), selects))
 	taken, info, err := takePage(storedHosts, all, keyOf, page)
 	if err != nil {
 		return nil, err
@@ -83,19 +89,24 @@ func (r *Area) Watch(ctx context.Context, q watch.Request) (<-chan *model.Event,
 	match := func(c *model.Change) (bool, bool) {
 		return c.Kind == model.KindHost || c.Kind == model.KindCertificate, c.Deleted
 	}
-	present := func(v View) []state.Walk { return []state.Walk{storedHosts.Walk(v), certificates.Walk(v)} }
 	return r.core.Hub.Serve(ctx, watch.Spec{
 		Match:    r.core.ScopedMatch(scope, match),
-		Snapshot: r.core.ScopedSnapshot(scope, present),
+		Snapshot: r.core.ScopedSnapshot(scope, Walks),
 	}, q)
 }
 
-// ChangedHost returns the host of a change with its present status, or nil for a change of another kind.
+// ChangedHost returns the host of a change with the status that it had then, or nil for a change of another kind.
 func (r *Area) ChangedHost(c *model.Change) *model.Host {
-	if h := storedHosts.Changed(c); h != nil {
-		return r.newSurvey(r.core.View()).describeHost(h)
+	stored := storedHosts.Changed(c)
+	if stored == nil {
+		return nil
 	}
-	return nil
+	h := r.newSurvey(r.core.View()).describeHost(stored)
+	if c.Status != "" && c.Status != string(h.Status) && !c.Deleted { // earlier versions recorded no status
+		observed := state.ObservationOf(c.Stored)
+		h.Status, h.StatusReason = observed.Status, observed.Reason
+	}
+	return h
 }
 
 // ChangedCertificate returns the certificate of a change, or nil for a change of another kind.
@@ -104,4 +115,47 @@ func (r *Area) ChangedCertificate(c *model.Change) *model.HostCertificate {
 		return &changed.HostCertificate
 	}
 	return nil
+}
+
+// Walks walks hosts and certificates as the first events of a subscription.
+func Walks(v View) []state.Walk { return []state.Walk{storedHosts.Walk(v), certificates.Walk(v)} }
+
+// Find returns the host with an id, or with a name and a path; nil if there is none.
+func Find(r *Area, v View, id string) *model.Host {
+	key := strings.TrimPrefix(id, storedHosts.ID(""))
+	name, _, _ := strings.Cut(key, "/")
+	if ascii, err := routing.ParseName(name); err == nil {
+		key = ascii + key[len(name):]
+	}
+	if h := storedHosts.Get(v, key); h != nil && isLive(v, h) {
+		return r.newSurvey(v).describeHost(h)
+	}
+	return nil
+}
+
+// FindCertificate returns the certificate with an id of the change log, or nil.
+func FindCertificate(v View, id string) *model.HostCertificate {
+	if c := certificates.Get(v, strings.TrimPrefix(id, certificates.ID(""))); c != nil {
+		return &c.HostCertificate
+	}
+	return nil
+}
+
+// Concerns reports whether a change is one of a selected host, or of a certificate that such a host has now.
+func Concerns(r *Area, c *model.Change, selects func(*model.Host) bool) bool {
+	if h := storedHosts.Changed(c); h != nil {
+		return selects(h)
+	}
+	changed := certificates.Changed(c)
+	if changed == nil {
+		return false
+	}
+	for h := range state.Where(listedHosts(r.core.View(), ""), selects) {
+		_, parent, _ := strings.Cut(h.Name, ".")
+		if changed.Name == h.Name || slices.Contains(changed.Names, h.Name) ||
+			slices.Contains(changed.Names, "*."+parent) {
+			return true
+		}
+	}
+	return false
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 const (
@@ -136,6 +137,10 @@ func (s *survey) judgeHost(h *model.Host, c *certificate) (model.HostStatus, str
 	if row == nil || !isLive(v, h) {
 		return model.HostFailing, "it was removed"
 	}
+	if s.core.Hub == nil { // a past state, which has no reports of nodes
+		observed := state.ObservationOf(row)
+		return observed.Status, observed.Reason
+	}
 	refusal, _ := s.whyRefused(h)
 	switch problem, _ := s.certificateProblem(s.stock, h.Name); {
 	case refusal != "":
@@ -148,7 +153,7 @@ func (s *survey) judgeHost(h *model.Host, c *certificate) (model.HostStatus, str
 		return model.HostFailing, problem
 	case !valid:
 		return model.HostPending, "its certificate is being ordered"
-	case s.edition.state < max(row.Revision, revisionOf(certificates.Row(v, c.key()))) || !s.isDelivered(h.Name):
+	case !s.edition.hasSettings(row), s.edition.state < revisionOf(certificates.Row(v, c.key())), !s.isDelivered(h.Name):
 		return model.HostPending, "the nodes are about to get it"
 	}
 	return model.HostReady, s.describeLag(h.Name)

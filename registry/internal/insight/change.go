@@ -131,7 +131,7 @@ func (r *Area) WatchInstances(
 	}
 	return r.Hub.Serve(ctx, watch.Spec{
 		Match: r.ScopedMatch(state.ScopeOf(ctx), func(c *model.Change) (bool, bool) {
-			return matchInstance(c, present(r.View()))
+			return matchInstance(c, present(r.ViewFor(ctx)))
 		}),
 		Snapshot: r.ScopedSnapshot(state.ScopeOf(ctx), func(v View) []state.Walk {
 			return []state.Walk{v.WalkInstances(present(v).Matches)}
@@ -160,7 +160,9 @@ func (r *Area) WatchServices(
 		return m
 	}
 	return r.Hub.Serve(ctx, watch.Spec{
-		Match: r.ScopedMatch(scope, func(c *model.Change) (bool, bool) { return matchService(c, matches(r.View())) }),
+		Match: r.ScopedMatch(scope, func(c *model.Change) (bool, bool) {
+			return matchService(c, matches(r.ViewOf(scope)))
+		}),
 		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
 			return []state.Walk{v.WalkServices(matches(v))}
 		}),

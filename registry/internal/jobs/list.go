@@ -54,10 +54,13 @@ func describeJob(v View, j *state.Job) *model.Job {
 	return &out
 }
 
+// Describe returns a job, which may be nil, with its computed fields.
+func Describe(v View, j *state.Job) *model.Job { return describeJob(v, j) }
+
 // Get returns the job that Find does, or nil.
 func (r *Area) Get(ctx context.Context, name string) (*model.Job, error) {
 	v := r.core.ViewFor(ctx)
-	j, err := Find(v, name)
+	j, err := Find(v, strings.TrimPrefix(name, state.Jobs.ID("")))
 	if model.CodeOf(err) == model.NotFound {
 		return nil, nil
 	}

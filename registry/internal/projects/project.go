@@ -40,7 +40,7 @@ func AppsOf(v View, project string) []*model.App {
 	return slices.AppendSeq([]*model.App{}, state.Where(v.Apps(), within))
 }
 
-// projectNames returns the names of the default project and of those with apps or settings, sorted.
+// projectNames returns the names of the default project and of those with apps, jobs or settings, sorted.
 func projectNames(v View) []string {
 	if !v.Scope.All() {
 		return nil
@@ -49,13 +49,16 @@ func projectNames(v View) []string {
 	for a := range v.Apps() {
 		names = append(names, a.Project)
 	}
+	for _, j := range state.Jobs.From(v, "") {
+		names = append(names, j.Project)
+	}
 	for name := range core.Projects.From(v, "") {
 		names = append(names, name)
 	}
 	return normalized(names)
 }
 
-// Get returns a project, or nil if it has neither apps nor settings.
+// Get returns a project, or nil if it has no apps, jobs or settings.
 func (r *Area) Get(ctx context.Context, name string) *model.Project {
 	v := r.core.ViewFor(ctx)
 	if !slices.Contains(projectNames(v), strings.ToLower(name)) {

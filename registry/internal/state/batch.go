@@ -33,6 +33,7 @@ type Batch struct {
 	sequences     map[string]int64 // new values, only of the sequences that moved
 	memoryMoved   bool             // rows changed that exist only in memory
 	broken        error            // applying a mutation panicked half-way: the batch must be aborted
+	unchanged     []string         // ids that AddResult has named
 }
 
 func newBatch(committed *tables, now time.Time, seen func(model.NodeUID) time.Time) *Batch {

@@ -32,6 +32,8 @@ func objects(name model.ChangeKind) kind[string, model.Object] {
 		saved:  func(b *model.Batch) (*[]*model.Object, *[]string) { return &b.Objects, &b.DeletedObjects },
 		logged: func(c *model.Change) **model.Object { return &c.Stored },
 
+		status:       objectStatus,
+		facets:       objectFacets,
 		uses:         objectUses,
 		stampDeleted: true,
 	}
@@ -109,7 +111,6 @@ func (k Kind[T]) From(v View, key string) iter.Seq2[string, *T] {
 // Walk walks the objects as the first events of a subscription.
 func (k Kind[T]) Walk(v View) Walk {
 	all := objects(model.ChangeKind(k))
-	all.status = func(*model.Object) (string, string) { return "", "" }
 	return all.walk(v, byID, func(o *model.Object) bool { return v.Scope.All() && o.Kind == all.log })
 }
 

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -34,7 +35,12 @@ func (f stepFunc) apply(b *Batch, _ model.Actor) { f(b) }
 func (w *Writes) add(s step) { w.steps = append(w.steps, s) }
 
 // Empty reports whether the mutation has changed nothing so far.
-func (w *Writes) Empty() bool { return len(w.steps) == 0 }
+func (w *Writes) Empty() bool {
+	return !slices.ContainsFunc(w.steps, func(s step) bool {
+		_, onlyNames := s.(resultStep)
+		return !onlyNames
+	})
+}
 
 // Then runs another mutation in the same commit, which sees the changes so far. If that one fails, only its own changes
 // are left out.

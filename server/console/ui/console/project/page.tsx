@@ -36,7 +36,7 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
   const loaded = useQuery(api.ProjectPage, { name }, concerns, pollEvery);
   const stored = usePages(
     api.ProjectVolumes,
-    {},
+    { name },
     { pick: (result) => result.volumes, concerns: ofKinds('VOLUME', 'PROJECT'), pages: Infinity, every: pollEvery },
   );
   const project = loaded.data?.project;
@@ -75,7 +75,7 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
             <Picture project={project} volumes={volumes} />
           ) : (
             <Empty icon={Layers} title="No apps">
-              {volumeNames.length > 0 && 'Its volumes are kept, and the next deployment uses them again.'}
+              {volumeNames.length > 0 && project.applied && 'Its volumes are kept, and the next deployment uses them again.'}
             </Empty>
           ),
           Logs: hasApps && <AppLogs apps={project.apps} />,

@@ -47,10 +47,10 @@ export const isMounted = (volume: Volume, project: Project, app: App): boolean =
       (path.includes('/') ? path : `main/${path}`).toLowerCase() === `${project.name}/${app.name.toLowerCase()}`,
   );
 
-// volumeNamesOf returns the volumes that a project uses, or has left behind.
+// volumeNamesOf returns the names of the volumes of a project, and of those that it has yet to create.
 export function volumeNamesOf(project: Project, volumes: Volume[]): string[] {
   const names = [
-    ...volumes.filter((v) => project.apps.some((app) => isMounted(v, project, app))).map((v) => v.name),
+    ...volumes.map((v) => v.name),
     ...project.apps.flatMap((app) => specOf(app)?.volumes.map((mount) => mount.name) ?? []),
     ...(project.applied?.volumes ?? []),
     ...(project.applied?.binds.map((bind) => bind.volume) ?? []),

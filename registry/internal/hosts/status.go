@@ -1,0 +1,91 @@
+package hosts
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/controller"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+const (
+	// judgeSoon is the interval between passes while the state changes, or a host is PENDING.
+	judgeSoon = time.Second
+	// judgeEvery is the interval otherwise. Reports of nodes and the clock change a status without a commit.
+	judgeEvery = 5 * time.Second
+)
+
+// RecordStatuses commits each change of a host's status until ctx ends, so that subscriptions and past states have it.
+func RecordStatuses(ctx context.Context, r *Area) error {
+	s := &statusRecorder{Area: r, started: time.Now()}
+	return controller.Loop{Hub: r.core.Hub, Pass: s.recordChanges, LongestRest: judgeSoon}.Run(ctx)
+}
+
+type statusRecorder struct {
+	*Area
+	started, judged time.Time
+	recorded        map[*model.Object]model.HostStatus // saves decoding the rows of the last pass again
+}
+
+func (s *statusRecorder) recordChanges(ctx context.Context) time.Duration {
+	if rest := judgeSoon - time.Since(s.judged); rest > 0 {
+		return rest
+	}
+	v := s.core.View()
+	all := s.describeHosts(v, slices.Collect(listedHosts(v, "")))
+	if len(all) == 0 {
+		return controller.FullPassEvery
+	}
+	s.judged = time.Now()
+	next := judgeEvery
+	recorded := make(map[*model.Object]model.HostStatus, len(all))
+	var changed []*model.Host
+	for _, h := range all {
+		row := storedHosts.Row(v, keyOf(h))
+		recorded[row] = s.recorded[row]
+		if recorded[row] == "" {
+			recorded[row] = state.ObservationOf(row).Status
+		}
+		if h.Status == model.HostPending {
+			next = judgeSoon
+		}
+		// A new leader has no reports yet, while the ingress serves as before.
+		uninformed := h.Status == model.HostPending && time.Since(s.started) < startTime
+		if h.Status != recorded[row] && !uninformed {
+			changed = append(changed, h)
+		}
+	}
+	s.recorded = recorded
+	s.core.CommitIfChanged(ctx, writeStatuses(v, changed))
+	return next
+}
+
+// writeStatuses records the status of hosts, except of those that have changed since they were judged.
+func writeStatuses(judged View, all []*model.Host) state.Mutation {
+	const observedHosts = state.Kind[state.ObservedHost](model.KindHost) // only for writing
+	return func(v View, w *Writes) error {
+		for _, h := range all {
+			key := keyOf(h)
+			row := storedHosts.Row(v, key)
+			if row != storedHosts.Row(judged, key) {
+				continue
+			}
+			next := &state.ObservedHost{Host: storedHosts.Get(v, key), Observed: state.ObservationOf(row)}
+			next.Observed.Status = h.Status
+			next.Observed.Reason = model.Printable(h.StatusReason, model.MaxReasonBytes)
+			reason := cmp.Or(next.Observed.Reason, "it is "+string(h.Status))
+			if err := observedHosts.Put(w, key, next, row.Sealed, reason); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// hasSettings reports whether the table was built from the settings in the row of a host.
+func (e *edition) hasSettings(row *model.Object) bool {
+	return e.state >= row.Revision || e.state >= state.ObservationOf(row).Settings
+}

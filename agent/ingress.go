@@ -141,7 +141,7 @@ func (a *Agent) observeIngress(now ingress.Status) {
 		a.o.Logger.Info("this node answers for hosts again", "node", a.o.ID)
 	}
 	if now.Table != before.Table || now.Problem != before.Problem ||
-		!slices.Equal(now.Unreachable, before.Unreachable) {
+		!slices.Equal(now.Unreachable, before.Unreachable) || !slices.Equal(now.Outages, before.Outages) {
 		s.reportDue.raise()
 	}
 	if now.HasHosts != before.HasHosts {
@@ -195,11 +195,20 @@ func (a *Agent) reportIngress(ctx context.Context) {
 		}
 		is, _ := a.identity()
 		report.UID, report.Incarnation = is.UID, is.Incarnation
-		failed = !a.isRegistered() || s.source.ReportIngress(ctx, report) != nil // heartbeats log the cause
+		failed = !a.isRegistered() || s.sendReport(ctx, report) != nil // heartbeats log the cause
 		if !failed {
 			report.Requests = nil
 		}
 	}
+}
+
+func (s *ingressState) sendReport(ctx context.Context, report model.ReportIngressInput) error {
+	err := s.source.ReportIngress(ctx, report)
+	if model.CodeOf(err) == model.Invalid && len(report.Outages) > 0 { // an older server lacks the field
+		report.Outages = nil
+		return s.source.ReportIngress(ctx, report)
+	}
+	return err
 }
 
 func (s *ingressState) fillReport(report *model.ReportIngressInput) {
@@ -207,6 +216,7 @@ func (s *ingressState) fillReport(report *model.ReportIngressInput) {
 	defer s.mu.Unlock()
 	report.Problem = s.status.Problem
 	report.Unreachable = s.status.Unreachable
+	report.Outages = s.status.Outages
 	if s.status.Table != nil {
 		report.Applied = s.status.Table.Revision
 	}

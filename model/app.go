@@ -164,6 +164,8 @@ type Replica struct {
 	Forwarded bool `json:"forwarded,omitempty"`
 	// Flapped is the reason why the replica stopped being healthy before it was Serving.
 	Flapped string `json:"flapped,omitempty"`
+	// Passed reports that one of its checks has been OK. It is set only when none is OK any more.
+	Passed bool `json:"passed,omitempty"`
 	// Abandoned reports that an operator has recovered the app elsewhere, although the replica may still run.
 	Abandoned bool `json:"abandoned,omitempty"`
 	// StartFailed reports that the replica was removed because its node could not start it.

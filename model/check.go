@@ -1,6 +1,7 @@
 package model
 
 import (
+	"regexp"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -61,6 +62,7 @@ type Check struct {
 
 	Port       int    `json:"port,omitempty"`       // HTTP, TCP; 0: the port of the service
 	Path       string `json:"path,omitempty"`       // HTTP; empty: /
+	Host       string `json:"host,omitempty"`       // HTTP: the header Host, and the name for TLS; empty: the address
 	TLS        bool   `json:"tls,omitempty"`        // HTTP: use HTTPS
 	SkipVerify bool   `json:"skipVerify,omitempty"` // HTTPS: accept any certificate
 	Status     int    `json:"status,omitempty"`     // HTTP: expected status code; 0: 200 to 399
@@ -103,6 +105,9 @@ func (c *Check) Validate(prefix string, servicePort int) error {
 	if err := c.validateKind(prefix, servicePort); err != nil {
 		return err
 	}
+	if err := c.validateHost(prefix); err != nil {
+		return err
+	}
 	return c.validateTimes(prefix)
 }
 
@@ -132,6 +137,20 @@ func (c *Check) validateKind(prefix string, servicePort int) error {
 		return nil
 	}
 	return InvalidField(prefix+".kind", "%q is not a kind of check; use EXEC, HTTP, TCP or TTL", c.Kind)
+}
+
+var checkHostPattern = regexp.MustCompile(`^[\w.-]+(:\d+)?$`)
+
+func (c *Check) validateHost(prefix string) error {
+	const longest = 253 + len(":65535")
+	switch {
+	case c.Host == "":
+	case c.Kind != HTTPCheck:
+		return InvalidField(prefix+".host", "only an HTTP check has a host; omit it")
+	case len(c.Host) > longest || !checkHostPattern.MatchString(c.Host):
+		return InvalidField(prefix+".host", "%.80q is not a host name; use one in ASCII, such as shop.example", c.Host)
+	}
+	return nil
 }
 
 func (c *Check) validateTimes(prefix string) error {

@@ -18,6 +18,8 @@ const (
 	FeatureVolumeTasks    = "volume-tasks"     // backs up, restores and renames volumes
 	// FeatureAppSessions covers commands with the variables of a service, one-off instances and forwarded connections.
 	FeatureAppSessions = "app-sessions"
+	// FeatureCheckHost is advertised by agents that send Check.Host.
+	FeatureCheckHost = "check-host"
 	// FeatureRestic is advertised while restic is installed on the node.
 	FeatureRestic = "restic"
 	// FeatureVolumeIDs is advertised by agents that store an id with each volume, and check it before each use.
@@ -36,7 +38,7 @@ const MaxFeatures = 256
 // Features lists the features of the agents of this version, sorted.
 func Features() []string {
 	features := append(runtimeFeatures(),
-		architectureFeature+runtime.GOARCH, FeatureAppSessions,
+		architectureFeature+runtime.GOARCH, FeatureAppSessions, FeatureCheckHost,
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
 	)

@@ -141,11 +141,20 @@ type Host struct {
 	// Waived has those without which it may be served. It is nil in a host that an earlier version has stored.
 	Waived []string `json:"waived,omitzero"`
 
+	// Targets has the releases of the app that use another port or protocol. It is not part of the API.
+	Targets map[int]HostTarget `json:"targets,omitempty"`
+
 	// The other fields are not stored. They are computed for each query.
 	URL          string           `json:"url,omitempty"`
 	Status       HostStatus       `json:"status,omitempty"`
 	StatusReason string           `json:"statusReason,omitempty"`
 	Certificate  *HostCertificate `json:"certificate,omitempty"`
+}
+
+// HostTarget says where the replicas of one release get the requests of a host.
+type HostTarget struct {
+	Port     int          `json:"port"` // 0: the port of the release
+	Protocol HostProtocol `json:"protocol"`
 }
 
 // HostStatus says whether the ingress serves a host. It does not depend on the health of the app.

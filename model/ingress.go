@@ -17,6 +17,9 @@ const (
 	IngressFailed    = "INGRESS_FAILED"
 )
 
+// HostNotServed is the code of the problem of a host whose requests keep failing.
+const HostNotServed = "HOST_NOT_SERVED"
+
 // The further kinds of links from a URL to an app, where LinkRoute follows LinkIngress.
 const (
 	LinkDNS         LinkKind = "DNS"
@@ -74,6 +77,16 @@ type ReportIngressInput struct {
 	// Unreachable lists the replicas that it cannot connect to, as ADDRESS:PORT.
 	Unreachable []string            `json:"unreachable,omitempty"`
 	Requests    []RequestCountInput `json:"requests,omitempty"`
+	Outages     []HostOutageInput   `json:"outages,omitempty"`
+}
+
+// HostOutageInput describes a host whose requests keep failing on one node.
+type HostOutageInput struct {
+	Host    string `json:"host"`    // NAME[/PATH]
+	App     AppID  `json:"app"`     // that of the host, or of its forward authentication
+	Cause   string `json:"cause"`   // the schema lists the values
+	Replica string `json:"replica"` // one that fails; may be empty
+	Partial bool   `json:"partial"` // other replicas still answer
 }
 
 // RequestCountInput counts the requests to an app.

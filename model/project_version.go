@@ -85,6 +85,8 @@ type Member struct {
 	Waits bool `json:"waits,omitempty"`
 	// CompletedRelease is the last release whose replicas have all ended with status 0; 0 for none.
 	CompletedRelease int `json:"completedRelease,omitempty"`
+	// Checks says for each check of the current release whether it has ever passed. It is not part of the API.
+	Checks map[string]bool `json:"checks,omitempty"`
 	// Node is the node that was planned for the app, or on which it ran last.
 	Node NodeUID `json:"node,omitempty"`
 	// Fills has its choices by volume. They are not part of the API.

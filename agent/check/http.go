@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -31,9 +32,11 @@ func (p *Probe) http(ctx context.Context, c model.Check) Outcome {
 		return unknown(err.Error())
 	}
 	request.Header.Set("User-Agent", "muster-check")
+	request.Host = cmp.Or(c.Host, request.Host)
+	name, _, _ := strings.Cut(c.Host, ":")
 	transport := &http.Transport{
 		DialContext:            p.dial,
-		TLSClientConfig:        &tls.Config{InsecureSkipVerify: c.SkipVerify},
+		TLSClientConfig:        &tls.Config{ServerName: name, InsecureSkipVerify: c.SkipVerify},
 		DisableKeepAlives:      true,
 		DisableCompression:     true, // a small response could expand to a huge one
 		MaxResponseHeaderBytes: headerLimit,
@@ -61,7 +64,11 @@ func judge(c model.Check, response *http.Response, body string, took time.Durati
 	if to, _, _ := strings.Cut(response.Header.Get("Location"), "?"); to != "" && code/100 == 3 {
 		status += " (redirect to " + model.Printable(to, 200) + ")" // without the query, which can hold secrets
 	}
-	output := fmt.Sprintf("%s in %s\n%s", status, took, model.Printable(body, shownBody))
+	advice := ""
+	if c.Host == "" && code != c.Status && (code == http.StatusBadRequest || code == http.StatusForbidden) {
+		advice = "; the check was refused: if the app answers only under its own name, give the check host=NAME"
+	}
+	output := fmt.Sprintf("%s in %s%s\n%s", status, took, advice, model.Printable(body, shownBody))
 	switch {
 	case c.Status != 0 && code != c.Status:
 		return Outcome{model.CheckCritical, fmt.Sprintf("expected status %d, got %s", c.Status, output)}

@@ -33,6 +33,8 @@ type Member struct {
 	Number int    `json:"number,omitempty"`
 	Port   int    `json:"port,omitempty"`
 	State  State  `json:"state,omitempty"`
+	// Release is the number of a replica's release; 0 if it is unknown.
+	Release int `json:"release,omitempty"`
 
 	// Groups lists the sets of senders that the instance belongs to: its project, its app and its networks.
 	Groups []string `json:"groups,omitempty"`

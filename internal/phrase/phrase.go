@@ -77,6 +77,9 @@ func Check(c model.Check, servicePort int) string {
 		if c.TLS {
 			scheme = "https"
 		}
+		if c.Host != "" {
+			return fmt.Sprintf("%s :%d%s for %s", scheme, port, c.Path, c.Host)
+		}
 		return fmt.Sprintf("%s :%d%s", scheme, port, c.Path)
 	case model.TCPCheck:
 		return fmt.Sprintf("tcp :%d", port)

@@ -43,6 +43,8 @@ type Route struct {
 	Stopped  bool     `json:"stopped,omitempty"`
 	Port     int      `json:"port,omitempty"` // 0: that of the replica
 	Protocol Protocol `json:"protocol,omitempty"`
+	// Targets replaces Port and Protocol for the replicas of some releases, while a rollout changes them.
+	Targets map[int]Target `json:"targets,omitempty"`
 
 	// RedirectTo is a URL without a last slash. The rest of the path after Path, and the query, are appended.
 	RedirectTo string `json:"redirectTo,omitempty"`
@@ -53,6 +55,12 @@ type Route struct {
 	AllowFrom []netip.Prefix    `json:"allowFrom,omitempty"` // empty: everyone
 
 	Rules Rules `json:"rules,omitzero"`
+}
+
+// Target says where a replica gets requests.
+type Target struct {
+	Port     int      `json:"port,omitempty"` // 0: that of the replica
+	Protocol Protocol `json:"protocol,omitempty"`
 }
 
 // IsGuarded reports whether the route refuses some requests.

@@ -169,6 +169,7 @@ func (c *Client) deliver(ctx context.Context, wanted state, changes []*directory
 	c.sent = wanted
 	status.Table = wanted.table
 	status.Unreachable = answer.Unreachable
+	status.Outages = outageInputs(answer.Outages)
 	status.Requests = c.storeRecords(answer.Records)
 	c.openPorts(wanted.settings, answer.Listening, &status)
 	return status

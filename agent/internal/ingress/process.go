@@ -133,6 +133,7 @@ func (p *process) handleRequest(r request, files []*os.File) response {
 	}
 	if r.Collect {
 		answer.Unreachable = p.proxy.CheckBackends()
+		answer.Outages = p.proxy.CheckHosts(time.Now())
 		answer.Records = append(answer.Records, p.proxy.TakeRecords()...)
 	}
 	return answer

@@ -91,10 +91,11 @@ type request struct {
 
 // response answers every request.
 type response struct {
-	Program     string          `json:"program"`
-	Listening   []endpoint      `json:"listening,omitempty"`
-	Unreachable []string        `json:"unreachable,omitempty"` // for Collect
-	Records     []*proxy.Record `json:"records,omitempty"`     // for Collect
+	Program     string           `json:"program"`
+	Listening   []endpoint       `json:"listening,omitempty"`
+	Unreachable []string         `json:"unreachable,omitempty"` // for Collect
+	Outages     []routing.Outage `json:"outages,omitempty"`     // for Collect
+	Records     []*proxy.Record  `json:"records,omitempty"`     // for Collect
 }
 
 // readState returns the stored settings and routes; false: they are missing or damaged.

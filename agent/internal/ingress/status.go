@@ -15,6 +15,7 @@ type Status struct {
 	Table       *routing.Table // in use; nil: the ingress does not run although it should
 	Problem     string         // why it does not listen for HTTPS
 	Unreachable []string       // replicas, as ADDRESS:PORT
+	Outages     []model.HostOutageInput
 	Conditions  []model.NodeConditionInput
 	Requests    []model.RequestCountInput
 }
@@ -42,4 +43,17 @@ func (c *Client) storeRecords(records []*proxy.Record) (counts []model.RequestCo
 		})
 	}
 	return counts
+}
+
+func outageInputs(all []routing.Outage) (inputs []model.HostOutageInput) {
+	for _, o := range all[:min(len(all), routing.MaxOutages)] {
+		inputs = append(inputs, model.HostOutageInput{
+			Host:    o.Host,
+			App:     model.AppID(o.App),
+			Cause:   string(o.Cause),
+			Replica: o.Replica,
+			Partial: o.Partial,
+		})
+	}
+	return inputs
 }

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"errors"
 	"io"
 	"maps"
 	"net"
@@ -11,6 +10,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/muster-cloud/muster/agent/internal/outage"
+	"github.com/muster-cloud/muster/internal/routing"
 )
 
 const (
@@ -26,17 +28,19 @@ const (
 )
 
 // errUnreachable means that a request was not sent.
-var errUnreachable = errors.New("the replica accepts no connection")
+var errUnreachable = outage.ErrUnreachable
 
 // backend is a port of a replica, or a server.
 type backend struct {
 	name, address string
+	protocol      routing.Protocol
 	scheme        string
 	plain, grpc   *http.Transport
 
-	pending    atomic.Int32 // requests without a response
-	unanswered atomic.Bool  // no response has arrived since the newest request
-	probing    atomic.Bool  // a probe is scheduled or runs
+	pending    atomic.Int32  // requests without a response
+	answers    atomic.Uint32 // counts the responses
+	unanswered atomic.Bool   // no response has arrived since the newest request
+	probing    atomic.Bool   // a probe is scheduled or runs
 	leftOut    atomic.Bool
 
 	mu      sync.Mutex
@@ -44,13 +48,15 @@ type backend struct {
 	streams map[*exchange]io.Closer // WebSockets and event streams
 }
 
-func newBackend(name, address string, u upstream) *backend {
+func newBackend(address string, e endpoint) *backend {
+	u := e.upstream()
 	b := &backend{
-		name:    name,
-		address: address,
-		scheme:  "http",
-		conns:   map[*upstreamConn]struct{}{},
-		streams: map[*exchange]io.Closer{},
+		name:     e.name,
+		protocol: e.protocol,
+		address:  address,
+		scheme:   "http",
+		conns:    map[*upstreamConn]struct{}{},
+		streams:  map[*exchange]io.Closer{},
 	}
 	if u.tls != nil {
 		b.scheme = "https"
@@ -90,6 +96,7 @@ func (b *backend) sendRequest(r *http.Request) (*http.Response, error) {
 	response, err := transport.RoundTrip(r)
 	if err == nil {
 		b.unanswered.Store(false)
+		b.answers.Add(1)
 	}
 	return response, err
 }

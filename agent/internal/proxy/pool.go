@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/routing"
 )
 
 const (
@@ -33,16 +35,30 @@ var (
 	errStopped   = errors.New("the app is stopped")
 )
 
-// upstream is the protocol of a pool's backends.
+// upstream is the protocol of a backend.
 type upstream struct {
 	http2 bool
 	tls   *tls.Config // nil: none
 }
 
+// endpoint describes a backend.
+type endpoint struct {
+	name      string
+	protocol  routing.Protocol
+	serverTLS *tls.Config // only for a server
+}
+
+func (e endpoint) upstream() upstream {
+	if e.protocol == routing.HTTPS { // no authority vouches for the address of a replica
+		return upstream{tls: &tls.Config{InsecureSkipVerify: true}}
+	}
+	return upstream{http2: e.protocol == routing.H2C, tls: e.serverTLS}
+}
+
 // pool balances requests over the backends at one port of an app.
 type pool struct {
-	upstream upstream
-	allHeld  *atomic.Int32
+	allHeld *atomic.Int32
+	route   *routing.Route // one of those that lead here; guarded by Proxy.mu
 
 	backends atomic.Pointer[[]*backend]
 	stopped  atomic.Bool
@@ -51,30 +67,30 @@ type pool struct {
 	outage   atomic.Pointer[time.Time] // when a request first found no backend; nil: one has answered since
 }
 
-func newPool(u upstream, allHeld *atomic.Int32) *pool {
-	p := &pool{upstream: u, allHeld: allHeld}
+func newPool(allHeld *atomic.Int32) *pool {
+	p := &pool{allHeld: allHeld}
 	p.backends.Store(new([]*backend))
 	return p
 }
 
-// setBackends replaces the backends, given as names by address. Requests to withdrawn ones continue.
-func (p *pool) setBackends(names map[string]string) {
+// setBackends replaces the backends, given by address. Requests to withdrawn ones continue.
+func (p *pool) setBackends(wanted map[string]endpoint) {
 	var next []*backend
-	added := maps.Clone(names)
+	added := maps.Clone(wanted)
 	for _, b := range *p.backends.Load() {
-		if names[b.address] == b.name {
+		if e := wanted[b.address]; e.name == b.name && e.protocol == b.protocol {
 			next = append(next, b)
 			delete(added, b.address)
 			continue
 		}
 		b.closeIdleConns()
-		if len(names) == 0 {
+		if len(wanted) == 0 {
 			time.AfterFunc(streamGrace, b.endStreams)
 			time.AfterFunc(streamGrace, func() { p.endBlockingRequests(b) })
 		}
 	}
-	for address, name := range added {
-		next = append(next, newBackend(name, address, p.upstream))
+	for address, e := range added {
+		next = append(next, newBackend(address, e))
 		p.outage.Store(nil)
 	}
 	p.backends.Store(&next)
@@ -164,8 +180,8 @@ func (x *exchange) findBackend(tried []*backend) (*backend, *pool, error) {
 	}
 }
 
-// RoundTrip sends the request to a backend of its route, and to another one if that is safe.
-func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
+// sendToPool sends the request to a backend of its route, and to another one if that is safe.
+func (x *exchange) sendToPool(r *http.Request) (*http.Response, error) {
 	if r.Body != nil {
 		r.Body = io.NopCloser(r.Body) // a failed attempt closes it
 	}

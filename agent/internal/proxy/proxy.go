@@ -47,7 +47,7 @@ type Proxy struct {
 // New returns a proxy without routes. It counts latencies by ascending bounds in seconds.
 func New(latencyBounds []float64) *Proxy {
 	p := &Proxy{logins: newLogins(), recorder: recorder{bounds: latencyBounds}}
-	p.table.Store(&table{Table: &routing.Table{}, console: newPool(upstream{}, &p.held)})
+	p.table.Store(&table{Table: &routing.Table{}, console: newPool(&p.held)})
 	p.tls = &tls.Config{GetCertificate: p.findCertificate, NextProtos: []string{"h2", "http/1.1", acmeProtocol}}
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)

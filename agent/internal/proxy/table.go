@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"net/url"
@@ -26,9 +27,10 @@ type Settings struct {
 type table struct {
 	*routing.Table
 	ruleState
-	node    Settings
-	console *pool
-	pools   map[poolKey]*pool
+	node     Settings
+	console  *pool
+	pools    map[poolKey]*pool
+	monitors map[*routing.Route]*monitor
 	// certificates parses each at its first use.
 	certificates map[*routing.Site]func() (*tls.Certificate, error)
 }
@@ -37,9 +39,16 @@ type poolKey struct {
 	app      string
 	port     int
 	protocol routing.Protocol
+	targets  string
 }
 
-func poolKeyOf(r *routing.Route) poolKey { return poolKey{r.App, r.Port, r.Protocol} }
+func poolKeyOf(r *routing.Route) poolKey {
+	key := poolKey{app: r.App, port: r.Port, protocol: r.Protocol}
+	if len(r.Targets) > 0 {
+		key.targets = fmt.Sprint(r.Targets)
+	}
+	return key
+}
 
 // poolOf returns nil for a redirect.
 func (t *table) poolOf(r *routing.Route) *pool {
@@ -63,10 +72,10 @@ func (p *Proxy) Configure(s Settings) {
 	defer p.mu.Unlock()
 	next := *p.table.Load()
 	next.node = s
-	next.console = newPool(upstream{tls: s.ServerTLS}, &p.held)
+	next.console = newPool(&p.held)
 	if s.Server != nil {
 		address := net.JoinHostPort(s.Server.Hostname(), cmp.Or(s.Server.Port(), s.Server.Scheme))
-		next.console.setBackends(map[string]string{address: "server"})
+		next.console.setBackends(map[string]endpoint{address: {name: "server", serverTLS: s.ServerTLS}})
 	}
 	p.table.Swap(&next).console.stopped.Store(true)
 }
@@ -79,7 +88,7 @@ func (p *Proxy) ApplyRoutes(u *routing.Update) {
 	next := *before
 	next.Table = before.After(u)
 	next.ruleState = newRuleState(next.Table, before.ruleState)
-	next.pools = map[poolKey]*pool{}
+	next.monitors = newMonitors(next.Table, before.monitors)
 	next.certificates = map[*routing.Site]func() (*tls.Certificate, error){}
 	for _, site := range next.Sites {
 		if known := before.certificates[site]; known != nil {
@@ -89,43 +98,42 @@ func (p *Proxy) ApplyRoutes(u *routing.Update) {
 				return parseCertificate(site.Chain, site.Key)
 			})
 		}
-		for _, r := range site.Routes {
-			if !r.Console && r.RedirectTo == "" {
-				p.addPool(&next, before, &r)
-			}
-			if r.Rules.Auth != nil {
-				p.addPool(&next, before, &r.Rules.Auth.Route)
-			}
-		}
 	}
+	unused := p.assignPools(&next, before)
 	p.table.Store(&next)
-	for key, gone := range before.pools {
-		if next.pools[key] == nil {
-			gone.stopped.Store(true)
-			gone.setBackends(nil)
+	for _, gone := range unused {
+		gone.stopped.Store(true)
+		gone.setBackends(nil)
+	}
+}
+
+// assignPools gives the next table a pool for each route to an app, and returns the pools that are left over.
+func (p *Proxy) assignPools(next, before *table) (unused map[poolKey]*pool) {
+	unused = maps.Clone(before.pools)
+	for r := range next.monitors {
+		delete(unused, poolKeyOf(r))
+	}
+	next.pools = map[poolKey]*pool{}
+	for r, m := range next.monitors {
+		key := poolKeyOf(r)
+		found := cmp.Or(next.pools[key], before.pools[key])
+		if found == nil {
+			// A rollout that changes the port keeps the pool, or it would end the streams to unchanged replicas.
+			if found = unused[m.pool]; found != nil && key.targets != m.pool.targets {
+				delete(unused, m.pool)
+			} else {
+				found = newPool(&p.held)
+			}
+			found.route = r
+			found.setBackends(p.backendsOf(r))
 		}
+		if found.stopped.Swap(r.Stopped) {
+			found.outage.Store(nil)
+		}
+		next.pools[key] = found
+		m.pool = key
 	}
-}
-
-// addPool gives the next table the pool of a route.
-func (p *Proxy) addPool(next, before *table, r *routing.Route) {
-	key := poolKeyOf(r)
-	found := cmp.Or(next.pools[key], before.pools[key])
-	if found == nil {
-		found = newPool(upstreamOf(r.Protocol), &p.held)
-		found.setBackends(p.backendsOf(key))
-	}
-	if found.stopped.Swap(r.Stopped) {
-		found.outage.Store(nil)
-	}
-	next.pools[key] = found
-}
-
-func upstreamOf(protocol routing.Protocol) upstream {
-	if protocol == routing.HTTPS { // no authority vouches for the address of a replica
-		return upstream{tls: &tls.Config{InsecureSkipVerify: true}}
-	}
-	return upstream{http2: protocol == routing.H2C}
+	return unused
 }
 
 // ApplyDirectory changes the replicas of apps.
@@ -146,22 +154,27 @@ func (p *Proxy) ApplyDirectory(u *directory.Update) {
 	p.directory.Apply(u)
 	for key, pool := range p.table.Load().pools {
 		if u.Complete || changed[key.app] {
-			pool.setBackends(p.backendsOf(key))
+			pool.setBackends(p.backendsOf(pool.route))
 		}
 	}
 }
 
-// backendsOf returns the names of a pool's replicas by address. A name includes the instance, as addresses are reused.
-func (p *Proxy) backendsOf(key poolKey) map[string]string {
-	names := map[string]string{}
-	app := cmp.Or(p.directory.App(key.app), &directory.App{Name: key.app})
-	for _, m := range p.directory.Backends(key.app) {
-		if port := cmp.Or(key.port, m.Port); port != 0 {
+// backendsOf returns the replicas of a route by address. A name includes the instance, as addresses are reused.
+func (p *Proxy) backendsOf(r *routing.Route) map[string]endpoint {
+	all := map[string]endpoint{}
+	app := cmp.Or(p.directory.App(r.App), &directory.App{Name: r.App})
+	for _, m := range p.directory.Backends(r.App) {
+		target, differs := r.Targets[m.Release]
+		if !differs {
+			target = routing.Target{Port: r.Port, Protocol: r.Protocol}
+		}
+		if port := cmp.Or(target.Port, m.Port); port != 0 {
 			address := netip.AddrPortFrom(m.Address, uint16(port))
-			names[address.String()] = fmt.Sprintf("%s-%d/%s", app.Name, m.Number, m.ID)
+			name := fmt.Sprintf("%s-%d/%s", app.Name, m.Number, m.ID)
+			all[address.String()] = endpoint{name: name, protocol: target.Protocol}
 		}
 	}
-	return names
+	return all
 }
 
 // CheckBackends returns ADDRESS:PORT of the replicas that are left out, and probes them again.

@@ -22,7 +22,7 @@ server pulls if it lacks it. The image also has the defaults of the command, --u
 
 --check KEY=VALUE,… adds a health check. Separate the keys with commas or blanks, and
 quote values that contain them:
-  kind=http    path=/ port= tls status= body= skip-verify
+  kind=http    path=/ port= host= tls status= body= skip-verify
   kind=tcp     port=
   kind=exec    command="/bin/check -w 10", run in the instance; exit codes 0 to 3 as for Nagios plugins
   kind=healthcheck  command=…, as in Docker: with the service's variables; only exit code 0 is OK

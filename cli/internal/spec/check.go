@@ -27,6 +27,7 @@ func ParseCheck(text string) (model.Check, error) {
 		}},
 		{Name: "port", Set: flagvalue.NumberKey(&c.Port)},
 		{Name: "path", Set: flagvalue.TextKey(&c.Path)},
+		{Name: "host", Set: flagvalue.TextKey(&c.Host)},
 		{Name: "tls", Set: flagvalue.SwitchKey(&c.TLS)},
 		{Name: "skip-verify", Set: flagvalue.SwitchKey(&c.SkipVerify)},
 		{Name: "status", Set: flagvalue.NumberKey(&c.Status)},

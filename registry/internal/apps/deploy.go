@@ -187,6 +187,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 		r.addRelease(v, w, a, release, from.actor)
 		r.WriteChangedApp(w, a, fmt.Sprintf("rolling out release %d", release.Number))
 	}
+	hosts.FollowRelease(v, w, a, from.restores)
 	return out, nil
 }
 

@@ -36,6 +36,9 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 		if s.SharedPort() != "" {
 			features = append(features, model.FeatureSharedPorts)
 		}
+		if slices.ContainsFunc(s.Checks, func(c model.Check) bool { return c.Host != "" }) {
+			features = append(features, model.FeatureCheckHost)
+		}
 		if s.Restart.OnCheck {
 			features = append(features, model.FeatureRestartOnCheck)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 )
@@ -125,6 +126,7 @@ func (r *Area) Report(ctx context.Context, in model.ReportIngressInput) (int64, 
 	in.Requests = nil
 	in.Problem = model.Printable(in.Problem, model.MaxReasonBytes)
 	in.Unreachable = in.Unreachable[:min(len(in.Unreachable), maxUnreachable)]
+	in.Outages = in.Outages[:min(len(in.Outages), routing.MaxOutages)]
 	if r.feed.storeReport(&in) {
 		r.requests.add(v, r.now(), requests)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/routing"
@@ -91,14 +90,10 @@ func routeOf(v View, h *model.Host) routing.Route {
 		Path:       h.Path,
 		StripPath:  h.StripPath,
 		App:        string(h.AppID),
-		Port:       h.Port,
 		RedirectTo: h.RedirectTo,
 		Console:    isConsole(h),
 		AllowHTTP:  h.AllowHTTP,
 		Users:      secretsOf(v, keyOf(h)).Users,
-	}
-	if h.Protocol != model.HostHTTP {
-		route.Protocol = routing.Protocol(strings.ToLower(string(h.Protocol)))
 	}
 	for _, text := range h.AllowFrom {
 		network, _ := netip.ParsePrefix(text) // an invalid one contains no address
@@ -107,6 +102,7 @@ func routeOf(v View, h *model.Host) routing.Route {
 	if a := v.App(h.AppID); a != nil {
 		route.LogKey = a.AccessLogKey()
 		route.Stopped = isStopped(a)
+		addTargets(v, &route, h, a)
 	}
 	addRules(v, &route, h)
 	return route

@@ -94,7 +94,7 @@ func (t *trace) probeReplica(
 	if n == nil || n.Status == model.Unhealthy {
 		return model.LinkBroken, "the node of " + s.Name + " is UNHEALTHY", "muster why " + h.AppName
 	}
-	port := strconv.Itoa(cmp.Or(h.Port, s.Port))
+	port := strconv.Itoa(cmp.Or(targetOf(h, s.Replica.Release).Port, s.Port))
 	target := net.JoinHostPort(i.Addr, port)
 	result, answered := t.askAgent(ctx, i, model.LinkRoute, target)
 	if answered && result != model.ProbeConnected {

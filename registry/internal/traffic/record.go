@@ -112,6 +112,7 @@ func addService(v View, m *directory.Member, i *model.Instance, s *model.Service
 	case s.Replica.Number > 0:
 		m.App = string(s.Replica.AppID)
 		m.Number = s.Replica.Number
+		m.Release = s.Replica.Release
 		m.Port = s.Port
 		m.State = serviceState(v, i, s)
 		if m.State == directory.Running && s.Replica.Release != fallbackRelease(v.App(s.Replica.AppID)) {

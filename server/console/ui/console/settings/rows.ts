@@ -107,6 +107,7 @@ export const check: Fields<api.CheckInput> = {
   command: command('Check command', '', { kinds: ['EXEC', 'HEALTHCHECK'], required: true }),
   interval: text('Interval', '10s'),
   port: number('Checked port', 'Same as the app', { kinds: ['HTTP', 'TCP'], rare: true }),
+  host: text('Host header', 'Address of the replica', http),
   status: number('Expected status', '200 to 399', http),
   body: text('Expected text', 'Any', http),
   timeout: text('Timeout', '5s', rare),

@@ -1,0 +1,102 @@
+package proxy
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/agent/internal/outage"
+	"github.com/muster-cloud/muster/internal/routing"
+)
+
+// monitor watches a route to an app. It outlasts changes of the table.
+type monitor struct {
+	outage.Monitor
+	monitorKey
+	pool poolKey // in the newest table; guarded by Proxy.mu
+}
+
+type monitorKey struct {
+	host, app       string
+	isAuth, stopped bool
+}
+
+// newMonitors returns a monitor for each route to an app, including those of forward authentication.
+func newMonitors(t *routing.Table, before map[*routing.Route]*monitor) map[*routing.Route]*monitor {
+	known := map[monitorKey]*monitor{}
+	for _, m := range before {
+		known[m.monitorKey] = m
+	}
+	all := map[*routing.Route]*monitor{}
+	add := func(host string, r *routing.Route, isAuth bool) {
+		key := monitorKey{host, r.App, isAuth, r.Stopped}
+		all[r] = known[key]
+		if all[r] == nil {
+			all[r] = &monitor{monitorKey: key}
+		}
+	}
+	for _, site := range t.Sites {
+		for k := range site.Routes {
+			r := &site.Routes[k]
+			if !r.Console && r.RedirectTo == "" {
+				add(site.Name+r.Path, r, false)
+			}
+			if r.Rules.Auth != nil {
+				add(site.Name+r.Path, &r.Rules.Auth.Route, true)
+			}
+		}
+	}
+	return all
+}
+
+// RoundTrip sends the request to a backend, and shows the result to the monitor of its route.
+func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
+	m := x.table.monitors[x.route]
+	if m == nil || m.stopped {
+		return x.sendToPool(r)
+	}
+	front := outage.Front{Host: cmp.Or(x.host, r.Host), GRPC: isGRPC(r)}
+	if !x.route.StripPath {
+		front.Path = x.route.Path
+	}
+	return m.Visit(r, front, x.sendToPool)
+}
+
+// CheckHosts returns the hosts whose requests keep failing, and probes those in doubt. Call it about once a second.
+func (p *Proxy) CheckHosts(now time.Time) (found []routing.Outage) {
+	t := p.table.Load()
+	for r, m := range t.monitors {
+		if fault := m.Check(now, t.poolOf(r).listReplicas); fault.Cause != "" {
+			found = append(found, routing.Outage{Host: m.host, App: m.app, Fault: fault})
+		}
+	}
+	slices.SortFunc(found, func(a, b routing.Outage) int {
+		return cmp.Or(cmp.Compare(a.Host, b.Host), cmp.Compare(a.App, b.App), cmp.Compare(a.Cause, b.Cause))
+	})
+	return found
+}
+
+func (p *pool) listReplicas() (all []outage.Replica) {
+	for _, b := range *p.backends.Load() {
+		all = append(all, b)
+	}
+	return all
+}
+
+func (b *backend) Name() string {
+	replica, _, _ := strings.Cut(b.name, "/")
+	return replica
+}
+
+func (b *backend) Answers() uint32 { return b.answers.Load() }
+
+func (b *backend) Probe(r *http.Request, http2 bool) (*http.Response, error) {
+	r.URL.Scheme = b.scheme
+	r.URL.Host = b.address
+	if http2 {
+		return b.grpc.RoundTrip(r)
+	}
+	return b.plain.RoundTrip(r)
+}

@@ -1,0 +1,31 @@
+package routing
+
+// MaxOutages limits the outages in the report of one node.
+const MaxOutages = 1000
+
+// Outage is a host whose requests keep failing on one node.
+type Outage struct {
+	Host string `json:"host"` // NAME[/PATH]
+	App  string `json:"app"`  // that of the route, or of its forward authentication
+	Fault
+}
+
+// Fault says how the requests of a route fail. The zero value means that they don't.
+type Fault struct {
+	Cause   Cause  `json:"cause"`
+	Replica string `json:"replica,omitempty"` // one that fails
+	Partial bool   `json:"partial,omitempty"` // other replicas still answer
+}
+
+// Cause is the kind of a fault.
+type Cause string
+
+// The causes. The front page of a route is the page at its own path.
+const (
+	NoReplica    Cause = "no-replica"
+	NoConnection Cause = "no-connection"
+	Frozen       Cause = "frozen" // a replica accepts connections, and answers nothing
+	Slow         Cause = "slow"   // the front page used to be answered, and now hangs
+	Errors       Cause = "errors" // the front page gets a server error, or an answer that is not HTTP
+	BrokenPages  Cause = "pages"  // several other pages used to work, and now get errors
+)

@@ -371,16 +371,3 @@ func TestApp_NoReleaseCompletesWithoutReplicas(t *testing.T) {
 	f.deployApp(webApp(0))
 	same(t, "the current release", 0, f.become(model.AppRunning, "rolled out when the app has replicas").CurrentRelease)
 }
-
-func TestHideValues(t *testing.T) {
-	t.Parallel()
-	env := model.Map{"TOKEN": "sk_live_ABCDEFGHIJKLMNOPQRSTUVWXYZ", "PIN": "4711", "N": "1", "KEY": "line one\nline two"}
-	for text, want := range map[string]string{
-		"token=sk_live_ABCDEFGHIJKLMNOPQRSTUVWXYZ, pin 4711, 1 try": "token=$TOKEN, pin $PIN, 1 try",
-		"cut: sk_live_ABCDEFG":   "cut: $TOKEN",
-		"KLMNOPQRSTUVWXYZ: cut":  "$TOKEN: cut",
-		"line two\nand the rest": "$KEY\nand the rest",
-	} {
-		same(t, text, want, registry.HideValues(text, env))
-	}
-}

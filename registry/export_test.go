@@ -32,8 +32,18 @@ func UncheckedNodes(ctx context.Context, r *Registry) (missed []model.NodeID) {
 // what a test has read, so that the race detector knows the order.
 func lockHub(r *Registry) { r.Hub.SetFloor(model.Position{}) }
 
-// HideValues replaces the values of variables in a text.
-var HideValues = core.HideValues
+// SetSealed replaces the sealed part of a project's version.
+func SetSealed(t *testing.T, r *Registry, project string, number int, sealed string) {
+	Commit(t, r, func(v core.View, w *core.Writes) error {
+		key := core.VersionKey(project, number)
+		return core.ProjectVersions.Put(w, key, core.ProjectVersions.Get(v, key), []byte(sealed), "applied")
+	})
+}
+
+// SealedOf returns the sealed part of a project's version.
+func SealedOf(r *Registry, project string, number int) string {
+	return string(core.ProjectVersions.Row(r.View(), core.VersionKey(project, number)).Sealed)
+}
 
 // Commit runs a mutation, which must succeed.
 func Commit(t *testing.T, r *Registry, m Mutation) {

@@ -77,3 +77,36 @@ func TestApplyFile_EncryptsTheVariablesOfSecrets(t *testing.T) {
 		same(t, "a password is readable", false, bytes.Contains(disk, []byte("hush-")))
 	})
 }
+
+func TestApplyFile_EarlierVersionsAreEncryptedAtTheStart(t *testing.T) {
+	t.Parallel()
+	inHastyFarm(t, time.Hour, func(t *testing.T, f *farm, restart func()) {
+		app := appAt("pasted/web", 0, model.Runtime{Secrets: []model.SecretMount{{Path: "/run/pw", Value: []byte("hush")}}})
+		in := model.ApplyProjectInput{Name: "pasted", Apps: []model.ProjectAppInput{{App: app}}}
+		_, _, err := f.Versions().ApplyFile(ctx, in, &registry.ProjectFile{Variables: map[string]string{"PW": "hush"}}, in)
+		wantCode(t, err, "")
+		want := registry.SealedOf(f.Registry, "pasted", 1)
+		hosts, _, _ := strings.Cut(want, "\n")
+		registry.SetSealed(t, f.Registry, "pasted", 1, hosts+"\n\n"+`{"text":"","variables":{"PW":"hush"}}`)
+		restart()
+		f.pass(time.Second)
+		same(t, "the stored file", want, registry.SealedOf(f.Registry, "pasted", 1))
+	})
+}
+
+func TestBackup_HidesASecretThatContainsAVariable(t *testing.T) {
+	t.Parallel()
+	withShopData(t, nil, func(t *testing.T, f *farm) {
+		db := dataApp("db", "rows")
+		db.App.Env = model.Map{"DB": "shop"}
+		db.App.Runtime.Secrets = []model.SecretMount{{Path: "/run/pw", Value: []byte("Xy7-shop-9Qz")}}
+		f.applyDataApps(t, db, dataApp("web", "media"))
+		f.pass(time.Minute)
+		f.disks.failure = "the app's beforeBackup has failed: Xy7-$DB-9Qz is wrong for $DB" // as the agent sends it
+		f.backUpShop(t)
+		const want = "has failed: $pw is wrong for $DB"
+		if got := f.View().VolumeRecord("rows").Failure; !strings.Contains(got, want) {
+			t.Errorf("the failure is %q, want %q", got, want)
+		}
+	})
+}

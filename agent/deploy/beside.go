@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/redact"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -35,12 +36,7 @@ func (m *Manager) RunBeside(ctx context.Context, id model.ServiceID, command []s
 	if err != nil || exit.Code == 0 {
 		return err
 	}
-	text := string(*out)
-	for name, value := range w.service.Env {
-		if len(value) > 3 {
-			text = strings.ReplaceAll(text, value, "$"+name)
-		}
-	}
+	text := redact.Output(string(*out), w.service.Env)
 	return errors.New(strings.TrimSuffix(exit.String()+": "+strings.TrimSpace(model.Storable(text, 300)), ": "))
 }
 

@@ -62,7 +62,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/network/internal/ruleset", []string{"agent/network/internal/dump"}, "it writes tables, and knows no rule"},
 	{"agent/network/internal/traffic", []string{"agent/network/internal/ruleset", "internal/directory"}, "it turns the directory into rules"},
 	{"agent/nspawn", []string{"model", "agent/internal/tunnel", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/directory", "internal/nameserver", "internal/applog", "agent/internal/ingress", "internal/volumedir"}, "a driver is put together from parts that know neither it nor each other"},
-	{"agent/deploy", []string{"model", "agent/driver", "agent/proc", "agent/check", "agent/artifact"}, "a service is put together from parts that know neither it nor each other"},
+	{"agent/deploy", []string{"model", "agent/driver", "agent/proc", "agent/check", "agent/artifact", "internal/redact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{"model", "internal/replace"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/thread"}, "it runs a program, and knows neither jobs nor instances"},
 	{"agent/internal/netd", []string{"model", "internal/directory", "internal/nameserver", "internal/textfile", "internal/thread", "agent/internal/companion"}, "it outlives the agent, and knows instances only as network namespaces"},
@@ -111,6 +111,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/nameserver", []string{"internal/directory"}, "nodes and servers give the same answers"},
 	{"internal/naming", []string{"model"}, "client and registry resolve names by the same rules"},
 	{"internal/phrase", []string{"model"}, "commands and explanations word the same things alike"},
+	{"internal/redact", []string{"model"}, "server and agents hide values in the same way"},
 	{"internal/upload", []string{"model", "archive", "internal/replace"}, "commands, server and nodes share it, so it imports none of them"},
 	{"internal/oci", []string{"model", "internal/imageref"}, "it reads images from registries and layouts, and stores nothing"},
 	{"internal/applog", []string{"model", "internal/applog/logfile", "internal/replace"}, "supervisors write it, agents read it and the server parses its records"},
@@ -133,7 +134,7 @@ func areaLayers() (rows []layer) {
 	below := []string{
 		"internal/mesh", "internal/volumefill",
 		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
-		"internal/notify", "internal/hostcert", "internal/mailbox", "internal/routing",
+		"internal/notify", "internal/hostcert", "internal/mailbox", "internal/routing", "internal/redact",
 		"registry/watch", "registry/scheduler", "registry/liveness", "internal/schedule", "internal/phrase", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 	}

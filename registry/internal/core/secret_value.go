@@ -26,10 +26,10 @@ func LoadSecret(v View, id string) (value []byte, found bool) {
 	return SecretValues.Row(v, id).Sealed, true
 }
 
-// hiddenSecretBytes limits the work of HideValues for each report of a node.
+// hiddenSecretBytes limits the work of HideOutput for each report of a node.
 const hiddenSecretBytes = 16 << 10
 
-// secretsToHide returns the secrets of a service for HideValues.
+// secretsToHide returns the secrets of a service for HideOutput.
 func secretsToHide(v View, s *model.Service) (values model.Map) {
 	for _, m := range s.Runtime.SecretMounts() {
 		if values == nil {

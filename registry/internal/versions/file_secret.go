@@ -2,6 +2,9 @@ package versions
 
 import (
 	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
 	"maps"
 
 	"github.com/muster-cloud/muster/model"
@@ -31,7 +34,7 @@ func newStoredFile(v View, version *model.ProjectVersion, file *File) storedFile
 	stored := storedFile{File{Text: file.Text, Variables: maps.Clone(file.Variables)}, map[string]secretPart{}}
 	searched := 0
 	for _, a := range version.Apps {
-		for _, mount := range v.Release(a.AppID, a.Release).Spec.Runtime.Secrets {
+		for _, mount := range cmp.Or(v.Release(a.AppID, a.Release), &model.Release{}).Spec.Runtime.Secrets {
 			secret, _ := core.LoadSecret(v, mount.ID)
 			for name, value := range stored.Variables {
 				mayBePart := len(value) >= shortestSecretPart && searched <= maxSearchedBytes
@@ -62,4 +65,32 @@ func (s *storedFile) restoreFile(v View) *File {
 		}
 	}
 	return file
+}
+
+// encryptEarlierFiles removes the plain copies of secrets from the files that earlier servers have stored.
+func (r *Area) encryptEarlierFiles(ctx context.Context) {
+	for key := range core.ProjectVersions.From(r.core.View(), "") {
+		r.core.CommitIfChanged(ctx, func(v View, w *Writes) error { return encryptFile(v, w, key) })
+	}
+}
+
+func encryptFile(v View, w *Writes, key string) error {
+	version := core.ProjectVersions.Get(v, key)
+	if version == nil {
+		return nil
+	}
+	lines := bytes.Split(sealedOf(v, version), []byte("\n"))
+	if len(lines) <= fileLine {
+		return nil
+	}
+	var earlier storedFile
+	if err := json.Unmarshal(lines[fileLine], &earlier); err != nil || len(earlier.InSecrets) > 0 {
+		return err
+	}
+	stored := newStoredFile(v, version, &earlier.File)
+	if len(stored.InSecrets) == 0 {
+		return nil
+	}
+	lines[fileLine], _ = json.Marshal(stored) // only texts and numbers
+	return core.ProjectVersions.Put(w, key, version, bytes.Join(lines, []byte("\n")), "its secrets were encrypted")
 }

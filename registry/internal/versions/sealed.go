@@ -40,6 +40,8 @@ type sealedParts struct {
 	file  *File
 }
 
+const fileLine = 2
+
 func encodeSealed(v View, version *model.ProjectVersion, file *File) ([]byte, error) {
 	lines := [][]byte{encodeHosts(v, version), nil, nil}
 	inputs, err := jobs.AppliedInputs(v, version.Project)
@@ -50,7 +52,7 @@ func encodeSealed(v View, version *model.ProjectVersion, file *File) ([]byte, er
 		lines[1], _ = json.Marshal(inputs) // cannot fail for inputs
 	}
 	if file != nil {
-		lines[2], _ = json.Marshal(newStoredFile(v, version, file)) // only texts and numbers
+		lines[fileLine], _ = json.Marshal(newStoredFile(v, version, file)) // only texts and numbers
 	}
 	return bytes.TrimRight(bytes.Join(lines, []byte("\n")), "\n"), err
 }

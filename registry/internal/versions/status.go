@@ -17,6 +17,7 @@ import (
 
 // Run keeps the status of applied projects, and completes their removal, until ctx ends.
 func (r *Area) Run(ctx context.Context) error {
+	r.encryptEarlierFiles(ctx)
 	loop := controller.Loop{Hub: r.core.Hub, Pass: r.reconcileDueProjects, LongestRest: controller.RetryAfter / 4}
 	return loop.Run(ctx)
 }

@@ -37,7 +37,7 @@ type ComposePlan struct {
 	Findings []ComposeFinding `json:"findings"`
 	Services []ComposeService `json:"services"`
 	Plan     *ProjectPlan     `json:"plan"` // nil if a finding is a refusal
-	// Risks has the effects that endanger data or leave it behind.
+	// Risks has the effects that endanger data, leave it behind, open a restricted path or take a host offline.
 	Risks         []string `json:"risks"`
 	MissingImages []string `json:"missingImages"`
 	StaleImages   []string `json:"staleImages"` // they are pulled again

@@ -21,6 +21,8 @@ const (
 	WarnFileUnmounted = "FILE_UNMOUNTED"
 	// WarnNoAddress: an app has no stable address.
 	WarnNoAddress = "NO_ADDRESS"
+	// WarnPathOpened: a path stays served, and loses a restriction of access.
+	WarnPathOpened = "PATH_OPENED"
 	// WarnPortPublic: a release begins to publish a port at all addresses of its node.
 	WarnPortPublic = "PORT_PUBLIC"
 	// WarnFeedPrivate: the discovery feed has addresses of instances that only the cluster reaches.
@@ -50,7 +52,7 @@ const (
 // WarningCodes returns the codes that DeployAppInput.Acknowledge accepts.
 func WarningCodes() []string {
 	return []string{
-		WarnFileUnmounted, WarnNoAddress, WarnPortTarget, WarnTagMoved,
+		WarnFeedPrivate, WarnFileUnmounted, WarnNoAddress, WarnPathOpened, WarnPortPublic, WarnPortTarget, WarnTagMoved,
 		WarnVolumeAtTmp, WarnVolumeHidden, WarnVolumeLeftBehind, WarnVolumeNotBackedUp, WarnVolumeNotMigrated,
 		WarnVolumeShared,
 	}

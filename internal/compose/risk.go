@@ -38,7 +38,7 @@ func RisksData(a model.PlannedApp, w model.Warning) bool {
 
 // HostRiskCodes returns the codes of a plan's warnings about hosts that need the consent of the user.
 func HostRiskCodes() []string {
-	return []string{routing.WarnPathOpened, routing.WarnAuthMissing, routing.WarnRuleInvalid}
+	return []string{model.WarnPathOpened, routing.WarnAuthMissing, routing.WarnRuleInvalid}
 }
 
 // isServed judges one side of the change of a host.

@@ -2,8 +2,6 @@ package routing
 
 // The codes of the warnings about changes of hosts that need consent.
 const (
-	// WarnPathOpened: a path stays served, and loses a restriction of access.
-	WarnPathOpened = "PATH_OPENED"
 	// WarnAuthMissing: a served host loses the app of its forward authentication.
 	WarnAuthMissing = "AUTH_APP_MISSING"
 	// WarnRuleInvalid: a service loses a host, and has a router without a valid one.

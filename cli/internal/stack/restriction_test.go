@@ -30,6 +30,7 @@ func TestUp_KeepsRestrictions(t *testing.T) {
 		onHook  = "routers.k.middlewares="
 		locked  = "{host: SITE, logins: ['ann:$HASH']}"
 		admin   = "{host: SITE/admin, logins: ['ann:$HASH']}"
+		office  = "{host: SITE, allow_from: [10.0.0.0/8]}"
 		guarded = "{host: SITE, forward_auth: 'http://sso/'}"
 		sso     = "  sso: {image: stand-in}\n"
 		traefik = "  edge: {image: traefik, command: --providers.docker --entrypoints.web.http.middlewares=login}\n"
@@ -49,10 +50,16 @@ func TestUp_KeepsRestrictions(t *testing.T) {
 			{"", "why https://SITE/", 0, "geo@file|not deploy APP"},
 			{"", "deploy PROJECT/web --host SITE", 0, ""},
 			{"", show, 0, "logins=ann|cannot translate geo@file"},
+			{"", "deploy other --image stand-in --host SITE", refused, "deploy PROJECT/web --remove-host SITE"},
+			{"", "deploy PROJECT/web --remove-host SITE", 0, ""},
+			{"", "deploy other --image stand-in --host SITE", 0, ""},
+			{"", "up", 0, "SITE is not served"},
 		},
 		"withheld-path": {
 			{labelled("web", root, strings.Replace(hook, "/hook", "/hook/", 1), onHook+"geo@file"), "up", 0, ""},
 			{labelled("web", root), "up", refused, "SITE/hook is no longer withheld"},
+			{"", "down", 0, ""},
+			{"", "up", refused, "SITE/hook is no longer withheld"},
 		},
 		"rollback-of-a-renaming": {
 			{hosted("web", "SITE"), "up", 0, ""},
@@ -121,10 +128,24 @@ func TestUp_KeepsRestrictions(t *testing.T) {
 			{"", "up --host web=SITE/a,rate-limit=10/1m", refused, "SITE/a loses its login"},
 			{"", "up --host web=SITE/a,logins=none", 0, "not loses"},
 			{"", "deploy PROJECT/web --host SITE/b", 0, "SITE/b loses its login"},
+			{"", "deploy PROJECT/web --host SITE/c --acknowledge PATH_OPENED,PORT_PUBLIC,FEED_PRIVATE", 0, "not loses"},
 		},
 		"networks": {
 			{hosted("web", "{host: SITE, allow_from: [192.0.2.1]}"), "up", 0, ""},
 			{hosted("web", locked), "up", refused, "loses its allowed networks|not becomes public"},
+		},
+		"wider-networks": {
+			{hosted("web", office+", {host: SITE/a, allow_from: [10.1.0.0/16]}, {host: SITE/b, allow_from: [10.0.0.0/7]}"), "up", 0, ""},
+			{hosted("web", office), "up", refused, "SITE/a loses its allowed networks and admits 10.0.0.0/8|not SITE/b loses"},
+			{hosted("web", office+", {host: SITE/a, allow_from: [0.0.0.0/0]}"), "up", refused, "admits 0.0.0.0/0"},
+			{hosted("web", office+", {host: SITE/a, allow_from: [10.1.0.0/16, 192.0.2.1]}"), "up", 0, "not loses"},
+		},
+		"edited-while-down": {
+			{hosted("web", locked+", SITE/hook"), "up", 0, ""},
+			{"", "down", 0, ""},
+			{hosted("web", "SITE, SITE/hook"), "up --yes", refused, "SITE loses its login|not hook loses"},
+			{hosted("site", "SITE"), "up --yes", refused, "SITE loses its login"},
+			{hosted("web", locked+", SITE/hook"), "up", 0, "not loses"},
 		},
 		"rate-limit": {
 			{labelled("web", root, onRoot+"sso", forward, hook, onHook+"rate", rate) + sso, "up", 0, "not is not served"},

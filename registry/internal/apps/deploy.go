@@ -175,10 +175,10 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 		return nil, review.Refusal
 	}
 	review.Warnings = append(review.Warnings, networkWarnings(v, a, base, release, from.project)...)
-	out.Volumes, out.Warnings = review.Volumes, review.WarningsExcept(in.Acknowledge)
 	if !from.project { // a project compares the hosts of all its apps at once
-		out.Warnings = append(out.Warnings, hosts.OpeningWarnings(v, a, in)...)
+		review.Warnings = append(review.Warnings, hosts.OpeningWarnings(v, a, in)...)
 	}
+	out.Volumes, out.Warnings = review.Volumes, review.WarningsExcept(in.Acknowledge)
 	if !isNew {
 		r.keepRelease(v, w, before, base, out)
 	} else if current := r.returnToCurrent(v, w, a, release); current != nil {

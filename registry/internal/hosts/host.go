@@ -172,9 +172,10 @@ func mergeHost(v View, before *model.Host, given model.HostInput, replace bool) 
 // checkFree refuses a host that another app has. The console shares its name with no app, because pages of the same
 // origin could read its sessions.
 func checkFree(v View, h *model.Host, takeFrom model.AppID) error {
-	for _, other := range hostsNamed(v, h.Name) {
+	for other := range listedHosts(v, h.Name) {
 		switch {
-		case other.AppID == h.AppID:
+		case other.Name != h.Name, other.AppID == h.AppID:
+		case !isConsole(h) && inSameProject(other, h) && needsNoRoute(v, other): // its file may name it twice
 		case isConsole(other):
 			return model.Errorf(model.Conflict, "%s is the host of the console: choose another name", h.Name)
 		case isConsole(h), other.Path == h.Path && other.AppID != takeFrom:

@@ -2,6 +2,7 @@ package hosts
 
 import (
 	"maps"
+	"net/netip"
 	"path"
 	"slices"
 	"strings"
@@ -34,6 +35,9 @@ func (r Routes) put(h *model.Host) {
 func (r Routes) AddFormer(v View, appPath string, former model.HostInput) {
 	h, _ := mergeHost(v, nil, former, true)
 	h.AppName = appPath
+	if former.Untranslated != nil {
+		h.Withheld = without(former.Untranslated.Names, former.Waive)
+	}
 	if r[h.Name][h.Path] == nil {
 		r.put(h)
 	}
@@ -66,9 +70,13 @@ func (r Routes) Cover(v View, appPath, key string) (model.HostInput, bool) {
 	return inputOf(v, h), true
 }
 
-// maySharePages reports false for a name and the wildcard of another project.
-func maySharePages(a, b *model.Host) bool {
-	return a.Name == b.Name || path.Dir(a.AppName) == path.Dir(b.AppName)
+// maySharePages reports false for hosts of two projects if one is a wildcard, or if the app of the old one is gone.
+func maySharePages(old, now *model.Host) bool {
+	return old.Name == now.Name && old.AppID != "" || inSameProject(old, now)
+}
+
+func inSameProject(a, b *model.Host) bool {
+	return strings.EqualFold(path.Dir(a.AppName), path.Dir(b.AppName))
 }
 
 // Opening is a path that stays served, and loses a restriction of access.
@@ -121,10 +129,31 @@ func lostRestrictions(old, now *model.Host, given model.HostInput) (lost model.H
 	if !authenticates(now) && given.ForwardAuth == nil {
 		lost.ForwardAuth = &old.ForwardAuth
 	}
-	if len(now.AllowFrom) == 0 && given.AllowFrom == nil {
+	added := addedNetworks(old, now)
+	if given.AllowFrom == nil && (len(now.AllowFrom) == 0 || added != nil) || slices.ContainsFunc(added, isEverybody) {
 		lost.AllowFrom = old.AllowFrom
 	}
 	return lost
+}
+
+func isEverybody(network string) bool { return strings.HasSuffix(network, "/0") }
+
+// addedNetworks returns the allowed networks of a host that lie within none of the old host's.
+func addedNetworks(old, now *model.Host) (added []string) {
+	if slices.Equal(old.AllowFrom, now.AllowFrom) {
+		return nil
+	}
+	for _, text := range now.AllowFrom {
+		network, _ := netip.ParsePrefix(text) // Prepare has checked both lists
+		covers := func(text string) bool {
+			former, _ := netip.ParsePrefix(text)
+			return former.Bits() <= network.Bits() && former.Contains(network.Addr())
+		}
+		if !slices.ContainsFunc(old.AllowFrom, covers) {
+			added = append(added, text)
+		}
+	}
+	return added
 }
 
 // DescribeRestrictions names the restrictions of a host, and returns the keys of --host that set them.
@@ -149,7 +178,7 @@ func (o Opening) Warning(ofProject bool) model.Warning {
 		value = path.Base(o.after.AppName) + "=" + value
 	}
 	w := model.Warning{
-		Code:        routing.WarnPathOpened,
+		Code:        model.WarnPathOpened,
 		Message:     o.Key + " loses its " + strings.Join(names, " and "),
 		Avoid:       "restrict it in the file, or with --host " + value,
 		Acknowledge: "do nothing",
@@ -160,6 +189,9 @@ func (o Opening) Warning(ofProject bool) model.Warning {
 	}
 	if !authenticates(o.after) && len(o.after.AllowFrom) == 0 {
 		w.Message += " and becomes public"
+	}
+	if len(o.lost.AllowFrom) > 0 && len(o.after.AllowFrom) > 0 {
+		w.Message += " and admits " + core.JoinFirst(addedNetworks(o.before, o.after), ", ")
 	}
 	if keyOf(o.after) != keyOf(o.before) {
 		w.Message += ", because the host " + keyOf(o.after) + " gets its requests instead of " + keyOf(o.before)

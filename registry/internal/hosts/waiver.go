@@ -89,8 +89,8 @@ func without(names, others []string) []string {
 	return slices.Compact(rest)
 }
 
-// needsNoRoute reports whether a host is withheld, and no other route has its name. It is then only listed, and takes
-// neither its name, nor ports, nor a certificate.
+// needsNoRoute reports whether a host is withheld, and no other route has its name. It then only reserves that name
+// for its project, and takes neither ports nor a certificate.
 func needsNoRoute(v View, h *model.Host) bool {
 	if len(h.Withheld) == 0 || h.Path != "" || h.Pinned {
 		return false

@@ -16,6 +16,8 @@ import (
 type rememberedApp struct {
 	Hosts  []model.HostInput    `json:"hosts,omitempty"` // the pinned ones
 	Backup model.BackupSettings `json:"backup"`
+	// FileHosts has the other hosts. They are not restored, only compared with those of the next file.
+	FileHosts []model.HostInput `json:"fileHosts,omitempty"`
 }
 
 // rememberedApps is the sealed part of a project, by the names of apps. Its logins stay out of the change log.
@@ -42,10 +44,18 @@ func (all rememberedApps) encode() []byte {
 // addApps records apps whose removal is about to begin.
 func (all rememberedApps) addApps(v View, apps []*model.App) {
 	for _, a := range apps {
-		if a.Desired != model.WantTerminated {
-			pinned := slices.DeleteFunc(hosts.InputsOf(v, a.ID), func(h model.HostInput) bool { return !*h.Pinned })
-			all[a.Name] = rememberedApp{Hosts: pinned, Backup: a.Backup}
+		if a.Desired == model.WantTerminated {
+			continue
 		}
+		app := rememberedApp{Backup: a.Backup}
+		for _, h := range hosts.InputsOf(v, a.ID) {
+			if *h.Pinned {
+				app.Hosts = append(app.Hosts, h)
+			} else {
+				app.FileHosts = append(app.FileHosts, h)
+			}
+		}
+		all[a.Name] = app
 	}
 }
 

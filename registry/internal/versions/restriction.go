@@ -18,8 +18,8 @@ func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
 			inputs = append(inputs, &m.App)
 		}
 		for name, app := range c.remembered {
-			for _, h := range app.Hosts {
-				if c.lacks(name) {
+			for _, h := range slices.Concat(app.Hosts, app.FileHosts) {
+				if c.lacks(name) || c.member(name) != nil {
 					routes.AddFormer(before, model.AppPath(c.Name, name), h)
 				}
 			}

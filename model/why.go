@@ -77,6 +77,7 @@ type Summary struct {
 	AppID      AppID
 	Image      string
 	Address    string
+	Audience   string // who reaches Address, if that is a published port
 	Release    int
 	Ready      int
 	Count      int

@@ -2,8 +2,10 @@ package registry_test
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -65,5 +67,72 @@ func TestPlans_SayWhoReachesAnApp(t *testing.T) {
 		same(t, "the second time", "", warnings("shop/db"))
 		why, _ := f.Why(ctx, "shop/db", false)
 		same(t, "why has the command", true, strings.Contains(fmt.Sprint(why.Because), "muster project allow shop NETWORK"))
+	})
+}
+
+func TestOverview_SaysWhoReachesAPort(t *testing.T) {
+	t.Parallel()
+	inFarm(t, nil, func(t *testing.T, f *farm) {
+		n := f.addWith(model.PublishFeature("127.0.0.1"))
+		f.deployAt(t, "shop/inner", 1, model.Runtime{})
+		f.deployAt(t, "shop/local", 1, model.Runtime{Ports: []model.PortMapping{{Port: 81, Target: 80}}})
+		both := []model.PortMapping{{Port: 82, Target: 80}, {Port: 83, Target: 90, Address: "0.0.0.0"}}
+		f.deployAt(t, "shop/both", 1, model.Runtime{Ports: both})
+		f.settleApps(t)
+		got := map[string]string{}
+		_ = f.Overview(ctx, nil, func(e *model.Overview) error {
+			for _, s := range e.Updated {
+				if s.Audience != "" {
+					got[s.Address] = s.Audience
+				}
+			}
+			return io.EOF
+		})
+		want := map[string]string{"127.0.0.1:81": "its machine only", n.Addr + ":83": "public: all addresses"}
+		same(t, "the audiences", want, got)
+	})
+}
+
+func TestReservedPorts_AreRefusedByThePlan(t *testing.T) {
+	t.Parallel()
+	inFarm(t, nil, func(t *testing.T, f *farm) {
+		f.addWith("reserves-server-tcp-9000", "reserves-tunnel-udp-7380", fmt.Sprint("reserves-server-tcp-", model.DefaultPortFrom))
+		for port, want := range map[model.PortMapping]string{
+			{Port: 8999, Target: 80, Count: 2}:            "port 9000 is reserved for muster's server",
+			{Port: 7380, Target: 80, Protocol: model.UDP}: "--tunnel-port",
+			{Port: 9000, Target: 80, Protocol: model.UDP}: "<nil>",
+			{Port: 8998, Target: 80, Count: 2}:            "<nil>",
+		} {
+			app := appAt("shop/web", 1, model.Runtime{Ports: []model.PortMapping{port}})
+			_, err := f.Versions().Plan(ctx, model.ApplyProjectInput{Name: "shop", Apps: []model.ProjectAppInput{{App: app}}}, "")
+			if !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%s: got %v, want %s", port, err, want)
+			}
+		}
+		same(t, "an assigned port", 1, f.portFor(t, "shop/any"))
+		f.add(1024)
+		in := appAt("main/web", 1, model.Runtime{Ports: []model.PortMapping{{Port: 9000, Target: 80}}})
+		same(t, "with another node", []string{"web-1 START n2"}, f.planned(in))
+	})
+}
+
+func TestReservedPorts_AnAppKeepsThatOfTheTunnel(t *testing.T) {
+	t.Parallel()
+	inFarm(t, nil, func(t *testing.T, f *farm) {
+		upgraded := sameNodeInput(f.addWith())
+		settings := model.Runtime{Ports: []model.PortMapping{{Port: 7380, Target: 80, Protocol: model.UDP}}}
+		a := f.deployAt(t, "main/web", 1, settings).App
+		f.settleApps(t)
+		upgraded.Features = append(model.Features(), "reserves-tunnel-udp-7380")
+		out, err := f.RegisterNode(ctx, upgraded)
+		same(t, "the error", nil, err)
+		f.nodes[0] = out.Node
+		_, _, err = f.RestartService(ctx, f.ReplicasOf(a)[0].ID)
+		wantCode(t, err, "")
+		settings.Aliases = []string{"game"}
+		f.deployAt(t, "main/web", 1, settings)
+		f.pass(2 * time.Minute)
+		same(t, "the reserved ports", 1, len(f.View().NodeByUID(out.Node.UID).ReservedPorts()))
+		same(t, "the release", 2, f.View().App(a.ID).CurrentRelease)
 	})
 }

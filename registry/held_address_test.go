@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -49,19 +50,31 @@ func (f *farm) confirmDirectory(t *testing.T, n *model.Node) (mark string) {
 	return mark
 }
 
-// addressFor runs an app on the first node until it has an address, removes it, and waits for longer than the rest.
 func (f *farm) addressFor(t *testing.T, path string) string {
 	t.Helper()
-	in := appAt(path, 1, model.Runtime{})
+	addr, _ := f.runBriefly(t, appAt(path, 1, model.Runtime{}))
+	return addr
+}
+
+func (f *farm) portFor(t *testing.T, path string) int {
+	t.Helper()
+	_, s := f.runBriefly(t, appAt(path, 1, model.Runtime{Ports: []model.PortMapping{{Target: 80, Count: 2}}}))
+	return s.Ports()[0].Port - model.DefaultPortFrom
+}
+
+// runBriefly runs an app on the first node until it has an address, removes it, and waits for longer than the rest.
+func (f *farm) runBriefly(t *testing.T, in model.DeployAppInput) (string, *model.Service) {
+	t.Helper()
 	in.NodeID, in.DrainFor = new("n1"), new(time.Duration)
 	d, err := f.DeployApp(ctx, in)
 	same(t, "the error", nil, err)
 	f.pass(2 * time.Second)
-	addr := f.Instance(f.ReplicasOf(d.App)[0].InstanceID).Addr
+	s := f.ReplicasOf(d.App)[0]
+	addr := f.Instance(s.InstanceID).Addr
 	_, _, err = f.RemoveApp(ctx, d.App.ID)
 	same(t, "the error", nil, err)
 	f.pass(10 * time.Second)
-	return addr
+	return addr, s
 }
 
 func sameNodeInput(n *model.Node) model.RegisterNodeInput {
@@ -115,6 +128,46 @@ func TestAddresses_WaitUntilEachNodeHasForgottenThem(t *testing.T) {
 	}
 }
 
+func TestAssignedPorts_WaitForAbsentNodes(t *testing.T) {
+	t.Parallel()
+	for _, retention := range []time.Duration{time.Hour, time.Second} {
+		inHastyFarm(t, retention, func(t *testing.T, f *farm, restart func()) {
+			n := f.addWith(model.FeatureDirectoryReports)
+			f.confirmDirectory(t, n)
+			same(t, "the first app", 0, f.portFor(t, "shop/web"))
+			same(t, "another app", 2, f.portFor(t, "office/books"))
+			same(t, "the first app again", 0, f.portFor(t, "shop/web"))
+			restart()
+			same(t, "after a restart", 4, f.portFor(t, "office/mail"))
+			f.confirmDirectory(t, n)
+			same(t, "once the node has caught up", 0, f.portFor(t, "office/wiki"))
+		})
+	}
+}
+
+func TestAssignedPorts_WaitAlsoIfTheirInstanceStays(t *testing.T) {
+	t.Parallel()
+	inHastyFarm(t, time.Second, func(t *testing.T, f *farm, _ func()) {
+		i := f.launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal"})
+		n := f.addWith(model.FeatureDirectoryReports)
+		f.confirmDirectory(t, n)
+		nextPort := func() int {
+			in := web(i.ID)
+			in.Publish = &model.Published{}
+			s, _, err := f.DeployService(ctx, in)
+			wantCode(t, err, "")
+			f.pass(2 * time.Second)
+			_, _, err = f.RemoveService(ctx, s.ID)
+			wantCode(t, err, "")
+			f.pass(20 * time.Second)
+			return s.Publish.Port - model.DefaultPortFrom
+		}
+		same(t, "the ports", []int{0, 1}, []int{nextPort(), nextPort()})
+		f.confirmDirectory(t, n)
+		same(t, "once the node has caught up", 0, nextPort())
+	})
+}
+
 func TestAddresses_AreNotUsedUpByALostNode(t *testing.T) {
 	t.Parallel()
 	for _, feature := range []string{model.FeatureDirectoryReports, model.IngressFeature(80, 443)} {
@@ -164,5 +217,22 @@ func TestHosts_NameTheNodesThatLackChanges(t *testing.T) {
 		f.wantWhy("https://removed.internal", lag)
 		f.restartServer()
 		same(t, "after its return", "", reason())
+	})
+}
+
+func TestHosts_TheOnlyIngressMayServeWithoutItsAgent(t *testing.T) {
+	t.Parallel()
+	inHastyFarm(t, time.Hour, func(t *testing.T, f *farm, _ func()) {
+		f.silent[f.addWith(model.IngressFeature(80, 443)).UID] = true
+		in := appAt("shop/web", 0, model.Runtime{})
+		in.Hosts = []model.HostInput{{Host: "shop.internal"}}
+		_, err := f.DeployApp(ctx, in)
+		wantCode(t, err, "")
+		f.pass(time.Minute)
+		why, err := f.Hosts().Reach(ctx, "https://shop.internal")
+		wantCode(t, err, "")
+		same(t, why.Summary, true, strings.Contains(why.Summary, "unless a node"))
+		reason := f.Hosts().OfApp(ctx, "app-1")[0].StatusReason
+		same(t, reason, true, strings.Contains(reason, "changes do not reach n3"))
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/google/renameio/v2"
 
@@ -49,7 +50,7 @@ func writePorts(file string, text []byte) error {
 	return renameio.WriteFile(file, text, 0o644, renameio.WithTempDir(filepath.Dir(file)))
 }
 
-// reservingPorts refuses the ports that muster needs on this machine, also while nothing listens there.
+// reservingPorts knows the ports that muster needs on this machine, also while nothing listens there.
 type reservingPorts struct {
 	deploy.Ports
 	readListed func() []byte // the ports of the server; empty while it does not run
@@ -57,6 +58,7 @@ type reservingPorts struct {
 	tunnel     int           // 0: the node has no tunnels
 	address    string        // of ports that name none; empty: all
 
+	mu    sync.Mutex
 	known []byte
 }
 
@@ -69,7 +71,10 @@ func (f *agentFlags) reservePorts(ports deploy.Ports) *reservingPorts {
 	return p
 }
 
-var _ interface{ DefaultAddress() string } = (*reservingPorts)(nil)
+var (
+	_ interface{ DefaultAddress() string }              = (*reservingPorts)(nil)
+	_ interface{ ReservedPorts() []model.ReservedPort } = (*reservingPorts)(nil)
+)
 
 // DefaultAddress lets the agent tell the server who reaches its ports.
 func (p *reservingPorts) DefaultAddress() string { return p.address }
@@ -79,13 +84,18 @@ func (f *agentFlags) readServerPorts() []byte {
 		return nil
 	}
 	text, err := os.ReadFile(serverPortsFile(local.Home(os.LookupEnv), f.credentials.Cluster()))
-	if here := f.locator.serverHere(); err != nil && here != nil { // it is older, or uses another directory
+	if err == nil {
+		return text
+	}
+	if here := f.locator.serverHere(); here != nil { // it is older, or uses another directory
 		return fmt.Appendf(nil, "%d/%s\n", here.Addr.Port(), model.TCP)
 	}
-	return text
+	return nil
 }
 
-func (p *reservingPorts) serverPorts() []string {
+func (p *reservingPorts) serverPorts() (ports []model.NodePort) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	stored, _ := os.ReadFile(p.stored)
 	if listed := p.readListed(); len(listed) > 0 {
 		p.known = listed
@@ -95,23 +105,38 @@ func (p *reservingPorts) serverPorts() []string {
 	} else if !slices.Equal(p.known, stored) {
 		_ = writePorts(p.stored, p.known) // the next call retries
 	}
-	return strings.Fields(string(p.known))
+	for line := range strings.FieldsSeq(string(p.known)) {
+		var port model.NodePort
+		if _, err := fmt.Sscanf(line, "%d/%s", &port.Port, &port.Protocol); err == nil && port.Port > 0 {
+			ports = append(ports, port)
+		}
+	}
+	return ports
 }
 
-// Publish forwards the ports that are not reserved. It is not safe for concurrent use.
+// ReservedPorts lets the agent tell the server which ports to refuse in its plans.
+func (p *reservingPorts) ReservedPorts() (all []model.ReservedPort) {
+	for _, port := range p.serverPorts() {
+		all = append(all, model.ReservedPort{NodePort: port, For: model.ReservedForServer})
+	}
+	if p.tunnel != 0 {
+		port := model.NodePort{Port: p.tunnel, Protocol: model.UDP}
+		all = append(all, model.ReservedPort{NodePort: port, For: model.ReservedForTunnel})
+	}
+	return all
+}
+
+// Publish refuses the server's ports, which a service may have got before the server came to this machine. It forwards
+// the tunnel's port, because the server gives that only to services that have had it.
 func (p *reservingPorts) Publish(ctx context.Context, ports []deploy.Port) (map[model.ServiceID]error, error) {
 	ofServer := p.serverPorts()
 	refused := map[model.ServiceID]error{}
 	var free []deploy.Port
 	for _, port := range ports {
-		switch name := fmt.Sprintf("%d/%s", port.Port, port.Protocol); {
-		case slices.Contains(ofServer, name):
+		if at := (model.NodePort{Port: port.Port, Protocol: port.Protocol}); slices.Contains(ofServer, at) {
 			refused[port.Owner] = model.Errorf(model.Conflict,
-				"port %s is reserved for muster's server on this node: publish another port", name)
-		case port.Protocol == model.UDP && port.Port == p.tunnel:
-			refused[port.Owner] = model.Errorf(model.Conflict, "port %s is reserved for muster's tunnel: "+
-				"publish another port, or start the agent with another --tunnel-port", name)
-		default:
+				"port %s is reserved for muster's server on this node: publish another port", at)
+		} else {
 			free = append(free, port)
 		}
 	}

@@ -40,11 +40,18 @@ func TestReservedPorts_OutlastServerAndAgent(t *testing.T) {
 			t.Errorf("it forwards %v and refuses %v, want %s", got, refused, want)
 		}
 	}
-	newAgentForwards("[53 9000 9001]")
+	newAgentForwards("[53 7380 9000 9001]")
 	stop := listServerPorts(file, "[::]:9000", server.Options{DNSListen: "127.0.0.1:53"}, log)
-	newAgentForwards("[9001]")
+	newAgentForwards("[7380 9001]")
 	stop()
-	newAgentForwards("[9001]")
+	newAgentForwards("[7380 9001]")
 	listServerPorts(file, "[::]:9001", server.Options{}, log)
-	newAgentForwards("[53 9000]")
+	newAgentForwards("[53 7380 9000]")
+	var features []string
+	for _, p := range flags.reservePorts(nil).ReservedPorts() {
+		features = append(features, p.Feature())
+	}
+	if want := "[reserves-server-tcp-9001 reserves-tunnel-udp-7380]"; fmt.Sprint(features) != want {
+		t.Errorf("it advertises %v, want %s", features, want)
+	}
 }

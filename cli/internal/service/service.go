@@ -162,14 +162,14 @@ func NodeOf(s *client.Service) string {
 	return string(s.Node.ID)
 }
 
-// PublishedAddress returns the first address of a service outside its instance, and who reaches it; empty if it has
-// none.
+// PublishedAddress returns the published address of a service that has the widest audience, and names that audience;
+// empty if it has none.
 func PublishedAddress(s *client.Service) string {
-	p := s.Publish
-	if p == nil && len(s.Runtime.Ports) > 0 {
-		p = new(s.Runtime.Ports[0].Published())
+	if s.Node == nil || s.Status == model.ServiceRemoved {
+		return ""
 	}
-	if p == nil || p.Port == 0 || s.Node == nil || s.Status == model.ServiceRemoved {
+	p := phrase.WidestPort(&model.Service{Publish: s.Publish, Runtime: s.Runtime}, s.Node.PublishAddress)
+	if p.Port == 0 {
 		return ""
 	}
 	host, audience := Listener(s, p.Address)
@@ -183,14 +183,7 @@ func PublishedAddress(s *client.Service) string {
 // Listener returns an address at which a published port of a placed service answers, and who reaches that port. given
 // is the address that the port names, or "".
 func Listener(s *client.Service, given string) (host, audience string) {
-	switch at := cmp.Or(given, s.Node.PublishAddress); {
-	case at == "", at == "0.0.0.0":
-		return s.Node.Addr, "public: all addresses"
-	case strings.HasPrefix(at, "127."):
-		return at, "its machine only"
-	default:
-		return at, "whoever reaches this address"
-	}
+	return phrase.Listener(cmp.Or(given, s.Node.PublishAddress), s.Node.Addr)
 }
 
 // ReasonOf returns the observed problem, or else the status reason.

@@ -17,10 +17,11 @@ type (
 // Core gives the areas their dependencies and the state. Its methods are safe for concurrent use.
 type Core struct {
 	*Deps
-	Opts    Options // with all defaults
-	Commits *state.Committer
-	KeyUses KeyUses
-	refused refusals
+	Opts      Options // with all defaults
+	Commits   *state.Committer
+	KeyUses   KeyUses
+	refused   refusals
+	portHolds state.PortHolds
 }
 
 // New returns a Core with an empty committer.

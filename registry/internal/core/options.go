@@ -126,5 +126,8 @@ func (o Options) Validate() error {
 
 // PortRange returns the node ports that services can get.
 func (r *Core) PortRange() state.PortRange {
-	return state.PortRange{From: r.Opts.PublishFrom, To: r.Opts.PublishTo, Rest: r.Opts.AddressRest}
+	return r.portHolds.Limit(state.PortRange{From: r.Opts.PublishFrom, To: r.Opts.PublishTo, Rest: r.Opts.AddressRest})
 }
+
+// PortHoldsOf returns the holds that limit PortRange.
+func PortHoldsOf(r *Core) *state.PortHolds { return &r.portHolds }

@@ -163,12 +163,7 @@ func (s *surveyor) service(v *model.Service, i *model.Instance, n *model.Node, i
 	if v.Replica != nil {
 		o.AppID, o.Release = v.Replica.AppID, v.Replica.Release
 	}
-	switch {
-	case v.Publish != nil && v.Publish.Port > 0 && n != nil:
-		o.Address = hostPort(cmp.Or(v.Publish.Address, n.Addr), v.Publish.Port)
-	case v.Port > 0 && i.Addr != "":
-		o.Address = hostPort(i.Addr, v.Port)
-	}
+	o.Address, o.Audience = serviceAddress(v, i, n)
 	if o.Severity != model.SeverityOK {
 		o.Reason = s.serviceReason(v)
 	}
@@ -177,6 +172,20 @@ func (s *surveyor) service(v *model.Service, i *model.Instance, n *model.Node, i
 		s.note("service/"+o.ID, o.Severity, func() *model.Why { return s.Service(v) })
 	}
 	return o
+}
+
+// serviceAddress returns a published port and who reaches it, or else the port in the instance. n may be nil.
+func serviceAddress(s *model.Service, i *model.Instance, n *model.Node) (address, audience string) {
+	if n != nil && (s.Publish != nil || len(s.Runtime.Ports) > 0) {
+		if p := phrase.WidestPort(s, n.PublishAddress()); p.Port != 0 {
+			host, audience := phrase.Listener(p.Address, n.Addr)
+			return hostPort(host, p.Port), audience
+		}
+	}
+	if s.Port > 0 && i.Addr != "" {
+		return hostPort(i.Addr, s.Port), ""
+	}
+	return "", ""
 }
 
 func hostPort(host string, port int) string {

@@ -18,8 +18,8 @@ func (r *Area) CollectGarbage(v View, w *Writes, now time.Time) {
 		next.Status, next.StatusReason, next.EndedAt = model.Failed, "no node fitted before its deadline", &at
 		w.Instance(next, next.StatusReason)
 	}
-	outlived := r.outlivedInstances(v, now)
-	network.KeepHeldAddresses(r.network, v, w, outlived)
+	outlived, services := r.outlivedInstances(v, now), r.outlivedServices(v, now)
+	network.KeepHeldAddresses(r.network, v, w, outlived, services)
 	for _, i := range outlived {
 		w.Forget(i, "terminated a while ago") // its services are deleted with it
 		for _, s := range v.ServicesOf(i.ID) {
@@ -29,7 +29,7 @@ func (r *Area) CollectGarbage(v View, w *Writes, now time.Time) {
 	for _, d := range drainSteps(v, now) {
 		r.drainStep(v, w, d, now)
 	}
-	for _, s := range r.outlivedServices(v, now) {
+	for _, s := range services {
 		w.ForgetService(s, "removed a while ago")
 		r.CheckOutputs.Forget(s.ID)
 	}

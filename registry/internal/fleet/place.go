@@ -9,7 +9,6 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -77,7 +76,7 @@ func NeedOf(v View, i *model.Instance, services ...*model.Service) scheduler.Ask
 		if reason != "" || portTaken == nil {
 			return reason
 		}
-		return cmp.Or(portTaken(n), hosts.PortRefusal(v, n, services...))
+		return cmp.Or(portTaken(n), portRefusal(v, n, services...))
 	}
 	a.Digest, a.Mounts.Homes = digest, volumes.HomeNodes(v, i)
 	for _, name := range a.Mounts.Volumes {

@@ -1,6 +1,9 @@
 package fleet
 
 import (
+	"fmt"
+	"slices"
+
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -20,7 +23,7 @@ func (r *Area) givePort(v View, s *model.Service, i *model.Instance) error {
 			" already uses " + which + " of the node: choose another port, or omit it to get a free one"}
 	}
 	if n := v.NodeByUID(i.NodeUID); n != nil {
-		if refusal := hosts.PortRefusal(v, n, s); refusal != "" {
+		if refusal := portRefusal(v, n, s); refusal != "" {
 			return model.Errorf(model.Conflict, "node %s: %s", n.ID, refusal)
 		}
 	}
@@ -28,6 +31,46 @@ func (r *Area) givePort(v View, s *model.Service, i *model.Instance) error {
 		return model.Errorf(model.NoCapacity, "%s", state.NoPort(s, r.PortRange()))
 	}
 	return nil
+}
+
+// portRefusal returns why a node cannot take services, which may be nil, because muster needs one of their ports; or "".
+func portRefusal(v View, n *model.Node, services ...*model.Service) string {
+	for _, p := range n.ReservedPorts() {
+		for _, s := range services {
+			if s == nil || !hasPort(s.Ports(), p.NodePort) || keepsReservedPort(v, n, s, p) {
+				continue
+			}
+			refusal := fmt.Sprintf("its port %s is reserved for muster's %s: publish another port", p.NodePort, p.For)
+			if p.For == model.ReservedForTunnel {
+				refusal += ", or start the agent with another --tunnel-port"
+			}
+			return refusal
+		}
+	}
+	return hosts.PortRefusal(v, n, services...)
+}
+
+func hasPort(mappings []model.PortMapping, p model.NodePort) bool {
+	return slices.ContainsFunc(mappings, func(m model.PortMapping) bool {
+		return m.Port != 0 && m.NodePort().Protocol == p.Protocol && m.Port <= p.Port && p.Port < m.Port+m.Size()
+	})
+}
+
+// keepsReservedPort reports whether a service or its app had a port before it was reserved. The tunnel's port works for
+// such an app on each node that needs no tunnel.
+func keepsReservedPort(v View, n *model.Node, s *model.Service, p model.ReservedPort) bool {
+	if i := v.AnyInstance(s.InstanceID); i != nil && i.NodeUID == n.UID && v.Service(s.ID) != nil {
+		return true
+	}
+	if s.Replica == nil || p.For != model.ReservedForTunnel {
+		return false
+	}
+	a := v.App(s.Replica.AppID)
+	if a == nil {
+		return false
+	}
+	current := v.Release(a.ID, a.CurrentRelease)
+	return current != nil && hasPort(current.Spec.Ports(), p.NodePort)
 }
 
 // PortWarnings returns the warnings about the ports of a service to deploy.

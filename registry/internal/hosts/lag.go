@@ -45,6 +45,14 @@ func (s *survey) findCutOff(v View) {
 	slices.Sort(s.cutOff)
 }
 
+// describeCutOff qualifies the finding that no node answers, because an ingress outlives its agent; or it returns "".
+func (s *survey) describeCutOff() string {
+	if len(s.cutOff) == 0 {
+		return ""
+	}
+	return "; changes do not reach " + joinSome(s.cutOff, ", ") + ", where earlier settings may still be served"
+}
+
 // describeLag names the nodes that may serve a name with outdated settings or replicas, or returns "".
 func (s *survey) describeLag(name string) string {
 	nodes := slices.Clone(s.cutOff)

@@ -43,6 +43,9 @@ func (r *Area) Reach(ctx context.Context, address string) (*model.Reach, error) 
 	out.Links = t.links
 	if !out.Reachable {
 		out.Summary = u.Redacted() + " is not served"
+		if len(t.cutOff) > 0 {
+			out.Summary += ", unless a node that lacks changes still serves it"
+		}
 	} else if t.links[0].Status == model.LinkUnknown {
 		out.Summary += ", if its name leads to this cluster"
 	} else if slices.ContainsFunc(t.links, func(l *model.Link) bool { return l.Status == model.LinkUnknown }) {

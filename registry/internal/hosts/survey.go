@@ -69,7 +69,8 @@ func (s *survey) ingressProblem() string {
 	if len(s.serving) > 0 || s.starting > 0 && s.stock.now.Sub(s.firstPublished()) < startTime {
 		return ""
 	}
-	return "no node answers for hosts (" + cmp.Or(joinSome(s.absent, "; "), "the cluster has no node") + ")"
+	return "no node answers for hosts (" + cmp.Or(joinSome(s.absent, "; "), "the cluster has no node") + ")" +
+		s.describeCutOff()
 }
 
 func (s *survey) firstPublished() time.Time {

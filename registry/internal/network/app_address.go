@@ -17,7 +17,7 @@ const appsPerBlock = 254
 type freedAddress struct {
 	At  time.Time `json:"at"`
 	App string    `json:"app"` // its path
-	// Instances is set instead of the other fields for the address of an instance.
+	// Instances is set instead of the other fields for the address of an instance, and for assigned node ports.
 	Instances *formerUse `json:"instances,omitempty"`
 }
 

@@ -26,5 +26,6 @@ func New(c *core.Core) *Area {
 	r := &Area{Core: c, followers: newFollowers()}
 	r.paths.byNode = map[model.NodeUID]*pathReport{}
 	r.networkDigest = state.PeerDigest(c.Opts.InstanceNetwork.String())
+	core.PortHoldsOf(c).Against = r.heldPorts
 	return r
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// formerUse is the use of an address by instances that have been terminated.
+// formerUse is the use of an address by instances that have been terminated, or of node ports by removed services.
 type formerUse struct {
 	App   string    `json:"app,omitempty"` // its path; empty: none, or several
 	Since time.Time `json:"since"`
@@ -20,6 +20,7 @@ func useBy(i *model.Instance) *formerUse { return &formerUse{i.AppPath, i.Create
 
 // storedUse returns the use of an address by instances whose records are deleted, or nil.
 func storedUse(v View, addr string) *formerUse {
+	v.Scope = state.Scope{}
 	if freed := freedAddresses.Get(v, addr); freed != nil {
 		return freed.Instances
 	}
@@ -32,21 +33,32 @@ func (all staleCopies) hold(u *formerUse, app string) bool {
 	return u != nil && (app == "" || app != u.App) && all.mayKnow(u.Since, u.Until)
 }
 
-// KeepHeldAddresses stores the addresses that a node may still know, of instances whose records are being deleted. It
-// deletes those that all nodes have forgotten.
-func KeepHeldAddresses(r *Area, v View, w *state.Writes, deleted []*model.Instance) {
+// KeepHeldAddresses stores the addresses and assigned ports that a node may still know, of instances and services whose
+// records are being deleted. It deletes those that all nodes have forgotten.
+func KeepHeldAddresses(r *Area, v View, w *state.Writes, instances []*model.Instance, services []*model.Service) {
 	stale, held := r.staleCopies(), map[string]*formerUse{}
-	for _, i := range deleted {
-		u := useBy(i)
-		if i.Addr == "" || !stale.hold(u, "") {
-			continue
+	keep := func(addr string, u *formerUse) {
+		if addr == "" || !stale.hold(u, "") {
+			return
 		}
-		for _, earlier := range []*formerUse{held[i.Addr], storedUse(v, i.Addr)} {
+		for _, earlier := range []*formerUse{held[addr], storedUse(v, addr)} {
 			if stale.hold(earlier, "") {
 				u.include(earlier)
 			}
 		}
-		held[i.Addr] = u
+		held[addr] = u
+	}
+	services = slices.Clone(services)
+	for _, i := range instances {
+		keep(i.Addr, useBy(i))
+		services = append(services, v.ServicesOf(i.ID)...)
+	}
+	for _, s := range services {
+		if i := v.AnyInstance(s.InstanceID); i != nil {
+			for _, m := range FreedPorts(s) {
+				keep(portKey(i.NodeUID, m), portUseBy(i, s))
+			}
+		}
 	}
 	for _, addr := range slices.Sorted(maps.Keys(held)) {
 		freed := &freedAddress{Instances: held[addr]}

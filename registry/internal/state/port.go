@@ -13,6 +13,19 @@ import (
 type PortRange struct {
 	From, To int
 	Rest     time.Duration // time after the removal of a service in which its port is not assigned again
+	holds    *PortHolds
+}
+
+// PortHolds lets an area keep unused ports from being assigned.
+type PortHolds struct {
+	// Against returns the ports of a node that a service must not get; nil: none. Set it before the first commit.
+	Against func(View, model.NodeUID, *model.Service) []model.PortMapping
+}
+
+// Limit returns a range without the held ports.
+func (h *PortHolds) Limit(p PortRange) PortRange {
+	p.holds = h
+	return p
 }
 
 // Rests reports whether a removed service had an assigned port to which clients may still send.
@@ -30,7 +43,7 @@ func NoPort(s *model.Service, p PortRange) string {
 			": remove services that nobody needs, or widen --publish-from and --publish-to"
 	}
 	return "every port of its node from " + p.String() +
-		" is taken, or rests for " + p.Rest.String() + " after its last service (--address-rest)" +
+		" is taken, or rests for " + p.Rest.String() + " after its last service (--address-rest) and while a node is away" +
 		": remove services that nobody needs, or widen --publish-from and --publish-to"
 }
 
@@ -72,6 +85,9 @@ func (v View) AssignPorts(s *model.Service, node model.NodeUID, of PortRange, no
 		if !other.Gone() || m.Assigned {
 			pool.take(m)
 		}
+	}
+	if of.holds != nil && of.holds.Against != nil {
+		pool.take(of.holds.Against(v, node, s)...)
 	}
 	ports := slices.Clone(s.Ports())
 	pool.take(ports...)

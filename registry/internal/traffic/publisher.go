@@ -39,12 +39,18 @@ func (p *publisher) publishChanges(ctx context.Context) time.Duration {
 		}
 	}
 	u = p.stream.directory.Difference(u)
-	p.stream.publish(u, network.FollowersOf(p.network).Advance(revision, freesAddresses(u)))
+	frees := freesAddresses(u) || slices.ContainsFunc(work.Changes, freesPorts)
+	p.stream.publish(u, network.FollowersOf(p.network).Advance(revision, frees), frees)
 	mayHelp := func(c *model.Change) bool { return c.Node != nil || c.App != nil }
 	if p.blocks[netip.Prefix{}] > 0 && (work.All || slices.ContainsFunc(work.Changes, mayHelp)) {
 		p.wakeAddressRepair()
 	}
 	return controller.FullPassEvery
+}
+
+// freesPorts reports whether a change removes a service with an assigned port.
+func freesPorts(c *model.Change) bool {
+	return c.Service != nil && c.Status != c.PreviousStatus && network.FreedPorts(c.Service) != nil
 }
 
 // affectsAll reports whether the brake has changed, or a node has taken a block of addresses.

@@ -45,14 +45,15 @@ func newDocument(u *directory.Update) *document {
 
 func freesAddresses(u *directory.Update) bool { return len(u.GoneApps)+len(u.GoneMembers) > 0 }
 
-func (s *stream) publish(u *directory.Update, mark string) {
-	if u.Len() == 0 {
+// publish sends an update. If it frees addresses or ports, nodes get its mark to confirm.
+func (s *stream) publish(u *directory.Update, mark string, frees bool) {
+	if u.Len() == 0 && !frees {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mark = mark
-	if freesAddresses(u) {
+	if frees {
 		u.Mark = mark
 	}
 	s.directory.Apply(u)

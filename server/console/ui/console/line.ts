@@ -11,12 +11,15 @@ export interface Line extends LineFragment {
 // projectOf returns the project of an app, whose name is PROJECT/NAME unless that is the default one.
 export const projectOf = ({ name }: Line): string => (name.includes('/') ? name.split('/')[0]! : 'main');
 
+// addressOf returns an address, and who reaches it if it is a published port.
+export const addressOf = ({ address, audience }: Line): string => (audience ? `${address} (${audience})` : address);
+
 const ranks = { CRITICAL: 0, WARNING: 1, BUSY: 2, OK: 3, IDLE: 4 };
 
 function lineOf(summary: LineFragment): Line {
-  const { id, name, state, nodeId, image, address, severity } = summary;
+  const { id, name, state, nodeId, image, address, audience, severity } = summary;
   const order = `${name} ${id}`.toLowerCase().replace(/\d+/g, (digits) => digits.padStart(10, '0'));
-  const text = [id, name, state.replace('_', ' '), nodeId, image, address].join(' ').toLowerCase();
+  const text = [id, name, state.replace('_', ' '), nodeId, image, address, audience].join(' ').toLowerCase();
   return Object.assign(summary, { order: ranks[severity] + order, text });
 }
 

@@ -3,7 +3,7 @@ import type { ReactNode } from 'react';
 import type { Cluster } from '../cluster';
 import { useCluster, useConsole } from '../context';
 import { compact, counted } from '../format';
-import { type Line, projectOf } from '../line';
+import { addressOf, type Line, projectOf } from '../line';
 import { Card } from '../parts/card';
 import { ExternalLink } from '../parts/link';
 import { Name, State } from '../parts/state';
@@ -16,9 +16,8 @@ const mostApps = 8; // of a project
 // findPublished returns the address of each app that has a port on its machine.
 function findPublished(cluster: Cluster): Map<string, string> {
   const found = new Map<string, string>();
-  for (const { appId, nodeId, address } of cluster.all('SERVICE')) {
-    if (appId && address && address.startsWith(`${cluster.lines.NODE.get(nodeId)?.address}:`))
-      found.set(appId, address);
+  for (const service of cluster.all('SERVICE')) {
+    if (service.appId && service.audience) found.set(service.appId, addressOf(service));
   }
   return found;
 }

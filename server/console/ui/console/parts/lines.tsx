@@ -1,5 +1,5 @@
 import { type ReactNode, useDeferredValue, useState } from 'react';
-import type { Kind, Line } from '../line';
+import { addressOf, type Kind, type Line } from '../line';
 import { useCluster, useConsole } from '../context';
 import { cores, counted, inCores, mebibytes } from '../format';
 import { prose } from '../prose';
@@ -20,7 +20,7 @@ const reason: Column<Line> = {
 };
 const machine: Column<Line> = { title: 'Machine', cell: (l) => l.nodeId && <Name kind="NODE" id={l.nodeId} /> };
 const image: Column<Line> = { title: 'Image', wide: true, cell: (l) => <bdi className="clamp">{l.image}</bdi> };
-const address: Column<Line> = { title: 'Address', wide: true, cell: (l) => l.address };
+const address: Column<Line> = { title: 'Address', wide: true, cell: addressOf };
 const app: Column<Line> = { title: 'App', cell: (l) => l.appId && <AppName id={l.appId} /> };
 const restarts: Column<Line> = { title: 'Restarts', wide: true, cell: (l) => l.count };
 const release: Column<Line> = { title: 'Release', cell: (l) => l.release };

@@ -173,13 +173,20 @@ function Tile({ id, icon: Icon, title, hint, verdict, reason, children }: TilePr
   );
 }
 
-// Address links to the port that a replica has on its machine.
+// Address says who reaches the ports of the replicas, and links to one that the browser may reach.
 function Address({ replicas, ports }: Row): ReactNode {
-  const { lines } = useCluster();
-  const found = replicas.find((r) =>
-    ports.some((port) => r.address === `${lines.NODE.get(r.nodeId)?.address}:${port}`),
+  const published = replicas.filter((r) => r.audience);
+  const found = published.find((r) => !r.address.startsWith('127.')) ?? published[0];
+  if (!found) return 'Published on the machine';
+  const reachable = !found.address.startsWith('127.') || /^(127\.|localhost$)/.test(location.hostname);
+  const isTCP = ports.some((port) => found.address.endsWith(`:${port}`));
+  return (
+    <>
+      {reachable && isTCP ? <ExternalLink url={`http://${found.address}`} /> : found.address}
+      <br />
+      {[...new Set(published.map((r) => r.audience))].join('; ')}
+    </>
   );
-  return found ? <ExternalLink url={`http://${found.address}`} /> : 'Published on the machine';
 }
 
 function HostBox({ host }: { host: App['hosts'][number] }): ReactNode {

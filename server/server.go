@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/drill"
 	"github.com/muster-cloud/muster/internal/scrub"
 	"github.com/muster-cloud/muster/internal/upload"
 	"github.com/muster-cloud/muster/registry/images"
@@ -43,6 +44,7 @@ type Server struct {
 	listener     *cappedListener
 	dns          *dnsSockets  // nil: none
 	cluster      string       // its uid
+	drill        bool         // the cluster was recovered for practice, and must not affect the real one
 	store        *store.Store // nil: the server only votes
 	unlock       func()       // frees the data directory of such a server
 	images       *images.Store
@@ -168,6 +170,9 @@ func (s *Server) openData(ctx context.Context, replica bool) (err error) {
 		ShareKey: s.shareKey, ForgetSecrets: s.options.ForgetSecrets,
 	})
 	if err != nil {
+		return err
+	}
+	if s.drill, err = drill.Marked(ctx, s.store); err != nil {
 		return err
 	}
 	if s.authority != nil {

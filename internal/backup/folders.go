@@ -1,0 +1,42 @@
+package backup
+
+import (
+	"context"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+)
+
+// Tree is a place whose directories can be listed. All Repositories of this package implement it.
+type Tree interface {
+	Repositories
+	// Folders returns the names of the directories in dir; "" is the place itself. A missing directory has none.
+	Folders(ctx context.Context, dir string) ([]string, error)
+}
+
+var (
+	_ Tree = directory{}
+	_ Tree = (*bucket)(nil)
+)
+
+func (d directory) Folders(_ context.Context, dir string) (names []string, err error) {
+	entries, err := os.ReadDir(filepath.Join(d.path, dir))
+	for _, e := range entries {
+		if info, err := os.Stat(filepath.Join(d.path, dir, e.Name())); err == nil && info.IsDir() { // follows links
+			names = append(names, e.Name())
+		}
+	}
+	return names, d.missing(err)
+}
+
+func (b *bucket) Folders(ctx context.Context, dir string) (names []string, err error) {
+	prefix := strings.TrimPrefix(dir+"/", "/")
+	entries, err := b.Names(ctx, prefix)
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name, "/") && e.Name != prefix {
+			names = append(names, path.Base(e.Name))
+		}
+	}
+	return names, err
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/disaster"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
@@ -44,6 +45,7 @@ type Registry struct {
 	discovery  *discovery.Area
 	apps       *apps.Area
 	backups    *backups.Area
+	disaster   *disaster.Area
 	alerts     *alerts.Area
 	insight    *insight.Area
 	projects   *projects.Area
@@ -80,6 +82,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Fleet:      r.fleet,
 	})
 	r.backups = backups.New(c, r.heartbeats, r.fleet, r.apps, r.volumes)
+	r.disaster = disaster.New(c, r.fleet, r.backups)
 	r.jobs = jobs.New(c, jobs.Areas{
 		Heartbeats: r.heartbeats,
 		Catalog:    r.catalog,
@@ -196,7 +199,7 @@ func (r *Registry) newestAt(ctx context.Context, s *model.State) (time.Time, err
 func (r *Registry) Run(ctx context.Context) error {
 	err := core.RunAll(ctx, r.core.Commits.Run, r.core.WriteRefusals, r.collectGarbage, r.heartbeats.Run, r.catalog.Run,
 		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.jobs.Run, r.versions.Run,
-		r.backups.Run, r.insight.Run, r.traffic.Run, r.hosts.Run)
+		r.backups.Run, r.disaster.Run, r.insight.Run, r.traffic.Run, r.hosts.Run)
 	flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 	r.core.FlushLastRefusals(flush)

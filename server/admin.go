@@ -23,7 +23,7 @@ func AdminKeyFile(dataDir string) string { return filepath.Join(dataDir, adminKe
 // therefore lost.
 func (t *term) ensureAdminKey(ctx context.Context) error {
 	path := AdminKeyFile(t.options.DataDir)
-	if t.options.NewAdminKey {
+	if t.options.NewAdminKey || t.recoveryLacksKey(ctx, path) {
 		text, err := t.registry.RecoverAdminKey(ctx, adminKeyName)
 		if err != nil {
 			return err

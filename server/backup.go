@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/inventory"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
@@ -19,37 +21,49 @@ import (
 // backupTemp is the name prefix of temporary directories with a copy of the database. A crash can leave some.
 const backupTemp = ".backup-"
 
+// extent says which images and files belong to a backup, and where they are stored.
+type extent int
+
+const (
+	noImages extent = iota
+	imagesInside
+	ownImagesBeside // those in use that no registry has
+	allBeside       // all images, and the uploads
+)
+
 // snapshot is a verified copy of the database that will be written into a backup.
 type snapshot struct {
-	dir      string
-	manifest backup.Manifest
-	files    []*os.File // contents of the backup, by their name in the data directory
-	key      []byte     // content of encryption.key; nil: none
+	dir       string
+	manifest  backup.Manifest
+	files     []*os.File // contents of the backup, by their name in the data directory
+	key       []byte     // content of encryption.key; nil: none
+	inventory inventory.Inventory
+	pooled    map[string]*os.File // by the names in the inventory
 }
 
 func (b *snapshot) close() error {
 	var errs []error
-	for _, f := range b.files {
+	for _, f := range slices.AppendSeq(b.files, maps.Values(b.pooled)) {
 		errs = append(errs, f.Close())
 	}
 	return errors.Join(append(errs, os.RemoveAll(b.dir))...)
 }
 
 // snapshot copies the database and verifies the copy.
-func (t *term) snapshot(ctx context.Context, images bool) (*snapshot, error) {
+func (t *term) snapshot(ctx context.Context, what extent) (*snapshot, error) {
 	dir, err := os.MkdirTemp(t.options.DataDir, backupTemp)
 	if err != nil {
 		return nil, model.Errorf(model.Unavailable,
 			"there is not enough disk space for a temporary copy of the database: %w", err)
 	}
-	b := &snapshot{dir: dir}
-	if err := t.copyInto(ctx, b, images); err != nil {
+	b := &snapshot{dir: dir, pooled: map[string]*os.File{}}
+	if err := t.copyInto(ctx, b, what); err != nil {
 		return nil, errors.Join(err, b.close())
 	}
 	return b, nil
 }
 
-func (t *term) copyInto(ctx context.Context, b *snapshot, images bool) error {
+func (t *term) copyInto(ctx context.Context, b *snapshot, what extent) error {
 	path, at := filepath.Join(b.dir, store.FileName), time.Now().UTC()
 	// Users come and go during the copy, so the files in use before and after it count.
 	digests, checksums := t.registry.FilesInUse()
@@ -83,7 +97,15 @@ func (t *term) copyInto(ctx context.Context, b *snapshot, images bool) error {
 	if err := t.addUploads(ctx, b, state, slices.Concat(checksums, laterChecksums)); err != nil {
 		return err
 	}
-	return b.addImages(t.images.Files, state.Images, slices.Concat(digests, laterDigests), images)
+	wanted := func(string) bool { return what != noImages }
+	if what == ownImagesBeside {
+		own := ownImagesInUse(state)
+		wanted = func(digest string) bool { return own[digest] }
+	}
+	if err := b.addImages(t.images.Files, state.Images, slices.Concat(digests, laterDigests), wanted); err != nil {
+		return err
+	}
+	return b.moveToPool(what, t.images.Files, state.Images)
 }
 
 // add opens a file now, so that its content does not change before the backup is written.
@@ -102,11 +124,11 @@ func (b *snapshot) add(path string) error {
 
 // addImages adds the archives of all images in use, or records that the backup omits them.
 func (b *snapshot) addImages(
-	filesOf func(digest string) []string, named []*model.Image, used []string, wanted bool,
+	filesOf func(digest string) []string, named []*model.Image, used []string, wanted func(digest string) bool,
 ) error {
 	added := map[string]bool{}
 	add := func(digest string) error {
-		if !wanted || added[digest] || digest == "" {
+		if !wanted(digest) || added[digest] || digest == "" {
 			return nil
 		}
 		for _, path := range filesOf(digest) {
@@ -219,7 +241,10 @@ func (t *term) snapshotFor(r *http.Request) (*snapshot, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), snapshotTime)
 	defer cancel()
-	return t.snapshot(ctx, r.URL.Query().Get("images") == "true")
+	if r.URL.Query().Get("images") == "true" {
+		return t.snapshot(ctx, imagesInside)
+	}
+	return t.snapshot(ctx, noImages)
 }
 
 // counted counts the bytes that are written.

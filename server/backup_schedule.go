@@ -2,11 +2,15 @@ package server
 
 import (
 	"context"
+	"errors"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/inventory"
+	"github.com/muster-cloud/muster/internal/restore"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -18,6 +22,21 @@ type BackupOptions struct {
 	Images bool          // include the archives of images; default: false
 	// EncryptTo has public keys of age, separated by commas; default: backups are not encrypted.
 	EncryptTo string
+	// SkipImages omits the built and imported images in use; default: without Images, they are stored beside the
+	// backups, once each.
+	SkipImages bool
+	// Settings has lines of MUSTER_NAME=VALUE, which `muster backup recover` gives the next server; default: none.
+	Settings string
+}
+
+func (o BackupOptions) extent() extent {
+	switch {
+	case o.Images:
+		return imagesInside
+	case o.SkipImages:
+		return noImages
+	}
+	return ownImagesBeside
 }
 
 func (o BackupOptions) recipients() (backup.Recipients, error) {
@@ -39,21 +58,31 @@ const epochPoll = 2 * time.Second
 
 // backups writes scheduled backups and tracks the last completed one.
 type backups struct {
-	s      *term
-	target backup.Target // nil: no schedule
+	s        *term
+	target   backup.Target       // nil: no schedule
+	recovery *inventory.Recovery // nil: none has created the data directory
 
-	mu      sync.Mutex
-	last    *model.Backup
-	failure string    // error of the last attempt; empty: it succeeded
-	since   time.Time // time of the first consecutive failure
+	mu   sync.Mutex
+	last *model.Backup
+	// Attempts at the target, and at the place of the whole cluster.
+	ofFlag, ofCluster backupFailure
+}
+
+type backupFailure struct {
+	place string
+	err   error     // of the last attempt; nil: it succeeded
+	since time.Time // time of the first consecutive failure
 }
 
 // open opens the target and loads the last backup. An unreachable target is retried later.
 func (b *backups) open(ctx context.Context) (err error) {
-	if to := b.s.options.Backup.To; to != "" {
+	if to := b.s.options.Backup.To; to != "" && !b.s.drill {
 		if b.target, err = backup.OpenTarget(to); err != nil {
 			return model.InvalidField("backup-to", "%v", err)
 		}
+	}
+	if b.recovery, err = restore.ReadOrder(b.s.options.DataDir); err != nil {
+		return err
 	}
 	b.last, err = b.s.store.LastBackup(ctx)
 	return err
@@ -70,10 +99,14 @@ func (b *backups) Last() *model.Backup {
 func (b *backups) Late() (reason string, since time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.failure == "" {
+	f := b.ofFlag
+	if f.err == nil && b.s.volumeTarget.files() != nil {
+		f = b.ofCluster
+	}
+	if f.err == nil {
 		return "", time.Time{}
 	}
-	return "no backup could be written to " + b.target.String() + ": " + b.failure + "; trying again", b.since
+	return "no backup could be written to " + f.place + ": " + f.err.Error() + "; trying again", f.since
 }
 
 // note records a completed backup in memory and in the database. An error is only logged, because the backup itself is
@@ -87,17 +120,13 @@ func (b *backups) note(ctx context.Context, made *model.Backup) {
 	}
 }
 
-func (b *backups) turn(err error) {
+func (b *backups) noteAttempt(f *backupFailure, place string, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if err == nil {
-		b.failure = ""
-		return
+	if f.err == nil {
+		f.since = time.Now()
 	}
-	if b.failure == "" {
-		b.since = time.Now()
-	}
-	b.failure = err.Error()
+	f.place, f.err = place, err
 }
 
 // run writes a backup whenever the newest one of this epoch is older than the interval, until ctx ends.
@@ -113,7 +142,7 @@ func (b *backups) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		b.turn(err)
+		b.noteAttempt(&b.ofFlag, b.target.String(), err)
 		if err != nil {
 			wait, retry = retry, min(2*retry, lastBackupRetry)
 			b.s.log.Warn("a scheduled backup failed", "target", b.target.String(), "err", err, "again_in", wait)
@@ -152,52 +181,84 @@ func (b *backups) step(ctx context.Context) (wait time.Duration, err error) {
 	if age := time.Since(newest); age < every {
 		return every - age, nil
 	}
-	if err := series.CleanUp(ctx); err != nil {
-		b.s.log.Warn("the remains of interrupted backups were not removed", "target", b.target.String(), "err", err)
-	}
-	b.prune(ctx, series) // this can free space on a full disk
-	if err := b.make(ctx, series); err != nil {
+	o := b.s.options.Backup
+	recipients, err := o.recipients()
+	if err != nil {
 		return 0, err
 	}
-	b.prune(ctx, series)
-	return every, nil
+	cipher := backup.Cipher{Backup: recipients, Files: recipients, Salt: o.EncryptTo}
+	_, err = b.extendSeries(ctx, backupOrder{series: series, cipher: cipher, extent: o.extent()})
+	return every, err
+}
+
+// backupOrder describes the next backup of a series.
+type backupOrder struct {
+	inventory.Request
+	series   backup.Series
+	cipher   backup.Cipher
+	extent   extent
+	settings string
+}
+
+// extendSeries writes a backup, and removes old ones.
+func (b *backups) extendSeries(ctx context.Context, o backupOrder) (inventory.Receipt, error) {
+	if err := o.series.CleanUp(ctx); err != nil {
+		b.s.log.Warn("the remains of interrupted backups were not removed",
+			"target", o.series.Target.String(), "err", err)
+	}
+	b.prune(ctx, o.series) // this can free space on a full disk
+	receipt, err := b.writeBackup(ctx, o)
+	if err == nil {
+		b.prune(ctx, o.series)
+	}
+	return receipt, err
 }
 
 // prune removes old backups. It only logs an error, because a target may forbid removals and still accept backups.
 func (b *backups) prune(ctx context.Context, series backup.Series) {
 	removed, err := series.Prune(ctx, time.Now(), b.s.options.Backup.Keep)
 	if len(removed) > 0 {
-		b.s.log.Info("old backups were removed", "target", b.target.String(), "names", removed)
+		b.s.log.Info("old backups were removed", "target", series.Target.String(), "names", removed)
+		err = errors.Join(err, series.PrunePool(ctx))
 	}
 	if err != nil && ctx.Err() == nil {
-		b.s.log.Warn("old backups were not removed", "target", b.target.String(), "err", err)
+		b.s.log.Warn("old backups were not removed", "target", series.Target.String(), "err", err)
 	}
 }
 
-func (b *backups) make(ctx context.Context, series backup.Series) error {
-	began := time.Now()
-	recipients, err := b.s.options.Backup.recipients()
+func (b *backups) writeBackup(ctx context.Context, o backupOrder) (receipt inventory.Receipt, err error) {
+	began, target := time.Now(), o.series.Target
+	copied, err := b.s.snapshot(ctx, o.extent)
 	if err != nil {
-		return err
-	}
-	copied, err := b.s.snapshot(ctx, b.s.options.Backup.Images)
-	if err != nil {
-		return err
+		return receipt, err
 	}
 	defer func() { _ = copied.close() }()
-	m, name := copied.manifest, backup.NameAt(series.Cluster, series.Epoch, copied.manifest.CreatedAt)
-	var size int64
-	err = b.target.Write(ctx, name, m.Size, func(w io.Writer) error {
-		out := &counted{to: w}
-		defer func() { size = out.n }()
-		return recipients.Encrypt(out, func(w io.Writer) error { return copied.write(ctx, w) })
+	name := backup.NameAt(o.series.Cluster, o.series.Epoch, copied.manifest.CreatedAt)
+	if receipt.FilesSent, err = copied.fillPool(ctx, name, o); err != nil {
+		return receipt, err
+	}
+	if err := copied.addInventory(o); err != nil {
+		return receipt, err
+	}
+	m := copied.manifest
+	out := &counted{}
+	err = target.Write(ctx, name, m.Size, func(w io.Writer) error {
+		out.to = w
+		return o.cipher.Backup.Encrypt(out, func(w io.Writer) error { return copied.write(ctx, w) })
 	})
 	if err != nil {
-		return err
+		return receipt, err
 	}
-	b.s.log.Info("a backup was written", "target", b.target.String(),
-		"name", name, "bytes", size, "took", time.Since(began))
-	b.note(ctx,
-		&model.Backup{At: m.CreatedAt, Revision: m.Revision, Size: size, Target: b.target.String() + "/" + name})
-	return nil
+	b.s.log.Info("a backup was written", "target", target.String(),
+		"name", name, "bytes", out.n, "new_files_bytes", receipt.FilesSent, "took", time.Since(began))
+	receipt.FilesSize = copied.inventory.FilesSize()
+	receipt.LeftOut = slices.Concat(m.ImagesLeftOut, m.UploadsLeftOut)
+	receipt.Backup = &model.Backup{
+		At:       m.CreatedAt,
+		Revision: m.Revision,
+		Size:     out.n,
+		Target:   target.String() + "/" + name,
+	}
+	b.note(ctx, receipt.Backup)
+	return receipt, nil
 }

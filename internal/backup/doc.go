@@ -7,6 +7,8 @@
 // Memory use doesn't grow with the size of a backup, except for backups above 140 GiB in a bucket. An interrupted write
 // leaves nothing that looks like a backup. Prune removes only backups of the same cluster, which it recognises by name.
 //
-// The package does NOT know the content of a database: package store does. It does not encrypt. The checksums reveal
-// damage, not tampering: anyone with write access to a target can replace them too.
+// Scheduled backups share their large files through a Pool. Both can be encrypted with age.
+//
+// The package does NOT know the content of a database: package store does. The checksums reveal damage, not tampering:
+// anyone with write access to a target can replace them too.
 package backup

@@ -16,6 +16,9 @@ import (
 // ageMagic begins a file in the format of age.
 const ageMagic = "age-encryption.org/"
 
+// ErrWrongKey is wrapped by the error for a backup that the given key does not open.
+var ErrWrongKey = errors.New("encrypted for another key or passphrase")
+
 // Recipients are those who can decrypt a backup. Without any, it is not encrypted.
 type Recipients []age.Recipient
 
@@ -90,7 +93,7 @@ func Decrypt(from io.Reader, identity []byte, passphrase string) (_ io.Reader, e
 	}
 	plain, err := age.Decrypt(source, all...)
 	if _, wrong := errors.AsType[*age.NoIdentityMatchError](err); wrong {
-		return nil, model.Errorf(model.Invalid, "the backup is encrypted for another key or passphrase: give that one")
+		return nil, model.Errorf(model.Invalid, "the backup is %w: give that one", ErrWrongKey)
 	}
 	return decrypted{plain}, undecryptable(err)
 }

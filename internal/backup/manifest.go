@@ -1,6 +1,9 @@
 package backup
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Format is the version of the backup format that this package writes. It can read this and all earlier versions.
 const Format = 1
@@ -24,6 +27,8 @@ type Manifest struct {
 	Keys      int       `json:"keys"`
 	// Images lists the server's images whose archives are in the backup.
 	Images []string `json:"images"`
+	// ImagesBeside lists those whose files are in a pool beside the backup.
+	ImagesBeside []string `json:"imagesBeside,omitempty"`
 	// ImagesLeftOut lists the server's other images. They have to be imported again after a restore.
 	ImagesLeftOut []string `json:"imagesLeftOut"`
 	// UploadsLeftOut describes each service whose upload was missing or damaged on the server.
@@ -32,4 +37,14 @@ type Manifest struct {
 	HasKey bool `json:"hasEncryptionKey,omitempty"`
 	// Size is the uncompressed size of the content in bytes.
 	Size int64 `json:"size"`
+}
+
+// LeaveOut records that the pool of a backup lacks a file of some images.
+func LeaveOut(m *Manifest, images []string) {
+	for _, name := range images {
+		if k := slices.Index(m.ImagesBeside, name); k >= 0 {
+			m.ImagesBeside = slices.Delete(m.ImagesBeside, k, k+1)
+			m.ImagesLeftOut = append(m.ImagesLeftOut, name)
+		}
+	}
 }

@@ -13,6 +13,10 @@ const otherEpochsKept = 30 * 24 * time.Hour
 type Series struct {
 	Target         Target
 	Cluster, Epoch string
+	// KeepDays is the number of days whose last backup is retained besides the newest ones.
+	KeepDays int
+	// KeepOthers leaves the backups of other epochs alone, whatever their age.
+	KeepOthers bool
 }
 
 // Newest returns the time of the newest backup, or the zero time if there is none.
@@ -31,9 +35,17 @@ func (s Series) Prune(ctx context.Context, now time.Time, keep int) (removed []s
 	if err != nil || len(own) < keep {
 		return nil, err
 	}
-	expired := own[keep:]
+	var expired []Stored
+	days := map[string]bool{}
+	for k, b := range own {
+		day := b.At.Format(time.DateOnly)
+		if k >= keep && (days[day] || len(days) >= s.KeepDays) {
+			expired = append(expired, b)
+		}
+		days[day] = true
+	}
 	for _, b := range others {
-		if now.Sub(b.At) > otherEpochsKept {
+		if !s.KeepOthers && now.Sub(b.At) > otherEpochsKept {
 			expired = append(expired, b)
 		}
 	}
@@ -43,7 +55,7 @@ func (s Series) Prune(ctx context.Context, now time.Time, keep int) (removed []s
 		}
 		removed = append(removed, b.Name)
 	}
-	return removed, nil
+	return removed, s.pruneEndedPools(ctx, others, removed)
 }
 
 // CleanUp removes the remains of interrupted writes.

@@ -38,6 +38,9 @@ type Stored struct {
 	Epoch string `json:"epoch,omitempty"`
 }
 
+// Cluster returns the uid of the cluster in the name of a result of List.
+func (s Stored) Cluster() string { return scheduledName.FindStringSubmatch(s.Name)[1] }
+
 // OpenTarget opens a directory, or a bucket given as s3://BUCKET/PREFIX?endpoint=URL&region=NAME. It returns INVALID
 // for an empty place and for any other URL.
 func OpenTarget(place string) (Target, error) {

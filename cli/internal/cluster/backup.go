@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,13 +19,15 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/internal/restore"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
 // BackupCommand returns `muster backup`.
 func BackupCommand(cli *kit.CLI) *cobra.Command {
-	return kit.NewGroup("backup", "Back up and restore a server",
+	return kit.NewGroup("backup", "Back up and recover the cluster, or only its server",
+		backupSetupCommand(cli), backupRecoverCommand(cli),
 		backupCreateCommand(cli), backupListCommand(cli), backupShowCommand(cli), backupRestoreCommand(cli))
 }
 
@@ -70,7 +73,7 @@ func createBackup(ctx context.Context, cli *kit.CLI, to string, images bool, key
 	}
 	if place, _ := backup.Split(to); place != "" {
 		return exit.UsageError("this command writes to a file or to standard output (-); " +
-			"for backups in a bucket, start the server with --backup-to")
+			"for backups in a bucket, run muster backup setup, or start the server with --backup-to")
 	}
 	switch info, err := os.Stat(to); {
 	case err != nil: // a new file, or WriteFile reports why not
@@ -188,11 +191,17 @@ func restoreBackup(ctx context.Context, cli *kit.CLI, path, dir string, keys *ba
 		return err
 	}
 	meter := startMeter(ctx, cli, "restoring into "+dir, "read")
-	m, err := server.RestoreBackup(ctx, io.TeeReader(from, meter), dir)
+	o := restore.Options{Beside: folderOf(path), Identity: keys.identity, Progress: meter}
+	content, err := restore.Into(ctx, io.TeeReader(from, meter), dir, o)
 	meter.Stop()
 	if err := errors.Join(err, from.Close()); err != nil {
 		return err
 	}
+	if len(content.Lost) > 0 {
+		cli.Notify("warning: the folder %s beside the backup lacks an intact copy of %s",
+			content.Inventory.Pool, strings.Join(content.LostNames(), ", "))
+	}
+	m := content.Manifest
 	if err := cli.PrintResult(m, func(w io.Writer) { printManifest(w, m) }); err != nil {
 		return err
 	}
@@ -206,6 +215,16 @@ func restoreBackup(ctx context.Context, cli *kit.CLI, path, dir string, keys *ba
 		cli.Notify("Import these images again: %s", strings.Join(m.ImagesLeftOut, ", "))
 	}
 	return nil
+}
+
+// folderOf returns the directory or prefix of a backup that openBackup has opened, or nil for standard input.
+func folderOf(path string) backup.Target {
+	if path == "-" {
+		return nil
+	}
+	place, _ := backup.Split(path)
+	folder, _ := backup.OpenTarget(cmp.Or(place, filepath.Dir(path)))
+	return folder
 }
 
 // openBackup opens a file, an object in a bucket, or standard input.
@@ -231,6 +250,9 @@ func printManifest(w io.Writer, m *backup.Manifest) {
 	images := strings.Join(m.Images, ", ")
 	if images == "" {
 		images = "none"
+	}
+	if len(m.ImagesBeside) > 0 {
+		images += " (in a folder beside the backup: " + strings.Join(m.ImagesBeside, ", ") + ")"
 	}
 	if len(m.ImagesLeftOut) > 0 {
 		images += " (left out: " + strings.Join(m.ImagesLeftOut, ", ") + ")"

@@ -23,6 +23,7 @@ type backupKeys struct {
 	recipients     []string
 	identityFile   string
 	passphraseFile string
+	identity       []byte // the content of identityFile, after open
 }
 
 func (k *backupKeys) declareForWriting(f *pflag.FlagSet) {
@@ -91,9 +92,8 @@ func (k *backupKeys) open(ctx context.Context, cli *kit.CLI, path string) (io.Re
 	if err != nil {
 		return nil, err
 	}
-	var identity []byte
 	if k.identityFile != "" {
-		if identity, err = textfile.Read(k.identityFile, maxKeyFileBytes); err != nil {
+		if k.identity, err = textfile.Read(k.identityFile, maxKeyFileBytes); err != nil {
 			return nil, exit.UsageError("--identity: %w", err)
 		}
 	}
@@ -101,7 +101,7 @@ func (k *backupKeys) open(ctx context.Context, cli *kit.CLI, path string) (io.Re
 	if err != nil {
 		return nil, err
 	}
-	plain, err := backup.Decrypt(from, identity, passphrase)
+	plain, err := backup.Decrypt(from, k.identity, passphrase)
 	if err != nil {
 		return nil, errors.Join(err, from.Close())
 	}

@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"io"
+	"path"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -10,10 +12,11 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/internal/restore"
 )
 
-const backupListLong = `List the scheduled backups in a directory or S3 bucket, newest first. A server with
---backup-to writes them there.`
+const backupListLong = `List the scheduled backups in a directory or S3 bucket, newest first. A server writes
+them there after muster backup setup, or with --backup-to.`
 
 func backupListCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
@@ -29,6 +32,15 @@ func backupListCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			ofSetup, err := restore.List(c.Context(), target)
+			if err != nil {
+				return err
+			}
+			for _, b := range ofSetup {
+				b.Name = path.Join(backup.ServerFolder, b.Name)
+				all = append(all, b)
+			}
+			slices.SortStableFunc(all, func(a, b backup.Stored) int { return b.At.Compare(a.At) })
 			return cli.PrintResult(all, func(w io.Writer) { printBackups(w, all) })
 		},
 	}

@@ -3,8 +3,10 @@ package daemon
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -45,6 +47,7 @@ func ServerCommand(cli *kit.CLI) *cobra.Command {
 				return err
 			}
 			o.Logger = log
+			o.Backup.Settings = formatSettings(c.LocalFlags())
 			return runServer(c.Context(), cli, o)
 		},
 	}
@@ -258,5 +261,23 @@ func backupFlags(f *pflag.FlagSet, o *server.BackupOptions) {
 	f.IntVar(&o.Keep, "backup-keep", o.Keep, "number of scheduled backups to keep; older ones are deleted")
 	f.StringVar(&o.EncryptTo, "backup-encrypt-to", "",
 		"encrypt scheduled backups for these `RECIPIENTS` of age (age1…), separated by commas")
-	f.BoolVar(&o.Images, "backup-images", false, "include image archives in scheduled backups")
+	f.BoolVar(&o.Images, "backup-images", false, "include all images in each backup of --backup-to")
+	f.BoolVar(&o.SkipImages, "backup-skip-images", false,
+		"don't store built and imported images beside the backups of --backup-to")
+}
+
+// formatSettings returns the settings that flags or variables have set, as lines of VARIABLE=VALUE.
+func formatSettings(flags *pflag.FlagSet) string {
+	var lines strings.Builder
+	flags.VisitAll(func(f *pflag.Flag) {
+		if !f.Changed || len(f.Annotations[kit.VariableKey]) == 0 {
+			return
+		}
+		value := f.Value.String()
+		if strings.HasSuffix(f.Value.Type(), "Slice") {
+			value = strings.TrimSuffix(strings.TrimPrefix(value, "["), "]")
+		}
+		fmt.Fprintf(&lines, "%s=%s\n", kit.VariableOf(f.Name), value)
+	})
+	return lines.String()
 }

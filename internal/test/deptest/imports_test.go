@@ -46,7 +46,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
 	{"server/internal/zone", []string{"model", "internal/directory", "internal/nameserver"}, "it answers from what it is given"},
-	{"server", []string{"model", "internal/notify/sender", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
+	{"server", []string{"model", "internal/notify/sender", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/inventory", "internal/placedir", "internal/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
 	{"client/internal/replay", nil, "it knows streams, and nothing of the API"},
 	{"client", []string{"model", "client/internal/replay", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
@@ -95,6 +95,9 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/replace", nil, "a few lines above the file system, for whoever keeps records"},
 	{"internal/thread", nil, "a few lines above the runtime, for whoever enters a namespace"},
 	{"internal/thread/threadtest", nil, "only a test"},
+	{"internal/inventory", []string{"model"}, "only records"},
+	{"internal/placedir", []string{"model"}, "it knows a directory and the server's unit"},
+	{"internal/restore", []string{"model", "internal/backup", "internal/drill", "internal/inventory", "internal/replace", "internal/upload", "registry/images", "registry/store"}, "it writes a data directory, and runs no server"},
 	{"internal/backup/targettest", nil, "only a test"},
 	{"internal/backup", []string{"model", "internal/replace"}, "a format and where it is written to: what is in a backup is the server's business"},
 	{"server/internal/quorum", []string{"model", "internal/replace", "internal/scrub"}, "it carries entries and files, and knows neither the database nor the registry"},
@@ -133,12 +136,12 @@ func areaLayers() (rows []layer) {
 	below := []string{
 		"internal/mesh", "internal/volumefill",
 		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
-		"internal/notify", "internal/hostcert", "internal/mailbox", "internal/routing",
+		"internal/notify", "internal/hostcert", "internal/inventory", "internal/mailbox", "internal/routing",
 		"registry/watch", "registry/scheduler", "registry/liveness", "internal/schedule", "internal/phrase", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 	}
 	for area := range strings.FieldsSeq(`controller core network volumes heartbeats access catalog agentcalls hosts fleet
-		discovery projects traffic apps backups jobs versions nodesync alerts insight`) {
+		discovery projects traffic apps backups disaster jobs versions nodesync alerts insight`) {
 		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})
 		below = append(below, "registry/internal/"+area)
 	}
@@ -159,7 +162,8 @@ func commandLayers() (rows []layer) {
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help projectdir spec access image discovery volume host inspect
 		session instance service app job project secret stack alert node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
-			below = append(below, "server", "agent", "internal/heaptrim")
+			below = append(below, "server", "agent", "internal/heaptrim",
+				"internal/inventory", "internal/placedir", "internal/restore", "internal/replace")
 		}
 		rows = append(rows, layer{"cli/internal/" + name, slices.Clone(below), "commands use only the packages before them"})
 		below = append(below, "cli/internal/"+name)

@@ -127,7 +127,8 @@ func (c resourcePages) backUpAndRestore(b *tab) {
 	if key := b.text(".modal code"); key != strings.TrimSpace(c.mustCLI("volume", "key", "show")) {
 		c.t.Errorf("the dialog shows the key %q", key)
 	}
-	b.press("I have stored it", "Back up files")
+	b.shows(".modal", "muster backup recover "+dir, "Volume files", "No backup is running", "on the disk of the data")
+	b.press("I have stored it")
 	b.shows("td", "1 kept")
 	c.in("db", "echo damaged >/data/index.html")
 	b.press("Restore files")
@@ -140,12 +141,13 @@ func (c resourcePages) backUpAndRestore(b *tab) {
 	if data := c.in("db", "cat /data/index.html"); data != "saved" {
 		c.t.Errorf("the restored volume has %q", data)
 	}
-	c.complete("Change place", "Save", "Directory", dir+"-2")
-	b.shows(`tr[data-id^="files/"]`, "No backup")
-	if load.IsFull() {
-		c.mustCLI("volume", "target", "set", dir)
-		b.shows("td", "1 kept")
-	}
+	b.press("Change place")
+	c.submit("Save", "Directory", dir+"-2")
+	b.press("I have stored it")
+	until(c.t, "the new place has the volume", func() bool {
+		found, _ := filepath.Glob(dir + "-2/files/snapshots/*")
+		return len(found) > 0
+	})
 	b.press("More actions for files")
 	c.complete("Schedule files", "Save", "Interval", "12h")
 	b.shows("td", "every 12h")

@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"bufio"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -213,25 +214,27 @@ func TestOCI_VolumeBackupsInS3(t *testing.T) {
 }
 
 // serveS3 runs SeaweedFS with the bucket backups on the server's host.
-func (s *appSite) serveS3(dir string) {
+func (s *appSite) serveS3(dir string) { startS3(s.t, dir, s.beside, s.net.transport(hostServer)) }
+
+func startS3(t testing.TB, dir string, newCommand func(string, ...string) *exec.Cmd, transport http.RoundTripper) {
 	weed, err := exec.LookPath("weed")
 	if err != nil {
 		weed = filepath.Join(buildCache, "muster-build", "seaweedfs", "bin", "weed")
 	}
-	check(s.t, os.WriteFile(dir+"/s3.json", []byte(`{"identities": [{"name": "test", "actions": ["Admin", "Read", "Write", "List"],
+	check(t, os.WriteFile(dir+"/s3.json", []byte(`{"identities": [{"name": "test", "actions": ["Admin", "Read", "Write", "List"],
 		"credentials": [{"accessKey": "test-key", "secretKey": "test-secret"}]}]}`), 0o600))
-	server := s.beside(weed, "server", "-dir="+dir, "-ip=127.0.0.1", "-s3", "-s3.config="+dir+"/s3.json", "-volume.max=10",
+	server := newCommand(weed, "server", "-dir="+dir, "-ip=127.0.0.1", "-s3", "-s3.config="+dir+"/s3.json", "-volume.max=10",
 		"-master.volumeSizeLimitMB=64", "-master.telemetry=false")
 	server.Dir = dir
-	check(s.t, server.Start())
-	s.t.Cleanup(func() { killProcess(server) })
+	check(t, server.Start())
+	t.Cleanup(func() { killProcess(server) })
 	c, err := minio.New("127.0.0.1:8333", &minio.Options{
-		Creds: credentials.NewEnvAWS(), Region: "us-east-1", MaxRetries: 1, Transport: s.net.transport(hostServer),
+		Creds: credentials.NewEnvAWS(), Region: "us-east-1", MaxRetries: 1, Transport: transport,
 	})
-	check(s.t, err)
-	until(s.t, "the bucket can be written", func() bool {
-		_ = c.MakeBucket(s.t.Context(), "backups", minio.MakeBucketOptions{})
-		_, err := c.PutObject(s.t.Context(), "backups", "probe", strings.NewReader(strings.Repeat("x", 1<<16)), 1<<16, minio.PutObjectOptions{})
+	check(t, err)
+	until(t, "the bucket can be written", func() bool {
+		_ = c.MakeBucket(t.Context(), "backups", minio.MakeBucketOptions{})
+		_, err := c.PutObject(t.Context(), "backups", "probe", strings.NewReader(strings.Repeat("x", 1<<16)), 1<<16, minio.PutObjectOptions{})
 		return err == nil
 	})
 }

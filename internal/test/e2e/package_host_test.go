@@ -19,10 +19,10 @@ type packaged struct {
 
 var shellBlock = regexp.MustCompile("(?ms)^```sh\n(.*?)^```")
 
-// readPage returns the commands of each section of docs/start/install.md.
-func readPage(t *testing.T) map[string][]string {
+// readCommands returns the commands of each section of a page in docs.
+func readCommands(t *testing.T, page string) map[string][]string {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/start/install.md")
+	text, err := os.ReadFile("../../../docs/" + page)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func bootPackaged(t *testing.T, release, packages string, programs ...string) pa
 	h.Run(t, "sh", "-ec", `mkdir -p /var/lib/muster /var/tmp/muster /opt/packages /etc/apt/apt.conf.d
 		mount --bind /var/tmp/muster /var/lib/muster
 		echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes`)
-	return packaged{h, readPage(t)}
+	return packaged{h, readCommands(t, "start/install.md")}
 }
 
 // follow runs a block of commands of a section, with its placeholders replaced, and returns their output.

@@ -51,6 +51,8 @@ func rules() []rule {
 		newRule(all, "moves with kills, and recovery of projects", e2e+`\.TestProjectData_.*`, root),
 		newRule(all, "the memory of 50 apps", e2e+`\.TestFootprint`, root),
 		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, root),
+		newRule(ci, "the recovery of a cluster", e2e+`\.TestFire_OneMachine`, root, "buildah"),
+		newRule(all, "the recovery of three machines from S3", e2e+`\.TestFire_.*`, root, "buildah", "weed"),
 		newRule(ci, "backups of volumes in S3", e2e+`\.TestOCI_VolumeBackupsInS3`, root, "weed"),
 		newRule(ci, "end-to-end scenarios", e2e+`\..*`, root),
 

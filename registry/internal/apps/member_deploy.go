@@ -32,7 +32,7 @@ func (r *Area) ProvideMember(ctx context.Context, in *model.DeployAppInput) erro
 
 // RetainRelease protects the files of an earlier release while it is restored. It fails if they or its image are gone.
 func (r *Area) RetainRelease(release *model.Release) error {
-	return cmp.Or(imageGone(r.View(), release), r.catalog.RetainUpload(release.Spec.DeployURL),
+	return cmp.Or(r.imageGone(r.View(), release), r.catalog.RetainUpload(release.Spec.DeployURL),
 		r.catalog.RetainMountedFiles(release.Spec.Runtime.LastingMounts()))
 }
 

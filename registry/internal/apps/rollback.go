@@ -92,7 +92,7 @@ func (r *Area) prepareRollback(ctx context.Context, in model.RollbackAppInput) r
 			return nil, model.Errorf(model.Conflict,
 				"the uploaded files of release %d are no longer on the server: deploy them again", number)
 		}
-		if err := cmp.Or(imageGone(v, release), projects.CheckNames(v, a, release)); err != nil {
+		if err := cmp.Or(r.imageGone(v, release), projects.CheckNames(v, a, release)); err != nil {
 			return nil, err
 		}
 		if copied, err := r.restoreWithPresentSecrets(ctx, v, w, a, release); copied != nil || err != nil {
@@ -114,9 +114,10 @@ func rollbackTarget(a *model.App, requested int) int {
 }
 
 // imageGone returns an error if the cluster no longer has the image of a release.
-func imageGone(v View, release *model.Release) error {
+func (r *Area) imageGone(v View, release *model.Release) error {
 	name, digest := release.Spec.Image, release.ImageDigest
-	if digest == "" && catalog.IsLocalImage(v, name) || catalog.DigestsInUse(v)[digest] {
+	if digest == "" && catalog.IsLocalImage(v, name) ||
+		catalog.DigestsInUse(v)[digest] && !catalog.LacksFiles(r.catalog, digest) {
 		return nil
 	}
 	remedy := "import it again"

@@ -1,9 +1,12 @@
 import { ShieldAlert, ShieldCheck } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
+import { messageOf } from '../../session';
 import { useConsole } from '../context';
+import { quoted } from '../format';
 import * as api from '../operations';
 import { useQuery } from '../query';
 import { Opens, WhoCan } from './action';
+import { BackupReport, useBackupStatus } from './backup-report';
 import { Code } from './copy';
 import { Ask, Field, textOf } from './dialog';
 import { Trouble } from './page';
@@ -13,10 +16,11 @@ type Target = NonNullable<api.DataTargetQuery['volumeBackupTarget']>;
 
 const admin = { role: 'ADMIN', whole: true };
 
-// BackupTarget shows where the backups of volumes go, or offers to set that up.
+// BackupTarget shows where backups go, or offers to set that up.
 export function BackupTarget(): ReactNode {
   const loaded = useQuery(api.DataTarget, {}, (update) => update.accessChanged, pollEvery);
   const target = loaded.data?.volumeBackupTarget;
+  const status = useBackupStatus();
   if (!target) return <Trouble of={loaded} />;
   const dialog = (): ReactNode => <TargetDialog target={target} />;
   if (!target.place || !target.hasKey) {
@@ -28,7 +32,7 @@ export function BackupTarget(): ReactNode {
           note={
             target.place
               ? 'They have a place, but no key yet.'
-              : 'A volume is lost with its machine, unless it has a backup in a directory or an S3 bucket.'
+              : 'Apps, secrets, images and volumes are lost with their machine, unless a directory or an S3 bucket has them.'
           }
         />
         <WhoCan {...admin} what="set them up" />
@@ -36,14 +40,20 @@ export function BackupTarget(): ReactNode {
       </div>
     );
   }
+  const onlyVolumes = status?.place === '';
   return (
     <div className="card res-banner">
       <Subject
-        icon={ShieldCheck}
-        name="Encrypted backups"
+        icon={onlyVolumes || status?.failure ? ShieldAlert : ShieldCheck}
+        name={onlyVolumes ? 'Encrypted backups of volumes only' : 'Encrypted backups'}
         note={target.place + (target.byFlag ? ' (set by --volume-backup-to)' : '')}
       />
       <div className="row">
+        {onlyVolumes ? (
+          <Opens label="Back up everything" look="small" {...admin} dialog={dialog} />
+        ) : (
+          <Opens label="Contents" look="small" role="VIEWER" whole dialog={() => <Ask title="Contents of the backups" leave="Close"><BackupReport /></Ask>} />
+        )}
         <Opens label="Find backups" look="small" whole dialog={() => <ScanDialog />} />
         <Opens label="Show key" look="small" {...admin} dialog={() => <RevealDialog />} />
         {!target.byFlag && <Opens label="Change place" look="small" {...admin} dialog={dialog} />}
@@ -52,7 +62,7 @@ export function BackupTarget(): ReactNode {
   );
 }
 
-function readPlace(form: FormData): api.SetVolumeBackupTargetInput {
+function readPlace(form: FormData): api.SetUpBackupsInput {
   if (form.has('directory')) return { place: textOf(form, 'directory') };
   const settings = ['endpoint', 'region', 'credentials']
     .filter((name) => textOf(form, name))
@@ -114,18 +124,27 @@ function PlaceFields({ place, hasCredentials }: Target): ReactNode {
 }
 
 function TargetDialog({ target }: { target: Target }): ReactNode {
-  const { client, say } = useConsole();
+  const { client } = useConsole();
+  const [commands, setCommands] = useState('');
   const submit = async (form: FormData): Promise<ReactNode> => {
-    if (!target.byFlag) await client.run(api.DataSetTarget, { input: readPlace(form) });
-    const given = textOf(form, 'key');
-    const key = target.hasKey ? null : (await client.run(api.DataSetKey, { key: given })).setVolumeBackupKey!.key;
-    return key && !given ? <KeyDialog text={key} /> : void say('Backups are set up.');
+    const input = target.byFlag ? { place: target.place } : readPlace(form);
+    if (textOf(form, 'key')) await client.run(api.DataSetKey, { key: textOf(form, 'key') });
+    try {
+      const { setUpBackups } = await client.run(api.SetUpBackups, { input });
+      return <SetUpDialog place={input.place} text={setUpBackups!.key!} />;
+    } catch (cause) {
+      const [reason, ...lines] = messageOf(cause).split('\n');
+      setCommands(lines.join('\n'));
+      throw lines.length > 0 ? new Error(reason) : cause;
+    }
   };
   return (
     <Ask title="Set up backups" submit="Save" onSubmit={submit}>
-      {target.place && target.hasKey && (
-        <p>Existing backups stay in the old place. They are not copied, so back up each volume afterwards.</p>
-      )}
+      <p>
+        Backs up the server with its images and files after each change, and all volumes daily. Apps pause briefly
+        for that. Each machine needs restic.
+        {target.place && target.hasKey && ' Existing backups are not copied to a new place.'}
+      </p>
       {!target.byFlag && <PlaceFields {...target} />}
       {!target.hasKey && (
         <Input
@@ -135,11 +154,25 @@ function TargetDialog({ target }: { target: Target }): ReactNode {
           hint="Only to read the backups of a former cluster. Leave it empty to create a key."
         />
       )}
+      {commands && <Code text={commands} what="the commands" />}
     </Ask>
   );
 }
 
-function KeyDialog({ text }: { text: string }): ReactNode {
+function SetUpDialog({ place, text }: { place: string; text: string }): ReactNode {
+  return (
+    <KeyDialog text={text}>
+      <p>
+        Keep this command too{place.startsWith('s3://') && ', and the credentials of the bucket'}. On a blank machine
+        with muster and restic, it brings everything back.
+      </p>
+      <Code text={`muster backup recover ${quoted(place)}`} />
+      <BackupReport />
+    </KeyDialog>
+  );
+}
+
+function KeyDialog({ text, children }: { text: string; children?: ReactNode }): ReactNode {
   return (
     <Ask title="Store the key of your backups" leave="I have stored it">
       <p>
@@ -147,6 +180,7 @@ function KeyDialog({ text }: { text: string }): ReactNode {
         backups without it.
       </p>
       <Code text={text} what="the key" />
+      {children}
     </Ask>
   );
 }

@@ -1,0 +1,2 @@
+  ClusterRecovery:
+    type: github.com/muster-cloud/muster/model.ClusterRecovery

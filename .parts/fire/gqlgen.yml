@@ -1,0 +1,2 @@
+  SetUpBackupsInput:
+    model: github.com/muster-cloud/muster/model.SetVolumeBackupTargetInput

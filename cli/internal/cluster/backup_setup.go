@@ -1,0 +1,205 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/delay"
+	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/model"
+)
+
+const backupSetupLong = `Back up the whole cluster to one place from now on: the server with its settings, images
+and files after each change, and all volumes daily, unless they have their own schedule.
+The command makes a backup of everything, and prints what to keep outside of the cluster.
+It can be repeated, and keeps the key.
+
+PLACE is a directory of the server, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME. For a
+bucket, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: the server stores them. Each
+machine with volumes needs restic.`
+
+const backupSetupExamples = `  muster backup setup /mnt/backups/muster
+  muster backup setup 's3://backups/muster?endpoint=https://s3.example'`
+
+// statusPoll is the time between two queries for the progress of a backup or recovery.
+const statusPoll = 500 * time.Millisecond
+
+func backupSetupCommand(cli *kit.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use: "setup PLACE", Short: "Back up the whole cluster from now on",
+		Long: backupSetupLong, Example: backupSetupExamples,
+		Args:        kit.ExactArgs(1, "a directory or an s3:// URL"),
+		Annotations: kit.Ignores("no-color"),
+		RunE:        func(c *cobra.Command, args []string) error { return setUpBackups(c.Context(), cli, args[0]) },
+	}
+}
+
+// describePlace returns a place as a server needs it, which lacks the variables of this command.
+func describePlace(cli *kit.CLI, place string) (in model.SetVolumeBackupTargetInput, err error) {
+	at, err := url.Parse(place)
+	if err != nil || at.Scheme != "s3" {
+		if filepath.IsAbs(place) {
+			place = filepath.Clean(place)
+		}
+		return model.SetVolumeBackupTargetInput{Place: place}, nil
+	}
+	variable := func(name string) string {
+		value, _ := cli.Std.LookupEnv("AWS_" + name)
+		return value
+	}
+	complete := func(setting, value string) {
+		if value != "" && !at.Query().Has(setting) {
+			at.RawQuery = strings.TrimPrefix(at.RawQuery+"&"+setting+"="+value, "&")
+		}
+	}
+	complete("endpoint", cmp.Or(variable("ENDPOINT_URL_S3"), variable("ENDPOINT_URL")))
+	complete("region", cmp.Or(variable("REGION"), variable("DEFAULT_REGION")))
+	in.Place = at.String()
+	if at.Query().Has("credentials") {
+		return in, nil
+	}
+	if variable("SESSION_TOKEN") != "" {
+		return in, exit.UsageError("credentials with AWS_SESSION_TOKEN expire; give the server an access key of its own")
+	}
+	in.AccessKeyID, in.SecretAccessKey = variable("ACCESS_KEY_ID"), variable("SECRET_ACCESS_KEY")
+	return in, nil
+}
+
+func setUpBackups(ctx context.Context, cli *kit.CLI, place string) error {
+	in, err := describePlace(cli, place)
+	if err != nil {
+		return err
+	}
+	api, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	key, err := api.SetUpBackups(ctx, in)
+	if err != nil {
+		return printCommandsOf(cli, err)
+	}
+	progress := output.StartProgress(ctx, cli.Std.Err, "backing up the server")
+	status, err := followStatus(ctx, api, func(s *model.BackupStatus) bool {
+		if s.Activity != "" {
+			progress.Show("backing up " + s.Activity)
+		}
+		return s.Activity == ""
+	})
+	progress.Stop()
+	if err != nil {
+		cli.Notify("The backup continues on the server. Run this command again for its result and the key.")
+		return err
+	}
+	result := setupResult{status, key}
+	result.Place = in.Place // with its endpoint, also if a flag of the server sets it
+	if err := cli.PrintResult(result, result.print); err != nil {
+		return err
+	}
+	return reportGaps(cli, status)
+}
+
+// printCommandsOf prints an error whose further lines are commands, so that they can be copied. It returns others.
+func printCommandsOf(cli *kit.CLI, err error) error {
+	sentence, commands, found := strings.Cut(err.Error(), "\n")
+	if !found || model.CodeOf(err) != model.Invalid {
+		return err
+	}
+	_, _ = fmt.Fprintf(cli.Std.Err, "muster: %s:\n\n", output.OneLine(sentence))
+	for line := range strings.SplitSeq(commands, "\n") {
+		_, _ = fmt.Fprintln(cli.Std.Err, "  "+output.OneLine(line))
+	}
+	return exit.Status(exit.CodeOf(err))
+}
+
+// followStatus returns the first status that ends the wait. It outlasts a restart of the server.
+func followStatus(
+	ctx context.Context, api *client.Client, ends func(*model.BackupStatus) bool,
+) (*model.BackupStatus, error) {
+	const patience = 2 * time.Minute
+	answered := time.Now()
+	for {
+		status, err := api.BackupStatus(ctx)
+		switch {
+		case err == nil && ends(status):
+			return status, nil
+		case err == nil:
+			answered = time.Now()
+		case model.CodeOf(err) != model.Unavailable || time.Since(answered) > patience:
+			return nil, err
+		}
+		if !delay.Sleep(ctx, statusPoll) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+type setupResult struct {
+	*model.BackupStatus
+	Key string `json:"key"`
+}
+
+func (r setupResult) print(w io.Writer) {
+	t := &output.Table{Whole: []int{0}}
+	t.AddRow("PART", "SIZE", "PAUSE", "BACKUP")
+	if r.Server != nil && r.Failure == "" {
+		t.AddRow("server", output.FormatSize(r.Server.Size), "-", "complete")
+		t.AddRow("images and files", output.FormatSize(r.FilesSize), "-", "complete")
+	}
+	for _, o := range r.Volumes {
+		switch {
+		case !o.Scheduled:
+			t.AddRow("volume "+o.Name, "-", "-", "turned off")
+		case o.At == nil || o.Failure != "":
+			t.AddRow("volume "+o.Name, "-", "-", "failed")
+		default:
+			t.AddRow("volume "+o.Name, output.FormatSize(o.Size), phrase.Span(o.Paused.Round(time.Millisecond)), "complete")
+		}
+	}
+	t.Print(w)
+	if r.Room != nil {
+		_, _ = fmt.Fprintf(w, "The place has %s free.\n", output.FormatSize(*r.Room))
+	}
+	_, _ = fmt.Fprintf(w, "\nKeep these outside of the cluster. Without the key, nobody can read the backups.\n"+
+		"  place: %s\n  key:   %s\n", r.Place, output.OneLine(r.Key))
+	if !filepath.IsAbs(r.Place) {
+		_, _ = fmt.Fprintln(w, "  and the credentials of the bucket")
+	}
+	_, _ = fmt.Fprintf(w, "\nOn a blank machine with muster and restic, this brings everything back:\n  %s\n",
+		phrase.Words([]string{"muster", "backup", "recover", r.Place}))
+}
+
+// reportGaps prints the warnings of a first backup, and fails if a part of it has failed.
+func reportGaps(cli *kit.CLI, status *model.BackupStatus) error {
+	for _, warning := range status.Warnings {
+		cli.Notify("warning: %s", warning)
+	}
+	var failures []string
+	if status.Failure != "" {
+		failures = append(failures, "the server: "+status.Failure)
+	}
+	for _, o := range status.Volumes {
+		if o.Scheduled && (o.At == nil || o.Failure != "") {
+			failures = append(failures, "the volume "+o.Name+": "+cmp.Or(o.Failure, "see muster volume jobs"))
+		}
+	}
+	for _, failure := range failures {
+		cli.Notify("not backed up: %s", failure)
+	}
+	if len(failures) > 0 {
+		return errors.New("backups are set up, but this one is incomplete: correct that, and run the command again")
+	}
+	return nil
+}

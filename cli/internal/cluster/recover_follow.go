@@ -1,0 +1,170 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/delay"
+	"github.com/muster-cloud/muster/internal/inventory"
+	"github.com/muster-cloud/muster/internal/lazy"
+	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/internal/restore"
+	"github.com/muster-cloud/muster/local"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server"
+)
+
+// recoveryResult is what has come back.
+type recoveryResult struct {
+	Drill     bool                   `json:"drill"`
+	Volumes   []model.VolumeCoverage `json:"volumes"`
+	Hosts     []string               `json:"hosts"`
+	Addresses []string               `json:"addresses"`
+	Missing   []string               `json:"missing"`
+}
+
+// followServer starts server and agent, and reports the recovery, which the server does by itself.
+func (r *recovery) followServer(ctx context.Context, order *inventory.Recovery) error {
+	m := &r.machine
+	if _, runs := r.findServer(); !runs && !m.hasUnits {
+		_, _ = fmt.Fprintf(r.cli.Std.Err, "The server is restored. Start it, and then an agent:\n"+
+			"  (set -a; . %s; muster server --data-dir %s)\n  muster agent --state-dir %s\n",
+			phrase.Words([]string{filepath.Join(m.dataDir, restore.SettingsFile)}),
+			phrase.Words([]string{m.dataDir}), phrase.Words([]string{m.stateDir}))
+		if r.detach {
+			return nil
+		}
+	}
+	progress := output.StartProgress(ctx, r.cli.Std.Err, "waiting for the server")
+	status, err := r.awaitRecovery(ctx, progress)
+	progress.Stop()
+	if err != nil || r.detach {
+		r.cli.Notify("Run this command again to follow the recovery to its end.")
+		return err
+	}
+	result := recoveryResult{order.Drill, status.Volumes, order.Hosts, ownAddresses(), status.Recovery.Missing}
+	if err := r.cli.PrintResult(result, result.print); err != nil || len(result.Missing) == 0 {
+		return err
+	}
+	return errors.New("not everything has come back: correct what is named, and run this command again")
+}
+
+func (r *recovery) awaitRecovery(ctx context.Context, progress *output.Progress) (*model.BackupStatus, error) {
+	if err := r.machine.startUnit(ctx, "muster-server"); err != nil {
+		return nil, err
+	}
+	api, err := r.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = api.Close() }()
+	if err := api.RetryRecovery(ctx, "muster backup recover was repeated"); err != nil {
+		return nil, err
+	}
+	// The agent may need the name of a former node.
+	_, err = followStatus(ctx, api, func(s *model.BackupStatus) bool { return s.Recovery.Phase != model.RecoveryStarting })
+	if err == nil {
+		err = r.machine.startUnit(ctx, "muster-agent")
+	}
+	if err != nil {
+		return nil, err
+	}
+	return followStatus(ctx, api, func(s *model.BackupStatus) bool {
+		switch pending := s.Recovery.Pending; {
+		case s.Recovery.Phase == model.RecoveryNode:
+			progress.Show("waiting for the agent; if this lasts, run muster doctor")
+		case len(pending) == 0:
+		case s.Recovery.Phase == model.RecoveryVolumes:
+			progress.Show("restoring " + formatNames(pending))
+		default:
+			progress.Show("starting " + formatNames(pending))
+		}
+		return r.detach || s.Recovery.Phase == model.RecoveryDone
+	})
+}
+
+// findServer returns the server of the data directory. A login or a variable may lead to the real cluster instead.
+func (r *recovery) findServer() (local.Server, bool) {
+	own, _ := os.Stat(server.AdminKeyFile(r.machine.dataDir))
+	for _, s := range local.Servers(r.cli.Std.LookupEnv) {
+		if key, err := os.Stat(s.KeyFile); err == nil && os.SameFile(key, own) {
+			return s, true
+		}
+	}
+	return local.Server{}, false
+}
+
+func (r *recovery) connect(ctx context.Context) (*client.Client, error) {
+	for {
+		if s, runs := r.findServer(); runs {
+			// Without the flags and variables of this command, which may have the key of another cluster.
+			plain := kit.New(kit.Std{Err: r.cli.Std.Err, LookupEnv: r.lookupWithoutKey})
+			t := &kit.Endpoint{URL: s.URL(), Named: true}
+			if err := plain.FindCredentials(t, nil); err != nil {
+				return nil, err
+			}
+			return client.New(t.ClientOptions(time.Minute))
+		}
+		if !delay.Sleep(ctx, statusPoll) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func (r *recovery) lookupWithoutKey(name string) (string, bool) {
+	if strings.HasPrefix(name, kit.VariableOf("key")) {
+		return "", false
+	}
+	return r.cli.Std.LookupEnv(name)
+}
+
+// ownInterface matches the names of the bridges and tunnels of agents.
+var ownInterface = lazy.Regexp(`^m[bpvw][0-9a-f]{8,}$`)
+
+// ownAddresses returns those that other machines may reach.
+func ownAddresses() []string {
+	found := []string{}
+	interfaces, _ := net.Interfaces()
+	for _, i := range interfaces {
+		if ownInterface().MatchString(i.Name) {
+			continue
+		}
+		addresses, _ := i.Addrs()
+		for _, address := range addresses {
+			if network, ok := address.(*net.IPNet); ok && network.IP.IsGlobalUnicast() {
+				found = append(found, network.IP.String())
+			}
+		}
+	}
+	return found
+}
+
+func (r recoveryResult) print(w io.Writer) {
+	say := func(format string, args ...any) { _, _ = fmt.Fprintln(w, output.OneLine(fmt.Sprintf(format, args...))) }
+	printVolumes(w, "NEWEST BACKUP", r.Volumes)
+	for _, missing := range r.Missing {
+		say("Not back: %s", missing)
+	}
+	if len(r.Missing) == 0 {
+		say("Everything is back.")
+	}
+	if r.Drill {
+		say("This is a drill: leave DNS as it is, and reach the apps with muster forward and muster exec.")
+		return
+	}
+	say("This machine's addresses: %s. Behind NAT, use the outer one.", formatNames(r.Addresses))
+	for _, host := range r.Hosts {
+		say("Point the DNS records of %s there.", host)
+	}
+	say("Backups continue, with the same place and key.")
+}

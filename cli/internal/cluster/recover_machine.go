@@ -1,0 +1,164 @@
+package cluster
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/internal/placedir"
+	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/internal/restore"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server"
+)
+
+const (
+	serverSettings = "/etc/default/muster-server"
+	clearMachine   = "use a blank machine; apt-get purge muster deletes the cluster on this one, with its volumes"
+	// spareRoom is the bytes that a disk needs besides the restored data: for reserves, logs and restic's cache.
+	spareRoom = 512 << 20
+)
+
+// blankMachine is the machine on which a cluster is recovered.
+type blankMachine struct {
+	dataDir, stateDir string
+	hasUnits          bool // systemd runs the server on dataDir
+}
+
+func (m *blankMachine) findUnits(ctx context.Context) (err error) {
+	if m.dataDir, err = filepath.Abs(m.dataDir); err != nil || m.dataDir != server.DefaultDataDir {
+		return err
+	}
+	if os.Geteuid() != 0 {
+		return exit.UsageError("only root can create %s and start the units: use sudo", m.dataDir)
+	}
+	m.hasUnits = runScript(ctx, "test -d /run/systemd/system; systemctl cat muster-server muster-agent") == nil
+	return nil
+}
+
+func runScript(ctx context.Context, script string) error {
+	out, err := exec.CommandContext(ctx, "sh", "-ec", script).CombinedOutput()
+	if err != nil {
+		return cmp.Or(ctx.Err(), fmt.Errorf("%s: %w: %s", script, err, bytes.TrimSpace(out)))
+	}
+	return nil
+}
+
+func (m *blankMachine) checkBlank() error {
+	if restore.HasDatabase(m.dataDir) {
+		return model.Errorf(model.Conflict, "this machine already has a cluster, in %s: %s", m.dataDir, clearMachine)
+	}
+	_, err := os.Stat(filepath.Join(m.stateDir, "joined.json"))
+	volumes, _ := os.ReadDir(filepath.Join(m.stateDir, "volumes"))
+	isVolume := func(e os.DirEntry) bool { return model.CheckName("name", e.Name()) == nil }
+	if err == nil || slices.ContainsFunc(volumes, isVolume) {
+		return model.Errorf(model.Conflict, "this machine is a node of a cluster, and %s may have newer data than the "+
+			"backups: use a blank machine, or restore only the server with muster backup restore", m.stateDir)
+	}
+	return nil
+}
+
+// checkFits refuses a cluster that this machine cannot run or store.
+func (m *blankMachine) checkFits(content *restore.Content) error {
+	cluster := content.Inventory.Cluster
+	if all := cluster.Architectures; len(all) > 0 && !slices.Contains(all, runtime.GOARCH) {
+		return model.Errorf(model.Conflict, "the images and data are for %s, and this machine is %s: use one with %[1]s",
+			all[0], runtime.GOARCH)
+	}
+	onNode := cluster.UnpackedSize
+	for _, o := range cluster.Volumes {
+		onNode += o.Size
+	}
+	if err := m.checkRoom(content.Manifest.Size+content.Inventory.FilesSize(), onNode); err != nil {
+		return err
+	}
+	if _, err := exec.LookPath("restic"); err != nil && len(cluster.Volumes) > 0 {
+		return model.Errorf(model.Conflict, "volumes are restored with restic, which this machine lacks: "+
+			"run apt-get install restic")
+	}
+	return nil
+}
+
+func (m *blankMachine) checkRoom(onServer, onNode int64) error {
+	// The files of an interrupted attempt are deleted first.
+	staged, _ := filepath.Glob(filepath.Join(m.dataDir, restore.StagingDir, "*", "*"))
+	for _, path := range staged {
+		if info, err := os.Stat(path); err == nil {
+			onServer -= info.Size()
+		}
+	}
+	needed := map[uint64]int64{}
+	check := func(dir string, size int64) error {
+		disk, err := placedir.DiskOf(dir)
+		needed[disk.Device] += size
+		if total := needed[disk.Device] + spareRoom; err == nil && total > disk.Free {
+			return model.Errorf(model.Conflict, "the disk of %s is too small: it has %s free, and needs %s",
+				dir, output.FormatSize(disk.Free), output.FormatSize(total))
+		}
+		return err
+	}
+	ofServer := check(m.dataDir, onServer)
+	return cmp.Or(check(filepath.Join(m.stateDir, "volumes"), onNode), ofServer)
+}
+
+// checkPlace refuses a directory that the server could not use.
+func (m *blankMachine) checkPlace(place string, drill bool) error {
+	switch {
+	case !filepath.IsAbs(place):
+		return nil
+	case !drill && unix.Access(place, unix.W_OK) == unix.EROFS:
+		return model.Errorf(model.Conflict, "%s is read-only, and the recovered cluster backs up to it: "+
+			"mount it for writing, or copy it to another disk", place)
+	case !m.hasUnits:
+		return nil
+	case drill:
+		return placedir.CheckName(place)
+	}
+	return cmp.Or(placedir.CheckName(place), placedir.CheckParents(place))
+}
+
+// prepareUnits gives the server's unit its settings and access to the place. It can be repeated.
+func (m *blankMachine) prepareUnits(ctx context.Context, place, settings string, drill bool) error {
+	if !m.hasUnits {
+		return nil
+	}
+	own, err := os.ReadFile(serverSettings)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	const end = "# The lines above are from muster backup recover. Later lines take precedence.\n"
+	parts := strings.Split(string(own), end)
+	if err := replace.File(serverSettings, []byte(settings+end+parts[len(parts)-1])); err != nil {
+		return err
+	}
+	switch {
+	case !filepath.IsAbs(place):
+		return nil
+	case drill:
+		return runScript(ctx, placedir.ReadAccess(place))
+	}
+	if err := runScript(ctx, placedir.WriteAccess(place)); err != nil {
+		return err
+	}
+	return placedir.AdoptBackups(place)
+}
+
+func (m *blankMachine) startUnit(ctx context.Context, unit string) error {
+	if !m.hasUnits {
+		return nil
+	}
+	return runScript(ctx, "systemctl enable --now "+unit)
+}

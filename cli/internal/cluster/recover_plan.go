@@ -1,0 +1,156 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/cli/internal/access"
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/internal/restore"
+	"github.com/muster-cloud/muster/model"
+)
+
+// recentBackup is the age of a backup up to which its cluster may still run.
+const recentBackup = 48 * time.Hour
+
+// recoveryPlan is the backup that a recovery would use, and the reasons to doubt it.
+type recoveryPlan struct {
+	restore.Candidate
+	choice    *restore.Choice
+	key       string
+	writtenAt time.Time // of the cluster's newest backup in any line
+	settings  string
+	omitted   []string // a sentence for each setting that does not fit this machine
+}
+
+func (r *recovery) makePlan(ctx context.Context) (*recoveryPlan, error) {
+	if !r.isDirectory() && r.target.SecretAccessKey == "" && !strings.Contains(r.target.Place, "credentials=") {
+		return nil, exit.UsageError("the bucket needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	}
+	all, err := r.listBackups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	wanted := slices.DeleteFunc(slices.Clone(all),
+		func(b backup.Stored) bool { return r.from != "" && b.Name != path.Base(r.from) })
+	if len(wanted) == 0 {
+		return nil, model.Errorf(model.NotFound, "%s has no backup %s: see muster backup list", r.place, output.Quote(r.from))
+	}
+	p := &recoveryPlan{}
+	if p.key, err = r.readKey(ctx); err != nil {
+		return nil, err
+	}
+	if p.choice, err = restore.Choose(ctx, r.place, wanted, p.key); err != nil {
+		return nil, err
+	}
+	p.Candidate = p.choice.Candidates[0]
+	p.writtenAt = all[slices.IndexFunc(all, func(b backup.Stored) bool { return b.Cluster() == p.Cluster() })].At
+	p.settings, p.omitted = adaptSettings(p.Inventory.Settings, r.drill)
+	return p, nil
+}
+
+func (r *recovery) listBackups(ctx context.Context) ([]backup.Stored, error) {
+	all, err := restore.List(ctx, r.place)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, model.Errorf(model.NotFound, "%s does not exist: correct the path, or mount its disk", r.place)
+	} else if err != nil || len(all) > 0 {
+		return all, err
+	}
+	advice := "give the place that it has printed, and check that its disk is mounted"
+	if single, _ := backup.List(ctx, r.place, ""); path.Base(r.place.String()) == backup.ServerFolder {
+		advice = "give the place without /" + backup.ServerFolder
+	} else if len(single) > 0 {
+		advice = "for those of --backup-to, such as " + single[0].Name + ", use muster backup restore"
+	}
+	return nil, model.Errorf(model.NotFound, "%s has no backup from muster backup setup: %s", r.place, advice)
+}
+
+func formatMoment(at time.Time) string {
+	return output.FormatTime(at) + " (" + phrase.Ago(time.Now(), at) + " ago)"
+}
+
+func formatNames(names []string) string {
+	const most = 20
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return cmp.Or(strings.Join(names, ", "), "none")
+}
+
+func (r *recovery) printPlan(p *recoveryPlan) {
+	w, cluster := r.cli.Std.Err, p.Inventory.Cluster
+	output.PrintFields(w, output.PaintNothing,
+		"backup", p.Name,
+		"server", "as of "+formatMoment(p.At),
+		"machines", formatNames(cluster.Nodes)+"; this one takes their place",
+		"apps", formatNames(cluster.Apps),
+		"hosts", formatNames(cluster.Hosts),
+		"images, files", output.FormatSize(p.Inventory.FilesSize()))
+	printVolumes(w, "DATA AS OF, OR NEWER", cluster.Volumes)
+	for _, warning := range slices.Concat(p.choice.Faults, p.Gaps(), p.omitted) {
+		r.cli.Notify("warning: %s", warning)
+	}
+	for _, other := range p.choice.Candidates[1:] {
+		r.cli.Notify("warning: a server with the machines %s has also written here, last at %s: --from %s",
+			formatNames(other.Inventory.Cluster.Nodes), formatMoment(other.At), other.Name)
+	}
+}
+
+func printVolumes(w io.Writer, heading string, volumes []model.VolumeCoverage) {
+	if len(volumes) == 0 {
+		return
+	}
+	t := &output.Table{Whole: []int{0}}
+	t.AddRow("VOLUME", "SIZE", heading)
+	for _, o := range volumes {
+		if o.At == nil {
+			t.AddRow(o.Name, "-", "no backup is known")
+		} else {
+			t.AddRow(o.Name, output.FormatSize(o.Size), formatMoment(*o.At))
+		}
+	}
+	_, _ = fmt.Fprintln(w)
+	t.Print(w)
+	_, _ = fmt.Fprintln(w)
+}
+
+// confirmPlan asks about each doubt. --yes does not choose between backups.
+func (r *recovery) confirmPlan(ctx context.Context, p *recoveryPlan) error {
+	doubt := ""
+	if len(p.choice.Faults) > 0 {
+		doubt = "the newest backup cannot be used"
+	} else if len(p.choice.Candidates) > 1 {
+		doubt = "several servers have written to this place"
+	}
+	if doubt != "" {
+		err := r.ask(ctx, doubt, "Use the backup of "+formatMoment(p.At)+"?", "to use the backup above, add --from "+p.Name)
+		if err != nil {
+			return err
+		}
+	}
+	if r.yes || r.drill || time.Since(p.writtenAt) > recentBackup && r.terminal() == nil {
+		return nil
+	}
+	return r.ask(ctx, "the cluster has written a backup "+phrase.Ago(time.Now(), p.writtenAt)+" ago; if it still "+
+		"runs, both would run its jobs and call other services", "Are all its machines gone?",
+		"add --drill to practise, or --yes if all its machines are gone")
+}
+
+func (r *recovery) ask(ctx context.Context, doubt, question, advice string) error {
+	agreed, err := access.Confirm(ctx, r.cli, strings.ToUpper(doubt[:1])+doubt[1:]+".\n"+question)
+	if err != nil || agreed {
+		return err
+	}
+	return model.Errorf(model.Conflict, "nothing was changed, because %s: %s", doubt, advice)
+}

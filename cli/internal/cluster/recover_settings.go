@@ -1,0 +1,62 @@
+package cluster
+
+import (
+	"maps"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+)
+
+// adaptSettings returns the settings of a backup for a shell or systemd on this machine, and a sentence for each one
+// that would keep the server from starting here.
+func adaptSettings(stored string, drill bool) (file string, omitted []string) {
+	values := map[string]string{}
+	for line := range strings.Lines(stored) {
+		if name, value, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "="); ok && strings.HasPrefix(name, "MUSTER_") {
+			values[name] = value
+		}
+	}
+	omit := func(flags, reason string) {
+		for flag := range strings.FieldsSeq(flags) {
+			name := kit.VariableOf(flag)
+			if values[name] != "" && reason != "" {
+				omitted = append(omitted, "the server's setting "+name+" is left out: "+reason)
+			}
+			delete(values, name)
+		}
+	}
+	omit("data-dir join-server server-name vote-only advertise volume-backup-to keyless", "")
+	if drill {
+		omit("listen dns-listen backup-to nats-url nats-context nats-creds nats-listen nats-token-file "+
+			"registration-replicas", "")
+	}
+	// The first of each group is examined, and the others cannot do without it.
+	for _, group := range []string{"listen", "dns-listen", "nats-listen nats-token-file"} {
+		if address := values[kit.VariableOf(strings.Fields(group)[0])]; address != "" && !isOwnAddress(address) {
+			omit(group, address+" is not an address of this machine")
+		}
+	}
+	for _, group := range []string{
+		"tls-cert tls-key", "tls-key tls-cert", "acme-ca-file", "backup-to", "nats-token-file nats-listen",
+		"nats-creds nats-url registration-replicas", "nats-context registration-replicas",
+	} {
+		path := values[kit.VariableOf(strings.Fields(group)[0])]
+		if _, err := os.Stat(path); err != nil && path != "" && !strings.Contains(path, "://") {
+			omit(group, "this machine lacks "+path)
+		}
+	}
+	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`")
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		file += name + `="` + quote.Replace(values[name]) + "\"\n"
+	}
+	return file, omitted
+}
+
+func isOwnAddress(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	socket, err := net.ListenPacket("udp", net.JoinHostPort(host, "0"))
+	return err == nil && socket.Close() == nil
+}

@@ -1,0 +1,32 @@
+package graph
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
+)
+
+func (r *queryResolver) BackupStatus(ctx context.Context) (*model.BackupStatus, error) {
+	return r.registry.BackupStatus(ctx)
+}
+
+func (r *mutationResolver) SetUpBackups(
+	ctx context.Context, input model.SetVolumeBackupTargetInput,
+) (*generated.SetUpBackupsPayload, error) {
+	key, revision, err := r.registry.SetUpBackups(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.SetUpBackupsPayload{Key: &key, Revision: revision}, nil
+}
+
+func (r *mutationResolver) RetryRecovery(
+	ctx context.Context, input generated.RetryRecoveryInput,
+) (*generated.RetryRecoveryPayload, error) {
+	revision, err := r.registry.RetryRecovery(ctx, input.Reason)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RetryRecoveryPayload{Revision: revision}, nil
+}

@@ -1,0 +1,123 @@
+package registry_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/inventory"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
+)
+
+// slowArchive takes 20 seconds for a backup of the server, and counts them.
+type slowArchive struct {
+	order   *inventory.Recovery
+	written atomic.Int64
+	broken  atomic.Bool
+}
+
+func (*slowArchive) Last() *model.Backup             { return nil }
+func (*slowArchive) Late() (string, time.Time)       { return "", time.Time{} }
+func (*slowArchive) CheckPlace(string) error         { return nil }
+func (*slowArchive) Inspect() inventory.Setup        { return inventory.Setup{Every: time.Hour} }
+func (a *slowArchive) Recovery() *inventory.Recovery { return a.order }
+
+func (a *slowArchive) Write(context.Context, inventory.Request) (inventory.Receipt, error) {
+	if a.broken.Load() {
+		return inventory.Receipt{}, errors.New("the place is away")
+	}
+	time.Sleep(20 * time.Second)
+	a.written.Add(1)
+	return inventory.Receipt{}, nil
+}
+
+// restartWithArchive restarts the server with a place for backups.
+func (f *farm) restartWithArchive(a *slowArchive) *slowArchive {
+	f.stop()
+	f.world = open(f.t, setup{dir: f.dir, opened: func(r *registry.Registry) {
+		r.Deps.Backups = a
+		_ = r.VolumeTarget.Save(ctx, model.SetVolumeBackupTargetInput{Place: "/place"})
+	}})
+	f.pass(5 * time.Second)
+	return a
+}
+
+func (f *farm) backupStatus() *model.BackupStatus {
+	status, err := f.BackupStatus(ctx)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	return status
+}
+
+func TestBackupSetup_ServerComesBeforeVolumes(t *testing.T) {
+	t.Parallel()
+	withData(t, func(t *testing.T, f *farm) {
+		archive := f.restartWithArchive(&slowArchive{})
+		if got := fmt.Sprint(f.backupStatus().Warnings); !strings.Contains(got, "but not the server") {
+			t.Errorf("before the setup, the warnings are %s", got)
+		}
+		after := func(d time.Duration, ofServer, ofVolume int) {
+			t.Helper()
+			f.pass(d)
+			same(t, "the backups", []int{ofServer, ofVolume}, []int{int(archive.written.Load()), len(f.disks.backups["data"])})
+		}
+		changeAndBackUp := func(name string) {
+			_, err := f.SetSecret(ctx, model.SetSecretInput{Name: name, Generate: true})
+			if _, _, refused := f.BackUpVolume(ctx, "data"); err != nil || refused != nil {
+				t.Fatal(err, refused)
+			}
+		}
+		if _, _, err := f.SetUpBackups(ctx, model.SetVolumeBackupTargetInput{Place: "/place"}); err != nil {
+			t.Fatal(err)
+		}
+		after(15*time.Second, 0, 1)
+		after(3*time.Minute, 1, 2)
+		same(t, "the warnings", []string{}, f.backupStatus().Warnings)
+		changeAndBackUp("first")
+		after(15*time.Second, 1, 2)
+		after(15*time.Second, 2, 3)
+		archive.broken.Store(true)
+		changeAndBackUp("second")
+		after(5*time.Second, 2, 4)
+		archive.broken.Store(false)
+		after(time.Minute, 3, 4)
+	})
+}
+
+func TestRecovery_NamesWhatIsMissingAndRetries(t *testing.T) {
+	t.Parallel()
+	withData(t, func(t *testing.T, f *farm) {
+		if _, _, err := f.LabelNode(ctx, model.LabelInput{ID: "n2", Set: model.Map{"disk": "ssd"}}); err != nil {
+			t.Fatal(err)
+		}
+		archive := &slowArchive{order: &inventory.Recovery{BeganAt: time.Now()}}
+		for _, n := range f.nodes {
+			archive.order.Nodes = append(archive.order.Nodes, n.UID)
+			f.silent[n.UID] = true
+		}
+		f.restartWithArchive(archive)
+		same(t, "the phase", model.RecoveryNode, f.backupStatus().Recovery.Phase)
+		f.restartWithArchive(archive)
+		f.disks.failure = "the place is away"
+		f.add(8192)
+		f.pass(30 * time.Second)
+		if got := fmt.Sprint(f.backupStatus().Recovery); !regexp.MustCompile(`DONE.*volume data.*away.*app web`).MatchString(got) {
+			t.Errorf("the recovery is %s", got)
+		}
+		f.disks.failure = ""
+		if _, err := f.RetryRecovery(ctx, ""); err != nil {
+			t.Fatal(err)
+		}
+		f.pass(time.Minute)
+		same(t, "the recovery", "&{DONE [] []}", fmt.Sprint(f.backupStatus().Recovery))
+		same(t, "the data", "saved", f.disks.volumes[f.nodes[3].UID]["data"])
+		same(t, "the label", "ssd", f.Seen(ctx).Node("n4").Labels["disk"])
+	})
+}

@@ -1,0 +1,88 @@
+// Package disaster backs up the whole cluster to one place, and recovers it from there.
+//
+// It decides when the server is backed up: soon after each change of what the cluster runs, and before any volume's
+// backup that could need that change. The server writes the files, and package backups handles the volumes.
+package disaster
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/delay"
+	"github.com/muster-cloud/muster/internal/inventory"
+	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/controller"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Short names for the parameters of mutations.
+type (
+	View   = state.View
+	Writes = state.Writes
+)
+
+// server is a core.Backups that can back up the whole cluster.
+type server interface {
+	CheckPlace(place string) error
+	Write(ctx context.Context, request inventory.Request) (inventory.Receipt, error)
+	Inspect() inventory.Setup
+	Recovery() *inventory.Recovery
+}
+
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
+	core    *core.Core
+	fleet   *fleet.Area
+	backups *backups.Area
+	wake    chan struct{}
+
+	mu       sync.Mutex
+	schedule schedule
+	setup    inventory.Setup
+	progress progress
+	outline  outline // of the last view that was outlined
+}
+
+// New returns the area. It starts nothing.
+func New(c *core.Core, f *fleet.Area, b *backups.Area) *Area {
+	r := &Area{core: c, fleet: f, backups: b, wake: make(chan struct{}, 1)}
+	backups.SetGate(b, r.admitsBackup)
+	return r
+}
+
+// Run completes a recovery and backs up the server, until ctx ends.
+func (r *Area) Run(ctx context.Context) error {
+	if r.server() == nil {
+		<-ctx.Done()
+		return nil
+	}
+	return controller.Loop{Pass: r.runPass, Wake: r.wake}.Run(ctx)
+}
+
+func (r *Area) runPass(ctx context.Context) time.Duration {
+	if err := r.advanceRecovery(ctx); err != nil && ctx.Err() == nil {
+		r.core.Logger.Warn("a step of the recovery failed; retrying", "err", err)
+	}
+	r.inspectPlaces()
+	r.backUpIfDue(ctx)
+	return delay.Aligned(r.core.Opts.SweepInterval)
+}
+
+// place returns where volumes are backed up, or "".
+func (r *Area) place() string {
+	if r.core.VolumeTarget == nil {
+		return ""
+	}
+	return r.core.VolumeTarget.Describe().Place
+}
+
+func (r *Area) isSetUp(v View) bool { return r.server() != nil && r.place() != "" && backups.Daily(v) }
+
+// server returns nil if the registry has none that can back itself up. The area then does nothing.
+func (r *Area) server() server {
+	s, _ := r.core.Backups.(server)
+	return s
+}

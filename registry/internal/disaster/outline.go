@@ -1,0 +1,132 @@
+package disaster
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"slices"
+
+	"github.com/muster-cloud/muster/internal/inventory"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// outline has checksums of what a recovery needs from the server's backup. Statuses and times are not part of it.
+type outline struct {
+	revision    int64
+	definitions uint64 // releases, versions, secrets, hosts, jobs, keys and images
+	volumes     uint64 // which of them have backups
+}
+
+func (r *Area) outlineOf(v View) outline {
+	r.mu.Lock()
+	o := r.outline
+	r.mu.Unlock()
+	if revision := v.Meta().Head.Revision; o.revision != revision {
+		o = outline{revision, sumDefinitions(v), sumVolumes(v)}
+		r.mu.Lock()
+		r.outline = o
+		r.mu.Unlock()
+	}
+	return o
+}
+
+func sumDefinitions(v View) uint64 {
+	sum := fnv.New64a()
+	add := func(values ...any) { _, _ = fmt.Fprintln(sum, values...) }
+	for a := range v.Apps() {
+		add(a.ID, a.Desired, a.Replicas, a.TargetRelease, a.CurrentRelease, a.LatestRelease, *a.Backup.Policy())
+	}
+	for o := range v.Objects() {
+		switch o.Kind {
+		case model.KindProject, model.KindProjectVersion, model.KindSecret, model.KindSecretValue, model.KindHost,
+			model.KindAlertTarget, model.KindSetting:
+			add(o.ID, o.Revision)
+		case model.KindCertificate, model.KindIssuer:
+			add(o.ID, string(o.Sealed))
+		}
+	}
+	for key, j := range state.Jobs.From(v, "") {
+		settings, _ := json.Marshal(j.JobSettings) // it was decoded from JSON
+		add(key, string(settings), string(state.Jobs.Row(v, key).Sealed))
+	}
+	for k := range v.Keys() {
+		add(k.ID, k.RevokedAt != nil)
+	}
+	for i := range v.Images() {
+		add(i.Name, i.Revision)
+	}
+	for o := range v.VolumeRecords() {
+		add(o.Name, o.VolumeID, o.Every)
+	}
+	return sum.Sum64()
+}
+
+func sumVolumes(v View) uint64 {
+	sum := fnv.New64a()
+	for o := range v.VolumeRecords() {
+		if len(o.Backups) > 0 {
+			_, _ = fmt.Fprintln(sum, o.Name)
+		}
+	}
+	return sum.Sum64()
+}
+
+// summarize describes the cluster for the plan of a recovery.
+func summarize(v View) inventory.Cluster {
+	c := inventory.Cluster{Volumes: coverageOf(v)}
+	for n := range v.LiveNodes() {
+		c.Nodes = append(c.Nodes, string(n.ID))
+		if a := n.Architecture(); a != "" && !slices.Contains(c.Architectures, a) {
+			c.Architectures = append(c.Architectures, a)
+		}
+	}
+	layers := map[string]int64{}
+	for a := range v.Apps() {
+		c.Apps = append(c.Apps, model.AppPath(a.Project, a.Name))
+		if release := v.Release(a.ID, a.TargetRelease); release != nil && release.OCI != nil {
+			for _, l := range release.OCI.Layers {
+				layers[l.Digest] = l.Unpacked
+			}
+		}
+	}
+	for _, size := range layers {
+		c.UnpackedSize += size
+	}
+	for _, h := range state.Kind[model.Host](model.KindHost).From(v, "") {
+		c.Hosts = append(c.Hosts, h.Name)
+	}
+	slices.Sort(c.Apps)
+	slices.Sort(c.Hosts)
+	c.Hosts = slices.Compact(c.Hosts)
+	return c
+}
+
+// coverageOf describes the volumes that are on a node, or were on a lost one.
+func coverageOf(v View) []model.VolumeCoverage {
+	scheduled := map[string]bool{}
+	for o := range v.VolumeRecords() {
+		scheduled[o.Name] = false
+	}
+	for _, name := range backups.Covered(v) {
+		scheduled[name] = true
+	}
+	all := []model.VolumeCoverage{}
+	for _, name := range slices.Sorted(maps.Keys(scheduled)) {
+		o := cmp.Or(v.VolumeRecord(name), &model.VolumeRecord{})
+		if o.Home == "" && len(volumes.HoldingNodes(v, name)) == 0 {
+			continue
+		}
+		c := model.VolumeCoverage{Name: name, Scheduled: scheduled[name]}
+		c.Paused, c.Failure = o.Paused, o.Failure
+		if len(o.Backups) > 0 {
+			c.At, c.Size = &o.Backups[0].At, o.Backups[0].Size
+		}
+		all = append(all, c)
+	}
+	return all
+}

@@ -1,0 +1,267 @@
+package disaster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/inventory"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+const (
+	outcomes   = state.Kind[outcome](model.KindSetting)
+	outcomeKey = "recovery"
+	// appsPatience is how long a recovery waits for the next app, while no instance is being prepared.
+	appsPatience = 2 * time.Minute
+)
+
+// outcome has the completed steps of a recovery.
+type outcome struct {
+	BeganAt    time.Time `json:"beganAt"`   // identifies the order, because a backup has the outcome of an earlier one
+	Labels     model.Map `json:"labels"`    // of the former nodes
+	Instances  []string  `json:"instances"` // those of no app or job, which nothing starts again
+	HasNode    bool      `json:"hasNode"`
+	HasVolumes bool      `json:"hasVolumes"`
+	Missing    []string  `json:"missing"` // a sentence for each volume that has not come back
+	Done       bool      `json:"done"`
+}
+
+// progress is what the present step waits for, and since when.
+type progress struct {
+	pending []string
+	since   time.Time
+	fewest  int // of pending since then, so that an app that flaps is no progress
+}
+
+// outcomeOf returns the zero value until the recovery has begun. The server must have an order.
+func (r *Area) outcomeOf(v View) outcome {
+	v.Scope = state.Scope{}
+	if o := outcomes.Get(v, outcomeKey); o != nil && o.BeganAt.Equal(r.server().Recovery().BeganAt) {
+		return *o
+	}
+	return outcome{}
+}
+
+func (r *Area) changeOutcome(ctx context.Context, reason string, change func(*outcome)) error {
+	r.notePending(nil, true)
+	return r.core.MutateAsSystem(ctx, func(v View, w *Writes) error {
+		o := r.outcomeOf(v)
+		change(&o)
+		return outcomes.Put(w, outcomeKey, &o, nil, reason)
+	})
+}
+
+// notePending records what a step waits for, and returns for how long it has made no progress.
+func (r *Area) notePending(pending []string, busy bool) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := r.core.Opts.Now()
+	if busy || r.progress.fewest == 0 || len(pending) < r.progress.fewest {
+		r.progress.since, r.progress.fewest = now, len(pending)
+	}
+	r.progress.pending = pending
+	return now.Sub(r.progress.since)
+}
+
+// phaseOf returns the present step, and the new node.
+func phaseOf(v View, order *inventory.Recovery, o outcome) (phase model.RecoveryPhase, node *model.Node) {
+	switch {
+	case o.HasVolumes && o.Done:
+		return model.RecoveryDone, nil
+	case o.HasVolumes:
+		return model.RecoveryApps, nil
+	case o.BeganAt.IsZero() || len(formerNodes(v, order)) > 0:
+		return model.RecoveryStarting, nil
+	}
+	for n := range v.LiveNodes() {
+		if n.Status == model.Healthy {
+			return model.RecoveryVolumes, n
+		}
+	}
+	return model.RecoveryNode, nil
+}
+
+// formerNodes returns the nodes that are yet to be given up.
+func formerNodes(v View, order *inventory.Recovery) (nodes []*model.Node) {
+	for _, uid := range order.Nodes {
+		if n := v.NodeByUID(uid); n != nil && !n.Forgotten {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+func (r *Area) advanceRecovery(ctx context.Context) error {
+	order := r.server().Recovery()
+	if order == nil {
+		return nil
+	}
+	ctx = model.WithPrincipal(ctx, model.Principal{Name: "muster backup recover", Role: model.Admin})
+	v := r.core.View()
+	switch phase, node := phaseOf(v, order, r.outcomeOf(v)); phase {
+	case model.RecoveryStarting:
+		return r.giveUpNodes(ctx, v, order)
+	case model.RecoveryVolumes:
+		return r.restoreVolumes(ctx, r.outcomeOf(v), node)
+	case model.RecoveryApps:
+		return r.awaitApps(ctx, v)
+	}
+	return nil
+}
+
+// giveUpNodes frees the names of the former nodes, and revokes their keys.
+func (r *Area) giveUpNodes(ctx context.Context, v View, order *inventory.Recovery) error {
+	if r.outcomeOf(v).BeganAt.IsZero() {
+		err := r.changeOutcome(ctx, "the recovery of the cluster has begun", func(o *outcome) {
+			*o = outcome{BeganAt: order.BeganAt, Labels: labelsOf(v), Instances: plainInstances(v)}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for _, n := range formerNodes(v, order) {
+		if n.Live() {
+			if _, _, err := r.fleet.RemoveNode(ctx, string(n.UID)); err != nil {
+				return err
+			}
+		}
+		if _, _, err := r.fleet.ForgetNode(ctx, string(n.UID)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// labelsOf returns the labels of all nodes. Where they differ, a value wins that an instance has selected.
+func labelsOf(v View) model.Map {
+	labels := model.Map{}
+	for n := range v.LiveNodes() {
+		maps.Copy(labels, n.Labels)
+	}
+	for i := range v.InstancesIn(model.Running) {
+		maps.Copy(labels, i.NodeSelector)
+	}
+	for n := range v.LiveNodes() {
+		if n.Labels[model.IngressLabel] != model.IngressOff {
+			delete(labels, model.IngressLabel)
+		}
+	}
+	return labels
+}
+
+func plainInstances(v View) (names []string) {
+	for i := range v.Instances() {
+		if i.Status != model.Terminated && i.AppPath == "" && volumes.AppOf(v, i) == nil {
+			names = append(names, cmp.Or(i.Name, string(i.ID)))
+		}
+	}
+	return names
+}
+
+func (r *Area) restoreVolumes(ctx context.Context, o outcome, node *model.Node) error {
+	if !o.HasNode {
+		labels := maps.Clone(o.Labels)
+		maps.DeleteFunc(labels, func(name, _ string) bool { return node.Labels[name] != "" })
+		// INVALID: there are none, or too many. An app that needs one then says so.
+		_, _, err := r.fleet.LabelNode(ctx, model.LabelInput{ID: string(node.UID), Set: labels})
+		if err != nil && model.CodeOf(err) != model.Invalid {
+			return err
+		}
+		return r.changeOutcome(ctx, "the recovery has a node", func(o *outcome) { o.HasNode = true })
+	}
+	pending, missing, err := backups.RecoverAll(ctx, r.backups)
+	if err != nil {
+		pending = []string{err.Error()}
+	}
+	if len(pending) > 0 {
+		r.notePending(pending, true)
+		return err
+	}
+	return r.changeOutcome(ctx, "the recovery has restored the volumes", func(o *outcome) {
+		o.HasVolumes, o.Missing = true, missing
+	})
+}
+
+func (r *Area) awaitApps(ctx context.Context, v View) error {
+	var pending []string
+	for _, a := range absentApps(v) {
+		if !lacksVolume(v, a) {
+			pending = append(pending, model.AppPath(a.Project, a.Name))
+		}
+	}
+	busy := false
+	for i := range v.InstancesIn(model.Provisioning) {
+		busy = busy || r.core.Opts.Now().Sub(i.CreatedAt) > appsPatience/4 // a large image, not a crash loop
+	}
+	if r.notePending(pending, busy) < appsPatience && len(pending) > 0 {
+		return nil
+	}
+	return r.changeOutcome(ctx, "the recovery has ended", func(o *outcome) { o.Done = true })
+}
+
+func lacksVolume(v View, a *model.App) bool {
+	return slices.ContainsFunc(volumes.SetsOf(v, a), func(set volumes.Set) bool {
+		return slices.ContainsFunc(set.BackedUp, func(name string) bool { return volumes.WhereLost(v, name) != "" })
+	})
+}
+
+// absentApps returns the apps that should run and do not.
+func absentApps(v View) (absent []*model.App) {
+	for a := range v.Apps() {
+		isBack := a.Status == model.AppRunning || a.Status == model.AppCompleted ||
+			a.Status == model.AppPaused && a.ReadyReplicas >= a.Replicas
+		if a.Desired == model.WantRunning && !isBack {
+			absent = append(absent, a)
+		}
+	}
+	return absent
+}
+
+// RetryRecovery restores the volumes again that have not come back. CONFLICT: the server was not recovered.
+func (r *Area) RetryRecovery(ctx context.Context, reason string) (int64, error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return 0, err
+	}
+	if r.server() == nil || r.server().Recovery() == nil {
+		return 0, model.Errorf(model.Conflict, "muster backup recover has not created this server")
+	}
+	backups.RetryRecovery(r.backups)
+	return r.core.Mutate(ctx, func(v View, w *Writes) error {
+		o := r.outcomeOf(v)
+		if len(o.Missing) == 0 {
+			return nil
+		}
+		o.HasVolumes, o.Done, o.Missing = false, false, nil
+		return outcomes.Put(w, outcomeKey, &o, nil, cmp.Or(model.Printable(reason, 200), "the recovery is retried"))
+	})
+}
+
+func (r *Area) describeRecovery(v View) *model.ClusterRecovery {
+	if r.server() == nil || r.server().Recovery() == nil {
+		return nil
+	}
+	order, o := r.server().Recovery(), r.outcomeOf(v)
+	out := &model.ClusterRecovery{Missing: append([]string{}, slices.Concat(order.Missing, o.Missing)...)}
+	out.Phase, _ = phaseOf(v, order, o)
+	r.mu.Lock()
+	out.Pending = append([]string{}, r.progress.pending...)
+	r.mu.Unlock()
+	for _, name := range o.Instances {
+		out.Missing = append(out.Missing, "the instance "+name+" belongs to no app: launch it again")
+	}
+	if out.Phase == model.RecoveryDone {
+		for _, a := range absentApps(v) {
+			out.Missing = append(out.Missing, fmt.Sprintf("the app %s is %s: %s; see muster why %[1]s",
+				model.AppPath(a.Project, a.Name), a.Status, a.StatusReason))
+		}
+	}
+	return out
+}

@@ -1,0 +1,138 @@
+package disaster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/inventory"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+const (
+	// changesGap is the shortest time between two backups for changes that no volume's backup waits for.
+	changesGap = time.Minute
+	// The first and the longest pause after a failure.
+	firstRetry = 10 * time.Second
+	lastRetry  = 10 * time.Minute
+)
+
+// destination is what makes earlier backups of the server useless when it changes.
+type destination struct {
+	place, key, epoch string
+	request           int // counts the calls of SetUp
+}
+
+// schedule is the state of the server's backups. It is not stored: a new leader begins with a backup, which also has
+// its settings.
+type schedule struct {
+	requests int
+	activity string // of the attempt that runs
+
+	// The last attempt that has ended.
+	to          destination
+	outline     outline
+	began       time.Time
+	failure     string
+	pause       time.Duration
+	nextAttempt time.Time
+
+	receipt inventory.Receipt // of the last success
+
+	inspectedAt time.Time
+	inspected   destination
+}
+
+// readSchedule returns a copy of the schedule, and the destination of the next backup.
+func (r *Area) readSchedule(v View) (schedule, destination) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.schedule, destination{r.place(), backups.Key(r.backups), v.Meta().Epoch, r.schedule.requests}
+}
+
+func (r *Area) changeSchedule(change func(*schedule)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	change(&r.schedule)
+}
+
+// isScheduled is false until a recovery has restored the volumes, so that an abandoned one leaves no backup.
+func (r *Area) isScheduled(v View) bool {
+	return r.isSetUp(v) && !core.IsDrill(v) && (r.server().Recovery() == nil || r.outcomeOf(v).HasVolumes)
+}
+
+// admitsBackup holds the backup of a volume back until the server's has what its data may need. If the server's
+// fails, data without its newest secret is still better than none.
+func (r *Area) admitsBackup(v View, j *model.VolumeJob) bool {
+	if !r.isScheduled(v) {
+		return true
+	}
+	s, to := r.readSchedule(v)
+	return s.to == to && (s.failure != "" || s.began.After(j.CreatedAt) ||
+		s.outline.definitions == r.outlineOf(r.core.View()).definitions)
+}
+
+func (r *Area) isDue(v View) bool {
+	if !r.isScheduled(v) {
+		return false
+	}
+	s, to := r.readSchedule(v)
+	now := r.core.Opts.Now()
+	if s.to != to || !now.Before(s.nextAttempt) || now.Before(s.began) {
+		return true
+	}
+	if s.failure != "" {
+		return false
+	}
+	open := openBackups(v)
+	isHeld := func(j *model.VolumeJob) bool { return j.Status == model.JobWaiting && !r.admitsBackup(v, j) }
+	o := r.outlineOf(v)
+	return slices.ContainsFunc(open, isHeld) || o.volumes != s.outline.volumes && len(open) == 0 ||
+		o.definitions != s.outline.definitions && now.Sub(s.began) >= changesGap
+}
+
+func openBackups(v View) (open []*model.VolumeJob) {
+	for j := range v.OpenVolumeJobs() {
+		if j.Kind == model.BackupJob {
+			open = append(open, j)
+		}
+	}
+	return open
+}
+
+func (r *Area) backUpIfDue(ctx context.Context) {
+	began := r.core.Opts.Now()
+	v := r.core.View()
+	if !r.isDue(v) {
+		return
+	}
+	_, to := r.readSchedule(v)
+	o := r.outlineOf(v)
+	r.changeSchedule(func(s *schedule) { s.activity = "the server" })
+	receipt, err := r.server().Write(ctx, inventory.Request{Key: to.key, Cluster: summarize(v), Progress: r.noteProgress})
+	if err != nil && ctx.Err() == nil {
+		r.core.Logger.Warn("the backup of the server failed", "err", err)
+	}
+	setup := r.server().Inspect()
+	r.changeSchedule(func(s *schedule) {
+		r.setup = setup
+		s.activity, s.to, s.outline, s.began = "", to, o, began
+		if err != nil {
+			s.failure = err.Error()
+			s.pause = min(max(2*s.pause, firstRetry), lastRetry)
+			s.nextAttempt = r.core.Opts.Now().Add(s.pause)
+			return
+		}
+		s.failure, s.pause, s.receipt = "", 0, receipt
+		s.nextAttempt = began.Add(setup.Every)
+	})
+}
+
+func (r *Area) noteProgress(sent, total int64) {
+	r.changeSchedule(func(s *schedule) {
+		s.activity = fmt.Sprintf("images and files: %d%% of %d MiB", 100*sent/max(total, 1), total>>20+1)
+	})
+}

@@ -1,0 +1,109 @@
+package server
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+
+	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/inventory"
+	"github.com/muster-cloud/muster/internal/placedir"
+	"github.com/muster-cloud/muster/model"
+)
+
+// The registry decides when the whole cluster is backed up, and finds these abilities by type assertions.
+var (
+	_ interface {
+		CheckPlace(place string) error
+		Write(ctx context.Context, request inventory.Request) (inventory.Receipt, error)
+		Inspect() inventory.Setup
+		Recovery() *inventory.Recovery
+	} = (*backups)(nil)
+	_ interface{ LacksImage(digest string) bool } = (*lostFiles)(nil)
+)
+
+// CheckPlace refuses a place that conflicts with the server's flags, or that its unit keeps it from using.
+func (b *backups) CheckPlace(place string) error {
+	flag := b.s.repositories
+	if flag != nil && place != flag.String() && place != b.s.options.VolumeBackupTo {
+		return model.Errorf(model.Conflict,
+			"the server's --volume-backup-to sets the place %s: give that one, or remove the flag", flag)
+	}
+	if filepath.IsAbs(place) {
+		return placedir.CheckUnit(filepath.Clean(place))
+	}
+	return nil
+}
+
+// Write backs up the server with its settings, images and files to the place of the volumes.
+func (b *backups) Write(ctx context.Context, request inventory.Request) (receipt inventory.Receipt, err error) {
+	place := b.s.volumeTarget.files()
+	if place == nil || b.s.drill {
+		return receipt, model.Errorf(model.Conflict, "the server has no place that it may write to")
+	}
+	defer func() { b.noteAttempt(&b.ofCluster, place.String(), err) }()
+	if err := place.MakeDir(ctx, backup.ServerFolder); err != nil {
+		return receipt, err
+	}
+	info := b.s.registry.ServerInfo()
+	o := backupOrder{Request: request, extent: allBeside, settings: b.s.options.Backup.Settings}
+	o.series = backup.Series{
+		Target:     backup.Below(place, backup.ServerFolder),
+		Cluster:    info.ClusterUID,
+		Epoch:      info.Epoch,
+		KeepDays:   model.DefaultBackupKeepDays,
+		KeepOthers: true,
+	}
+	if o.cipher, err = backup.CipherForKey(request.Key, info.ClusterUID); err != nil {
+		return receipt, err
+	}
+	if receipt, err = b.extendSeries(ctx, o); err != nil {
+		return receipt, err
+	}
+	receipt.FormerSize, _ = o.series.OthersSize(ctx) // only for a notice
+	return receipt, nil
+}
+
+// Inspect examines the directories that backups are written to.
+func (b *backups) Inspect() inventory.Setup {
+	setup := inventory.Setup{Every: b.s.options.Backup.Every, Scheduled: b.target != nil, Risks: map[string]string{}}
+	places := []string{b.s.volumeTarget.Describe().Place}
+	if b.target != nil {
+		places = append(places, b.target.String())
+	}
+	for k, dir := range places {
+		if !filepath.IsAbs(dir) {
+			continue
+		}
+		if risk := placedir.Risk(dir, b.s.options.DataDir); risk != "" {
+			setup.Risks[dir] = risk
+		}
+		if disk, err := placedir.DiskOf(dir); err == nil && k == 0 {
+			setup.Room = &disk.Free
+		}
+	}
+	return setup
+}
+
+// Recovery returns the order with which the data directory was recovered, or nil.
+func (b *backups) Recovery() *inventory.Recovery { return b.recovery }
+
+// recoveryLacksKey reports whether a recovery runs without a valid ADMIN key in a file, which its agent needs to join.
+func (t *term) recoveryLacksKey(ctx context.Context, path string) bool {
+	if t.backups.recovery == nil {
+		return false
+	}
+	status, err := t.registry.BackupStatus(ctx)
+	key, _ := os.ReadFile(path)
+	return err == nil && status.Recovery.Phase != model.RecoveryDone && !t.registry.Opens(string(key))
+}
+
+// LacksImage reports whether a file of an image is missing on this server's disk now.
+func (l *lostFiles) LacksImage(digest string) bool {
+	for _, f := range l.folders {
+		if f.Name() == imagesDir {
+			return len(f.Incomplete([]string{digest})) > 0
+		}
+	}
+	return false
+}

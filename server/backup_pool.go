@@ -1,0 +1,153 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/inventory"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/images"
+)
+
+// ownImagesInUse returns the digests of the built and imported images that releases, instances and jobs use.
+func ownImagesInUse(state *model.State) map[string]bool {
+	isOwn := func(oci *model.OCIImage) bool { return oci == nil || oci.Reference == "" }
+	own := map[string]bool{}
+	for _, i := range state.Instances {
+		own[i.ImageDigest] = true
+	}
+	for _, r := range state.Releases {
+		own[r.ImageDigest] = isOwn(r.OCI)
+	}
+	ofJobs := map[string]bool{}
+	for _, o := range state.Objects {
+		var job model.Job
+		if o.Kind == model.KindJob && json.Unmarshal([]byte(o.Body), &job) == nil {
+			ofJobs[job.Image] = true
+		}
+	}
+	for _, i := range state.Images {
+		own[i.Digest] = isOwn(i.OCI) && (own[i.Digest] || ofJobs[i.Name])
+	}
+	return own
+}
+
+// moveToPool takes the files that belong beside the backup out of it. The manifests of images stay inside: they are
+// small, and change when an architecture is added.
+func (b *snapshot) moveToPool(what extent, filesOf func(digest string) []string, named []*model.Image) error {
+	if what != ownImagesBeside && what != allBeside {
+		return nil
+	}
+	users := map[string][]string{}
+	for _, image := range named {
+		for _, path := range filesOf(image.Digest) {
+			users[path] = append(users[path], image.Name)
+		}
+	}
+	var inside []*os.File
+	for _, f := range b.files {
+		name, err := filepath.Rel(filepath.Dir(b.dir), f.Name())
+		if err != nil {
+			return err
+		}
+		isImage := filepath.Dir(name) == imagesDir && filepath.Ext(name) != ".json"
+		if !isImage && (filepath.Dir(name) != uploadsDir || what != allBeside) {
+			inside = append(inside, f)
+			continue
+		}
+		info, err := f.Stat()
+		if err != nil {
+			return err
+		}
+		b.pooled[name] = f
+		b.manifest.Size -= info.Size()
+		file := inventory.File{Name: name, Size: info.Size(), Images: users[f.Name()]}
+		b.inventory.Files = append(b.inventory.Files, file)
+	}
+	b.files = inside
+	b.manifest.ImagesBeside, b.manifest.Images = b.manifest.Images, []string{}
+	return nil
+}
+
+// fillPool stores the files that the pool lacks, and returns their bytes.
+func (b *snapshot) fillPool(ctx context.Context, name string, o backupOrder) (int64, error) {
+	if len(b.pooled) == 0 {
+		return 0, nil
+	}
+	pool := o.series.Pool()
+	stored, err := pool.Sizes(ctx)
+	if err != nil {
+		return 0, err
+	}
+	var objects []string
+	var lacking []inventory.File
+	sent := &sentBytes{report: o.Progress}
+	for k := range b.inventory.Files {
+		f := &b.inventory.Files[k]
+		f.Object = backup.ObjectName(o.cipher.Salt, f.Name)
+		objects = append(objects, f.Object)
+		if size, found := stored[f.Object]; !found || size < f.Size {
+			lacking = append(lacking, *f)
+			sent.total += f.Size
+		}
+	}
+	if err := pool.Retain(ctx, name, objects); err != nil {
+		return 0, err
+	}
+	for _, f := range lacking {
+		if err := b.sendFile(ctx, f, o, sent); err != nil {
+			return 0, err
+		}
+	}
+	return sent.count, nil
+}
+
+// sendFile writes a file to the pool. It omits a damaged one, which no later backup would replace.
+func (b *snapshot) sendFile(ctx context.Context, f inventory.File, o backupOrder, sent io.Writer) error {
+	open := func() io.Reader { return &cancelable{ctx, io.NewSectionReader(b.pooled[f.Name], 0, f.Size)} }
+	if images.Verify(filepath.Base(f.Name), open()) != nil { // uploads are verified already
+		backup.LeaveOut(&b.manifest, f.Images)
+		return ctx.Err()
+	}
+	return o.series.Pool().Folder().Write(ctx, f.Object, f.Size, func(w io.Writer) error {
+		return o.cipher.Files.Encrypt(w, func(w io.Writer) error {
+			_, err := io.Copy(io.MultiWriter(w, sent), open())
+			return err
+		})
+	})
+}
+
+// addInventory adds the entry that leads a restore to the pool and the settings.
+func (b *snapshot) addInventory(o backupOrder) error {
+	b.inventory.Pool = o.series.Pool().Name
+	b.inventory.Passphrase = o.cipher.Passphrase
+	b.inventory.Settings = o.settings
+	b.inventory.Cluster = o.Cluster
+	text, err := json.Marshal(b.inventory)
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(b.dir, inventory.EntryName)
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		return err
+	}
+	return b.add(path)
+}
+
+// sentBytes reports the progress of fillPool.
+type sentBytes struct {
+	count, total int64
+	report       func(sent, total int64) // may be nil
+}
+
+func (s *sentBytes) Write(p []byte) (int, error) {
+	s.count += int64(len(p))
+	if s.report != nil {
+		s.report(s.count, s.total)
+	}
+	return len(p), nil
+}

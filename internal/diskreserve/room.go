@@ -1,0 +1,38 @@
+package diskreserve
+
+import (
+	"fmt"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// Margin returns the free space below which a disk of a size counts as full: a twentieth, and at most 1 GiB.
+func Margin(size int64) int64 { return min(size/20, 1<<30) }
+
+func measure(path string) (free, margin int64, err error) {
+	var disk unix.Statfs_t
+	if err := unix.Statfs(path, &disk); err != nil {
+		return 0, 0, fmt.Errorf("read the free space of %s: %w", path, err)
+	}
+	return int64(disk.Bavail) * disk.Bsize, Margin(int64(disk.Blocks) * disk.Bsize), nil
+}
+
+// Room returns the bytes that backups and copies may write into an existing directory before its disk counts as full.
+func Room(dir string) (int64, error) {
+	free, margin, err := measure(dir)
+	return max(free-margin, 0), err
+}
+
+// CheckRoom returns LIMIT, which is also ENOSPC, if bytes exceed the Room of a directory. A disk whose size is unknown,
+// as with some network file systems, passes.
+func CheckRoom(dir string, bytes int64) error {
+	free, margin, err := measure(dir)
+	if err != nil || margin == 0 || free-bytes >= margin {
+		return err
+	}
+	const mib = 1 << 20
+	return model.Errorf(model.Limit, "%w: the disk of %s has %d MiB free, %d MiB are needed, and %d MiB have to stay "+
+		"free: make room there, or enlarge it", unix.ENOSPC, dir, free/mib, (bytes+mib-1)/mib, (margin+mib-1)/mib)
+}

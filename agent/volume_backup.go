@@ -244,6 +244,11 @@ func (t *volumeTask) retain(ctx context.Context, c *volumeCopy) error {
 			valid = append(valid, b)
 		}
 	}
+	for _, b := range valid[min(len(valid), model.MaxListedBackups):] { // the server cannot protect what it was not told
+		if b.VolumeID != valid[0].VolumeID {
+			always = append(slices.Clip(always), b.ID)
+		}
+	}
 	kept, expired := restic.Retain(valid, t.Policy.Keep, t.Policy.KeepDays, always)
 	if k := slices.IndexFunc(kept, func(b model.VolumeBackup) bool { return b.ID == made }); k >= 0 {
 		kept[k].Size = c.backup.Size

@@ -49,12 +49,17 @@ func (t *volumeTask) fetch(ctx context.Context) error {
 	return nil
 }
 
-// download restores a backup as the temporary volume, and sets its size.
+// download restores a backup as the temporary volume, and sets its size. A test restore without room only reads the
+// backup; the server sees that the temporary volume is missing.
 func (t *volumeTask) download(ctx context.Context, o model.JobVolume, b *model.VolumeBackup) error {
-	return t.createTemporary(ctx, o, func(parent string) (err error) {
+	err := t.createTemporary(ctx, o, func(parent string) (err error) {
 		b.Size, err = t.session.Restore(ctx, o.Name, b.ID, parent)
 		return err
 	})
+	if err != nil && o.As == "" && restic.LacksRoom(t.dir, b.Size) {
+		return t.session.Read(ctx, o.Name, b.ID)
+	}
+	return err
 }
 
 // createTemporary has write create a directory o.Name in parent, and makes that the temporary volume.

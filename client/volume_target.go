@@ -28,3 +28,18 @@ func (c *Client) SetVolumeBackupTarget(
 		return a.SetVolumeBackupTarget.Target
 	})
 }
+
+// VolumeBackupPlace returns whose backups of volumes are at the place.
+func (c *Client) VolumeBackupPlace(ctx context.Context) (*model.VolumeBackupPlace, error) {
+	return unwrap(ctx, c, repeat, operations.GetVolumeBackupPlace,
+		func(a *operations.GetVolumeBackupPlaceResponse) *model.VolumeBackupPlace { return a.VolumeBackupPlace })
+}
+
+// ScanBackupLine is ScanVolumeBackups that also lists the backups of another server's line, if one is named.
+func (c *Client) ScanBackupLine(ctx context.Context, name, line string) (*model.VolumeJob, error) {
+	send := func(ctx context.Context, api graphql.Client) (*operations.ScanBackupLineResponse, error) {
+		return operations.ScanBackupLine(ctx, api, name, line)
+	}
+	return unwrap(ctx, c, once, send,
+		func(a *operations.ScanBackupLineResponse) *model.VolumeJob { return a.ScanVolumeBackups.Job })
+}

@@ -16,7 +16,7 @@ func valueOf[T any](field *T) (value T) {
 }
 
 func (r *appResolver) BackupPolicy(_ context.Context, a *model.App) (*model.BackupPolicy, error) {
-	return a.Backup.Policy(), nil
+	return r.registry.BackupPolicyOf(a), nil
 }
 
 func (r *appResolver) VolumeRecords(ctx context.Context, a *model.App) ([]*model.VolumeRecord, error) {
@@ -66,7 +66,7 @@ func (r *mutationResolver) VerifyVolumeBackup(
 func (r *mutationResolver) ScanVolumeBackups(
 	ctx context.Context, input generated.ScanVolumeBackupsInput,
 ) (*generated.ScanVolumeBackupsPayload, error) {
-	j, revision, err := r.registry.ScanVolumeBackups(ctx, input.Name)
+	j, revision, err := r.registry.ScanBackupLine(ctx, input.Name, valueOf(input.Line))
 	if err != nil {
 		return nil, err
 	}

@@ -20,3 +20,7 @@ func (r *mutationResolver) SetVolumeBackupTarget(
 	}
 	return &generated.SetVolumeBackupTargetPayload{Target: target, Revision: revision}, nil
 }
+
+func (r *queryResolver) VolumeBackupPlace(ctx context.Context) (*model.VolumeBackupPlace, error) {
+	return r.registry.VolumeBackupPlace(ctx)
+}

@@ -93,6 +93,16 @@ type VolumeBackup struct {
 	Size int64     `json:"size"` // of the files in bytes; 0: unknown
 	// VolumeID is the id of the volume that was backed up; empty: unknown.
 	VolumeID string `json:"volumeId,omitempty"`
+	// Line is the id of the line that has it; empty: the first one.
+	Line string `json:"line,omitempty"`
+	// Foreign reports that this server has neither made nor inherited it. Such backups are listed last.
+	Foreign bool `json:"foreign,omitempty"`
+	// Former reports that it has the data of another volume that had this name.
+	Former bool `json:"former,omitempty"`
+	// Undecided reports that no restore has chosen between that volume and the present one yet.
+	Undecided bool `json:"undecided,omitempty"`
+	// ContinuedBy is the id that a restore or a move has given to its volume; empty for none.
+	ContinuedBy string `json:"continuedBy,omitempty"`
 }
 
 // VolumeRecord describes a volume that belongs to an app or has backups. It outlasts the volume and its node.
@@ -147,7 +157,9 @@ type Verification struct {
 	DataAt     *time.Time    `json:"dataAt"`  // time of that backup
 	At         time.Time     `json:"at"`
 	Took       time.Duration `json:"took"`
-	Reason     string        `json:"reason"` // why it failed
+	Reason     string        `json:"reason"` // why it failed, or why only the files were checked
+	// NeverPassed reports that the app has passed neither this test nor an earlier one.
+	NeverPassed bool `json:"neverPassed,omitempty"`
 }
 
 // VolumeRecordEdge is a record with its cursor.
@@ -174,6 +186,8 @@ type RestoreVolumeInput struct {
 	NodeID *string `json:"nodeId,omitzero"` // nil: the node of the volume if that is HEALTHY, else any
 	// Alone leaves out the volumes that were backed up together with it. As implies it.
 	Alone bool `json:"alone,omitzero"`
+	// StopApps ends the replicas that use the volumes. New ones start when the job has ended, in whatever way.
+	StopApps bool `json:"stopApps,omitzero"`
 }
 
 // Validate refuses invalid input.

@@ -71,6 +71,11 @@ type JobVolume struct {
 	ExpectsBackups bool `json:"expectsBackups,omitempty"`
 	// Joint marks a backup or restore that is for all apps that mount its volumes.
 	Joint bool `json:"joint,omitempty"`
+	// Line and Foreign select the backups that the job sees, as in VolumeBackup. Line is empty until it is chosen.
+	Line    string `json:"line,omitempty"`
+	Foreign bool   `json:"foreign,omitempty"`
+	// StopsApps lets a restore wait for the end of the replicas that use the volume.
+	StopsApps bool `json:"stopsApps,omitempty"`
 }
 
 // VolumeJobKind is the purpose of a job.

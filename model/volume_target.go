@@ -1,5 +1,9 @@
 package model
 
+import (
+	"time"
+)
+
 // VolumeBackupTarget says where the server writes the backups of volumes.
 type VolumeBackupTarget struct {
 	Place          string `json:"place"`  // a directory or an s3:// URL; empty for none
@@ -13,4 +17,20 @@ type SetVolumeBackupTargetInput struct {
 	Place           string `json:"place"`
 	AccessKeyID     string `json:"accessKeyId"`
 	SecretAccessKey string `json:"secretAccessKey"`
+}
+
+// VolumeBackupPlace describes what the place for the backups of volumes contains.
+type VolumeBackupPlace struct {
+	Lines []VolumeBackupLine `json:"lines"` // oldest first
+}
+
+// VolumeBackupLine has the backups that a server has made. Each new or restored server begins one.
+type VolumeBackupLine struct {
+	ID        string     `json:"id"`
+	Cluster   string     `json:"cluster"`   // its uid; empty: unknown
+	Own       bool       `json:"own"`       // this server writes to it
+	Ancestor  bool       `json:"ancestor"`  // this server was restored from it
+	Directory string     `json:"directory"` // with a restic repository for each volume
+	WrittenAt *time.Time `json:"writtenAt"` // nil: unknown
+	Volumes   []string   `json:"volumes"`
 }

@@ -81,3 +81,24 @@ func (r *Registry) RestoreVolume(ctx context.Context, in model.RestoreVolumeInpu
 func (r *Registry) VerifyVolumeBackup(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
 	return r.backups.VerifyVolumeBackup(ctx, name)
 }
+
+// ScanBackupLine is ScanVolumeBackups that also lists the backups of another server's line, if one is named.
+func (r *Registry) ScanBackupLine(ctx context.Context, name, line string) (*model.VolumeJob, int64, error) {
+	return backups.ScanLine(ctx, r.backups, name, line)
+}
+
+// VolumeBackupPlace lists the lines at the place for the backups of volumes.
+func (r *Registry) VolumeBackupPlace(ctx context.Context) (*model.VolumeBackupPlace, error) {
+	return backups.ReadPlace(ctx, r.backups)
+}
+
+// LocateRepository returns the directory of the repository that a job uses for a volume, relative to the place, and
+// the ids of the only backups that it may see there; nil: all.
+func (r *Registry) LocateRepository(ctx context.Context, job, volume string) (dir string, visible []string, err error) {
+	return backups.LocateRepository(ctx, r.backups, job, volume)
+}
+
+// BackupPolicyOf returns how the volumes of an app are backed up, with the cluster's default schedule.
+func (r *Registry) BackupPolicyOf(a *model.App) *model.BackupPolicy {
+	return backups.PolicyOf(r.View(), a)
+}

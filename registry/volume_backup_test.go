@@ -19,6 +19,8 @@ type disks struct {
 	failure string                          // of all tasks that need the repositories
 	stalled model.VolumeTaskKind            // tasks of this kind do not end
 	paused  time.Duration                   // by each backup
+	// repository, if set, replaces backups and content.
+	repository func(*model.VolumeTask, model.JobVolume, map[string]string) (model.VolumeResult, error)
 }
 
 // work applies the assignments of a node, and completes its report.
@@ -49,7 +51,7 @@ func (d *disks) work(wanted *model.Assignments, in *model.ReportInstancesInput) 
 func (d *disks) do(t *model.VolumeTask, here map[string]string) model.VolumeTaskResult {
 	result := model.VolumeTaskResult{Job: t.Job, Kind: t.Kind}
 	if d.failure != "" && t.Kind != model.RenameTask {
-		result.Failure = d.failure
+		result.Failure, result.PausedMs = d.failure, int(d.paused.Milliseconds())
 		return result
 	}
 	rename := func(from, to string) {
@@ -59,6 +61,17 @@ func (d *disks) do(t *model.VolumeTask, here map[string]string) model.VolumeTask
 		}
 	}
 	for _, o := range t.Volumes {
+		if d.repository != nil && t.Kind != model.RenameTask {
+			found, err := d.repository(t, o, here)
+			if found.Name != "" {
+				result.Volumes = append(result.Volumes, found)
+			}
+			if err != nil {
+				result.Failure = err.Error()
+				break
+			}
+			continue
+		}
 		switch t.Kind {
 		case model.RenameTask:
 			rename(o.As, o.KeptAs)

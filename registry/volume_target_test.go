@@ -6,11 +6,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/place"
 	"github.com/muster-cloud/muster/model"
 )
 
 // anyPlace accepts every place for the backups of volumes.
-type anyPlace struct{ place atomic.Value }
+type anyPlace struct {
+	place atomic.Value
+	files atomic.Pointer[place.Place]
+}
+
+func (p *anyPlace) Place() *place.Place { return p.files.Load() }
 
 func (p *anyPlace) Describe() model.VolumeBackupTarget {
 	place, _ := p.place.Load().(string)

@@ -118,7 +118,7 @@ func (t *term) watchTargets(ctx context.Context) error {
 
 // testTargets has the others read a marker in each target, and returns the problems by the name of the server.
 func (t *term) testTargets(ctx context.Context, others []quorum.Peer, markers map[string]string) map[string][]string {
-	if len(others) == 0 {
+	if len(others) == 0 || t.drill { // a drill writes no marker
 		return nil
 	}
 	problems := map[string][]string{}

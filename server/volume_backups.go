@@ -9,11 +9,13 @@ import (
 	"io"
 	"net/http"
 	"path"
+	"slices"
 	"syscall"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/lazy"
+	"github.com/muster-cloud/muster/internal/place"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -67,15 +69,21 @@ func (t *term) serveRepository(w http.ResponseWriter, r *http.Request, control *
 	case !reads && !write:
 		return model.Errorf(model.Forbidden, "only a backup may change a repository")
 	}
-	name, checksum := path.Join(volume, rest), parts[2]
+	dir, visible, err := t.registry.LocateRepository(ctx, r.PathValue("job"), volume)
+	if err != nil {
+		return err
+	}
+	name, checksum := path.Join(dir, rest), parts[2]
 	if parts[1] == "data" && checksum != "" {
-		name = path.Join(volume, "data", checksum[:2], checksum)
+		name = path.Join(dir, "data", checksum[:2], checksum)
 	}
 	switch isFile := rest == "config" || checksum != ""; {
 	case rest == "" && r.Method == http.MethodPost:
-		return t.createRepository(ctx, files, volume)
+		return t.createRepository(ctx, files, volume, dir)
+	case rest == "snapshots/" && reads:
+		return listRepository(ctx, files, w, name, visible)
 	case rest != "" && !isFile && reads:
-		return listRepository(ctx, files, w, name)
+		return listRepository(ctx, files, w, name, nil)
 	case isFile && reads:
 		content, err := files.Get(ctx, name)
 		if err != nil {
@@ -96,23 +104,28 @@ func (t *term) serveRepository(w http.ResponseWriter, r *http.Request, control *
 	return model.Errorf(model.Invalid, "the request is not one of restic's REST protocol")
 }
 
-func (t *term) createRepository(ctx context.Context, files backup.Repositories, volume string) error {
+func (t *term) createRepository(ctx context.Context, files backup.Repositories, volume, dir string) error {
 	if err := t.registry.CheckNewRepository(volume); err != nil {
 		return err
 	}
 	for _, kind := range []string{"data", "index", "keys", "locks", "snapshots"} {
-		if err := files.MakeDir(ctx, path.Join(volume, kind)); err != nil {
+		if err := files.MakeDir(ctx, path.Join(dir, kind)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func listRepository(ctx context.Context, files backup.Repositories, w http.ResponseWriter, dir string) error {
+// listRepository lists the files in a directory. Unless visible is nil, it has the ids of the only snapshots to list.
+func listRepository(
+	ctx context.Context, files backup.Repositories, w http.ResponseWriter, dir string, visible []string,
+) error {
 	found, err := files.Walk(ctx, dir)
 	if err != nil {
 		return err
 	}
+	found = slices.DeleteFunc(found,
+		func(f backup.Stored) bool { return visible != nil && !slices.Contains(visible, place.BackupID(f.Name)) })
 	w.Header().Set("Content-Type", "application/vnd.x.restic.rest.v2")
 	_ = json.NewEncoder(w).Encode(append([]backup.Stored{}, found...)) // the node notices a short response
 	return nil

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/place"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -31,13 +32,15 @@ type volumeTarget struct {
 type openedTarget struct {
 	model.VolumeBackupTarget
 	files backup.Repositories // nil: none
+	lines *place.Place        // of files
 }
 
 // load opens the place at the beginning of a term.
 func (v *volumeTarget) load(ctx context.Context, s *Server) error {
 	v.server = s
 	if files := s.repositories; files != nil {
-		v.current.Store(&openedTarget{model.VolumeBackupTarget{Place: files.String(), ByFlag: true}, files})
+		described := model.VolumeBackupTarget{Place: files.String(), ByFlag: true}
+		v.current.Store(&openedTarget{described, files, place.New(files)})
 		return nil
 	}
 	v.current.Store(&openedTarget{})
@@ -68,8 +71,15 @@ func openVolumeTarget(in model.SetVolumeBackupTargetInput) (opened *openedTarget
 	case in.Place != "":
 		opened.files, err = backup.OpenRepositories(in.Place)
 	}
+	if opened.files != nil {
+		opened.lines = place.New(opened.files)
+	}
 	return opened, err
 }
+
+var _ place.Holder = (*volumeTarget)(nil)
+
+func (v *volumeTarget) Place() *place.Place { return v.current.Load().lines }
 
 func (v *volumeTarget) files() backup.Repositories { return v.current.Load().files }
 

@@ -10,9 +10,9 @@ import (
 type Server struct {
 	Cluster, Epoch string
 	Former         []string // the earlier epochs of its database, oldest first
-	// Known has the ids of the backups in its records: true for those that it has made in this epoch. They tell whose
-	// the repositories of a version without lines are.
-	Known map[string]bool
+	// Knows reports whether a backup is in its records, and whether it has made it in this epoch. That tells whose the
+	// repositories of a version without lines are.
+	Knows func(volume, id string) (known, made bool)
 	Now   time.Time
 }
 
@@ -131,9 +131,9 @@ func nearestAncestor(lines []Line, s Server) *Line {
 
 // recognize reports whether the server knows one of some backups, and whether it has made one in this epoch.
 func (s Server) recognize(backups map[string][]string) (knows, wrote bool) {
-	for _, ids := range backups {
+	for volume, ids := range backups {
 		for _, id := range ids {
-			made, known := s.Known[id]
+			known, made := s.Knows(volume, id)
 			knows = knows || known
 			wrote = wrote || made
 		}

@@ -48,14 +48,10 @@ func Dir(line string) string {
 	return path.Join(linesDir, line)
 }
 
-// Owner returns the line that has written last, or nil if none is known to have written.
-func Owner(lines []Line) (owner *Line) {
-	for k, l := range lines {
-		if !l.WrittenAt.IsZero() && (owner == nil || l.WrittenAt.After(owner.WrittenAt)) {
-			owner = &lines[k]
-		}
-	}
-	return owner
+// Holder has a place that can change.
+type Holder interface {
+	// Place returns the present place, or nil.
+	Place() *Place
 }
 
 // Place is a directory or a bucket with lines. Its methods are safe for concurrent use.

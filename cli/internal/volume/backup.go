@@ -62,7 +62,7 @@ func scheduleBackups(ctx context.Context, cli *kit.CLI, name string, every time.
 }
 
 const volumeRestoreLong = `Restore a backup as a volume, and wait for the result. No instance may use the volume;
-stop its app first. A volume that has the name is renamed and kept, on every node. For
+see --stop-apps. A volume that has the name is renamed and kept, on every node. For
 the app of a lost node, muster app recover does all steps.
 
 The volumes of an app that were backed up together are restored together, except with
@@ -86,6 +86,7 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 	}
 	c.Flags().StringVar(&in.Backup, "backup", "", "`ID` of the backup; if unset, the newest")
 	c.Flags().StringVar(&in.As, "as", "", "`NAME` of the restored volume, to leave the present one as it is")
+	c.Flags().BoolVar(&in.StopApps, "stop-apps", false, "have the server stop the apps that use it, and start them again")
 	c.Flags().BoolVar(&in.Alone, "alone", false, "leave out the volumes that were backed up together with it")
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volume, by id or uid; if unset, its present one or any")
 	DeclareDetachFlag(c, &detach)
@@ -93,7 +94,8 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 }
 
 const volumeVerifyLong = `Restore the newest backup of a volume into a temporary one, and wait for the result. For
-a volume of an app, a replica without a network must then pass its checks with the data.`
+a volume of an app, a replica without a network then runs with the data. It must pass its
+checks if it has ever done so.`
 
 func volumeVerifyCommand(cli *kit.CLI) *cobra.Command {
 	var detach bool
@@ -108,75 +110,6 @@ func volumeVerifyCommand(cli *kit.CLI) *cobra.Command {
 	return c
 }
 
-func volumeListBackupsCommand(cli *kit.CLI) *cobra.Command {
-	var scan bool
-	c := &cobra.Command{
-		Use: "list-backups [VOLUME]", Short: "List the backups of a volume, or the newest one of each",
-		RunE: func(c *cobra.Command, args []string) error {
-			if len(args) > 1 || scan && len(args) == 0 {
-				return kit.ExactArgs(1, aVolume)(c, args)
-			}
-			api, err := cli.Connect()
-			if err != nil {
-				return err
-			}
-			if len(args) == 1 {
-				return listBackups(c.Context(), cli, api, args[0], scan)
-			}
-			records, err := kit.Collect(api.AllVolumeRecords(c.Context()))
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(WithTextDurations(records), func(w io.Writer) { PrintRecords(w, records) })
-		},
-	}
-	c.Flags().BoolVar(&scan, "scan", false, "read the repository first, for backups that this server does not know")
-	return c
-}
-
-func listBackups(ctx context.Context, cli *kit.CLI, api *client.Client, name string, scan bool) error {
-	if scan {
-		j, err := api.ScanVolumeBackups(ctx, name)
-		if err == nil {
-			_, err = AwaitJob(ctx, cli, api, j)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	o, err := api.VolumeRecord(ctx, name)
-	if err != nil {
-		return err
-	}
-	if o == nil && scan {
-		return model.Errorf(model.NotFound,
-			"the server's backup target has no backup of a volume %s", output.Quote(name))
-	} else if o == nil {
-		return model.Errorf(model.NotFound, "the server knows no backup of a volume %s: see muster volume "+
-			"list-backups, or search the repository with --scan", output.Quote(name))
-	}
-	if scan && len(o.Backups) == 0 {
-		cli.Notify("the server's backup target has no backup of %s; if it is not mounted, mount it and scan again",
-			name)
-	}
-	return cli.PrintResult(WithTextDurations(o), func(w io.Writer) {
-		output.PrintFields(w, cli.Painter(), "volume", o.Name, "app", o.App, "every", interval(o.Every), "last failure",
-			o.Failure,
-			"verified", verificationText(o.Verification), "kept copies", keptText(o))
-		t := &output.Table{Whole: []int{0, 1}}
-		t.AddRow("BACKUP", "DATA AS OF", "AGE", "SIZE")
-		for _, b := range o.Backups {
-			size := ""
-			if b.Size > 0 {
-				size = fmt.Sprintf("%.1f MiB", float64(b.Size)/(1<<20))
-			}
-			t.AddRow(b.ID, output.FormatTime(b.At), phrase.Ago(time.Now(), b.At), size)
-		}
-		_, _ = fmt.Fprintln(w)
-		t.Print(w)
-	})
-}
-
 func interval(every time.Duration) string {
 	if every == 0 {
 		return ""
@@ -189,11 +122,16 @@ func PrintRecords(w io.Writer, records []*model.VolumeRecord) {
 	t := &output.Table{Whole: []int{0, 1, 2, 3, 4}}
 	t.AddRow("VOLUME", "APP", "EVERY", "BACKUPS", "NEWEST", "VERIFIED")
 	for _, o := range records {
-		newest, verified := "", verificationText(o.Verification)
+		newest, verified := "", ""
 		if len(o.Backups) > 0 {
 			newest = phrase.Ago(time.Now(), o.Backups[0].At) + " ago"
+			if o.Backups[0].Foreign {
+				newest += ", by another server"
+			}
 		}
-		if o.Verification != nil && !o.Verification.Restorable {
+		if test := o.Verification; test != nil && test.Restorable {
+			verified = restorableText(test.DataAt, test.Took, test.Checked, "")
+		} else if test != nil {
 			verified = "no"
 		}
 		t.AddRow(o.Name, o.App, interval(o.Every), strconv.Itoa(len(o.Backups)), newest, verified)
@@ -219,13 +157,15 @@ func verificationText(v *model.Verification) string {
 	case !v.Restorable:
 		return "the test restore at " + output.FormatTime(v.At) + " has failed: " + v.Reason
 	}
-	return restorableText(v.DataAt, v.Took, v.Checked)
+	return restorableText(v.DataAt, v.Took, v.Checked, v.Reason)
 }
 
-func restorableText(dataAt *time.Time, took time.Duration, checked bool) string {
+func restorableText(dataAt *time.Time, took time.Duration, checked bool, whyNot string) string {
 	text := fmt.Sprintf("restorable, as of %s, in %s",
 		output.FormatOptionalTime(dataAt), output.FormatDuration(max(took.Round(time.Second), time.Second)))
-	if !checked {
+	if whyNot != "" {
+		text += " (files only: " + output.OneLine(whyNot) + ")"
+	} else if !checked {
 		text += " (files only)"
 	}
 	return text

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -84,7 +85,7 @@ func PrintJobOutcome(ctx context.Context, w io.Writer, api *client.Client, j *mo
 		case j.Status != model.JobSucceeded:
 		case j.Kind == model.VerifyJob:
 			took := j.EndedAt.Sub(*j.StartedAt)
-			_, _ = fmt.Fprintf(w, "%s: %s\n", o.Name, restorableText(o.DataAt, took, j.AppID != ""))
+			_, _ = fmt.Fprintf(w, "%s: %s\n", o.Name, restorableText(o.DataAt, took, j.AppID != "", j.StatusReason))
 		case j.Kind == model.ImportJob:
 			_, _ = fmt.Fprintf(w, "%s: imported on %s\n", o.As, j.Node)
 			printKept(ctx, w, api, o)
@@ -155,8 +156,8 @@ func printJobs(cli *kit.CLI, w io.Writer, jobs []*model.VolumeJob) {
 		for k, o := range j.Volumes {
 			names[k] = o.Name
 		}
-		t.AddRow(j.ID, string(j.Kind), string(j.Status), string(j.Node), strings.Join(names, " "),
-			phrase.Ago(time.Now(), j.CreatedAt), j.StatusReason)
+		t.AddRow(j.ID, string(j.Kind), string(j.Status), string(j.Node),
+			strings.Join(slices.Compact(names), " "), phrase.Ago(time.Now(), j.CreatedAt), j.StatusReason)
 	}
 	t.Print(w)
 }

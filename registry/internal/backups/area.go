@@ -30,11 +30,17 @@ type Area struct {
 
 	volumeKey   volumeKeyCache
 	withVolumes controller.Queue[model.AppID]
-	rescan      rescan // only for Run
+	rescan      rescan
 	relays      relays
 
 	settingTarget sync.Mutex
 	targetMoves   atomic.Bool
+
+	locations     sync.Map // place.Source by location
+	ancestry      atomic.Pointer[ancestry]
+	surveyDue     atomic.Bool
+	catchingUp    func() bool  // may be nil
+	recoveryBegan atomic.Int64 // a revision; 0: not yet
 }
 
 // New returns the area. It starts nothing.

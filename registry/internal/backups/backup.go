@@ -1,13 +1,13 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -42,7 +42,7 @@ func (r *Area) planBackup(v View, set volumes.Set) (*model.VolumeJob, error) {
 			return nil, volumes.BeingMoved("the volume "+name, m)
 		}
 	}
-	if err := r.checkTarget(); err != nil {
+	if err := cmp.Or(checkNoDrill(v), r.checkTarget()); err != nil {
 		return nil, err
 	}
 	var j *model.VolumeJob
@@ -119,27 +119,19 @@ func noteResult(v View, w *Writes, j *model.VolumeJob, result *model.VolumeTaskR
 	for k := range j.Volumes {
 		o := &j.Volumes[k]
 		at := slices.IndexFunc(result.Volumes, func(found model.VolumeResult) bool { return found.Name == o.Name })
-		if at < 0 {
+		if at < 0 || j.Kind == model.ScanJob && k > 0 {
 			continue
 		}
 		found := result.Volumes[at]
 		volumes.ChangeRecord(v, w, o.Name, "its backups were listed", func(record *model.VolumeRecord) {
-			known := map[string]model.VolumeBackup{}
-			if j.Kind == model.BackupJob {
-				known[found.Backup] = model.VolumeBackup{VolumeID: o.VolumeID}
-			}
+			record.Backups = mergeBackups(record.Backups, j.Kind, *o, found)
 			for _, b := range record.Backups {
-				known[b.ID] = b
-			}
-			record.Backups = nil
-			for _, b := range found.Backups {
-				b.At, b.Size = state.Stamp(b.At), max(b.Size, known[b.ID].Size)
-				if !model.IsVolumeID(b.VolumeID) {
-					b.VolumeID = known[b.ID].VolumeID
-				}
-				if record.Backups = append(record.Backups, b); b.ID == found.Backup {
+				if b.ID == found.Backup {
 					o.Backup, o.DataAt = b.ID, &b.At
 				}
+			}
+			if j.Kind == model.ScanJob && len(record.Backups) == 0 && record.Failure == "" && followsDaily(v, o.Name) {
+				record.AttemptedAt = nil // a new place needs its first backup now
 			}
 			if test := record.Verification; test != nil && test.Restorable && !hasBackup(record, test.Backup) {
 				record.Verification, record.Verified = nil, ""
@@ -185,26 +177,9 @@ func (r *Area) ScheduleVolumeBackups(
 		}
 		volumes.ChangeRecord(v, w, name, "its schedule was changed",
 			func(o *model.VolumeRecord) { o.Every, o.App = every, "" })
-		return nil, nil
+		return nil, setExempt(v, w, name, every == 0)
 	})
 	return r.View().VolumeRecord(name), revision, err
-}
-
-// ScanVolumeBackups reads the list of a volume's backups from its repository, which may have backups that this server
-// does not know.
-func (r *Area) ScanVolumeBackups(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
-	return r.orderJob(ctx, model.CheckName("name", name), func(v View, w *Writes) (*model.VolumeJob, error) {
-		if err := r.checkTarget(); err != nil {
-			return nil, err
-		}
-		n, err := resticNode(v, nil, func(*model.Node) bool { return true })
-		if err != nil {
-			return nil, err
-		}
-		j := r.newJob(v, model.ScanJob, n, 0)
-		j.Volumes = []model.JobVolume{{Name: name}}
-		return r.enqueue(v, w, j), nil
-	})
 }
 
 // resticNode returns the node with an id, or else a HEALTHY node that can use the repositories: a preferred one if

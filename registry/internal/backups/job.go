@@ -97,15 +97,15 @@ func nextJobID(v View, offset int) string {
 
 // enqueue writes a new job. If an equal one waits already, it returns that one instead.
 func (r *Area) enqueue(v View, w *Writes, j *model.VolumeJob) *model.VolumeJob {
-	sameName := func(a, b model.JobVolume) bool { return a.Name == b.Name }
+	sameName := func(a, b model.JobVolume) bool { return a.Name == b.Name && a.Line == b.Line }
 	for other := range v.OpenVolumeJobs() {
 		if other.Status == model.JobWaiting && other.Kind == j.Kind && j.Kind != model.RestoreJob &&
 			slices.EqualFunc(other.Volumes, j.Volumes, sameName) {
 			return other
 		}
 	}
-	if before := blockedBy(v, j); before != nil {
-		j.Status, j.StatusReason = model.JobWaiting, "it waits for "+before.ID
+	if reason := r.whyWaiting(v, j); reason != "" {
+		j.Status, j.StatusReason = model.JobWaiting, reason
 		w.VolumeJob(j, j.StatusReason)
 	} else {
 		r.startJob(v, w, j)
@@ -183,7 +183,7 @@ func (r *Area) Assign(v View, n *model.Node, to *model.Assignments) {
 		if j.NodeUID != n.UID || j.Task == "" {
 			continue
 		}
-		t := &model.VolumeTask{Job: j.ID, Kind: j.Task, Volumes: j.Volumes, Now: state.Stamp(r.Opts.Now())}
+		t := &model.VolumeTask{Job: j.ID, Kind: j.Task, Volumes: taskVolumes(j), Now: state.Stamp(r.Opts.Now())}
 		if tasks, t.Retain = append(tasks, t), []string{}; usesRepositories(j) {
 			t.Key = r.volumeKey.get()
 		}
@@ -200,9 +200,7 @@ func (r *Area) Assign(v View, n *model.Node, to *model.Assignments) {
 			t.Policy = a.Backup.Policy()
 		}
 		for _, o := range j.Volumes {
-			if record := v.VolumeRecord(o.Name); record != nil && record.Verified != "" {
-				t.Retain = append(t.Retain, record.Verified)
-			}
+			t.Retain = append(t.Retain, protectedBackups(v, o, t.Policy)...)
 		}
 	}
 	to.VolumeTasks = tasks
@@ -225,6 +223,7 @@ func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesIn
 				}
 				return nil
 			}
+			result.Volumes = resultsByVolume(j, result.Volumes)
 			if missed := cmp.Or(missedBackup(v, j, &result), missedRepository(j, &result)); missed != "" {
 				result.Failure, result.Volumes = missed, nil // the record keeps it, so the next test fails too
 			}
@@ -253,19 +252,9 @@ func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesIn
 // CONFLICT: the job has ended, or is not about this volume.
 func (r *Area) RepositoryAccess(ctx context.Context, job, volume string) (write bool, err error) {
 	j := r.View().VolumeJob(job)
-	if j == nil || !usesRepositories(j) || !volumes.IsInJob(j, volume) {
+	if j == nil || !usesRepositories(j) || repositoryIndex(j, volume) < 0 {
 		return false, model.Errorf(model.Conflict, "no job %.80q uses the backups of %.80q at present",
 			model.Redacted(job), model.Redacted(volume))
 	}
 	return j.Task == model.BackupTask, core.RequireOwnNode(ctx, j.Node, j.NodeUID)
-}
-
-// CheckNewRepository refuses to create the repository of a volume that has backups. Its place may be a mount point
-// without its file system.
-func (r *Area) CheckNewRepository(volume string) error {
-	if o := r.View().VolumeRecord(volume); o != nil && len(o.Backups) > 0 {
-		return model.Errorf(model.Conflict, "the backups of %s are no longer at the server's backup target: is "+
-			"it mounted? To begin without them, run muster volume list-backups %[1]s --scan", volume)
-	}
-	return nil
 }

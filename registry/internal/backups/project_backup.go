@@ -2,6 +2,7 @@ package backups
 
 import (
 	"context"
+	"fmt"
 	"reflect"
 	"slices"
 	"time"
@@ -50,8 +51,8 @@ func (r *Area) BackUpProject(ctx context.Context, name string) (out *ProjectJobs
 	return out, nil
 }
 
-func (r *Area) planProjectBackup(v View, project string, all group) (jobs []*model.VolumeJob, err error) {
-	paused := map[model.NodeUID]*model.VolumeJob{}
+func (r *Area) planProjectBackup(v View, project string, all group) ([]*model.VolumeJob, error) {
+	var batch jointBackups
 	for _, g := range all.withJobsUnlinked().linked() {
 		j, err := r.planJointBackup(v, g)
 		if model.CodeOf(err) == model.NotFound { // never created
@@ -59,21 +60,35 @@ func (r *Area) planProjectBackup(v View, project string, all group) (jobs []*mod
 		} else if err != nil {
 			return nil, err
 		}
-		switch other := paused[j.NodeUID]; {
-		case g.policy().Pause == 0:
-			jobs = append(jobs, j)
-		case other != nil && len(other.Volumes)+len(j.Volumes) <= model.MaxJobVolumes:
-			other.Volumes = append(other.Volumes, j.Volumes...)
-		default:
-			paused[j.NodeUID] = j
-			jobs = append(jobs, j)
-		}
+		batch.add(j, g.policy().Pause > 0)
 	}
-	if len(jobs) == 0 {
+	if len(batch.jobs) == 0 {
 		return nil, model.Errorf(model.Conflict, "the apps of %s have no volumes, so there is nothing to back up",
 			project)
 	}
-	return jobs, nil
+	return batch.jobs, nil
+}
+
+// jointBackups joins planned backups: those of a node that pause their writers, and otherwise those of one app.
+type jointBackups struct {
+	jobs []*model.VolumeJob
+	open map[string]*model.VolumeJob
+}
+
+func (b *jointBackups) add(j *model.VolumeJob, pauses bool) {
+	key := string(j.NodeUID)
+	if !pauses {
+		key += fmt.Sprint(" ", j.AppID, " ", j.Replica)
+	}
+	if other := b.open[key]; other != nil && len(other.Volumes)+len(j.Volumes) <= model.MaxJobVolumes {
+		other.Volumes = append(other.Volumes, j.Volumes...)
+		return
+	}
+	if b.open == nil {
+		b.open = map[string]*model.VolumeJob{}
+	}
+	b.open[key] = j
+	b.jobs = append(b.jobs, j)
 }
 
 // planJointBackup returns the job that backs up all volumes of a group.

@@ -3,8 +3,10 @@ package backups
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -17,35 +19,57 @@ const (
 
 // rescan reads the lists of backups again after a restore of the server, whose records lack the newer ones.
 type rescan struct {
+	mu    sync.Mutex
 	epoch string
-	done  map[string]bool // by volume; it outlasts the jobs
+	done  map[string]bool // by volume, false after a failure; it outlasts the jobs
+}
+
+// isCurrent reports whether the record of a volume needs no scan.
+func (s *rescan) isCurrent(v View, name string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !v.Holds(model.Restored) || s.epoch == v.Meta().Epoch && s.done[name]
+}
+
+// wasTried is isCurrent that also accepts a scan that has failed.
+func (s *rescan) wasTried(v View, name string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, ended := s.done[name]
+	return !v.Holds(model.Restored) || s.epoch == v.Meta().Epoch && ended
 }
 
 // rescanBackups starts the scans that a restore of the server has made necessary.
-func (r *Area) rescanBackups(ctx context.Context) {
-	v := r.View()
-	if !v.Holds(model.Restored) || r.checkTarget() != nil {
+func (r *Area) rescanBackups(ctx context.Context) time.Duration {
+	if v := r.View(); v.Holds(model.Restored) && r.checkTarget() == nil {
+		for _, name := range r.rescan.dueVolumes(v, r.Opts.Now()) {
+			r.rescanVolume(ctx, name)
+		}
+	}
+	return delay.Aligned(r.Opts.SweepInterval)
+}
+
+func (r *Area) rescanVolume(ctx context.Context, name string) {
+	hasReported := func(n *model.Node) bool { return !r.heartbeats.Beats.OwesReport(n.UID) }
+	n, err := resticNode(r.View(), nil, hasReported)
+	if err != nil || !hasReported(n) {
 		return
 	}
-	for _, name := range r.rescan.dueVolumes(v, r.Opts.Now()) {
-		r.CommitIfChanged(ctx, func(v View, w *Writes) error {
-			hasReported := func(n *model.Node) bool { return !r.heartbeats.Beats.OwesReport(n.UID) }
-			n, err := resticNode(v, nil, hasReported)
-			if err != nil || !hasReported(n) {
-				return err
-			}
-			j := r.newJob(v, model.ScanJob, n, 0)
-			j.Volumes = []model.JobVolume{{Name: name, ExpectsBackups: len(backupsOf(v, name)) > 0}}
-			r.enqueue(v, w, j)
-			return nil
-		})
-	}
+	sources := r.findCountingSources(ctx, name)
+	r.CommitIfChanged(ctx, func(v View, w *Writes) error {
+		j := r.newScan(v, n, name, sources)
+		j.Volumes[0].ExpectsBackups = len(backupsOf(v, name)) > 0
+		r.enqueue(v, w, j)
+		return nil
+	})
 }
 
 // dueVolumes returns the volumes to scan next.
 func (s *rescan) dueVolumes(v View, now time.Time) (names []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if epoch := v.Meta().Epoch; s.epoch != epoch {
-		*s = rescan{epoch: epoch, done: map[string]bool{}}
+		s.epoch, s.done = epoch, map[string]bool{}
 	}
 	free, tried := maxRescans, map[string]bool{}
 	for j := range v.VolumeJobs() {
@@ -56,7 +80,8 @@ func (s *rescan) dueVolumes(v View, now time.Time) (names []string) {
 		case !j.Ended():
 			free--
 			tried[j.Volumes[0].Name] = true
-		case !isDue(j.EndedAt, rescanRetry, now):
+		case !s.done[j.Volumes[0].Name] && !isDue(j.EndedAt, rescanRetry, now):
+			s.done[j.Volumes[0].Name] = false
 			tried[j.Volumes[0].Name] = true
 		}
 	}

@@ -10,16 +10,23 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // RestoreVolume restores a backup as a volume. Volumes that have its name are renamed and kept, on every node. No
 // instance can be launched with the volume meanwhile. Without As and Alone, the volumes that were backed up together
-// with it are restored too. CONFLICT: an instance uses one of them.
+// with it are restored too. CONFLICT: an instance uses one of them, or it is unclear which backup is meant.
 func (r *Area) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (*model.VolumeJob, int64, error) {
 	return r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (*model.VolumeJob, error) {
 		name := cmp.Or(in.As, in.Name)
-		if err := cmp.Or(checkNotMoving(v, name), r.checkTarget(), checkUnused(v, name)); err != nil {
+		if err := cmp.Or(checkNotMoving(v, name), r.checkTarget()); err != nil {
+			return nil, err
+		}
+		if err := checkUnambiguous(v, in.Name); err != nil && in.Backup == "" {
+			return nil, err
+		}
+		if err := checkUnused(v, name); err != nil && !in.StopApps {
 			return nil, err
 		}
 		n, err := resticNode(v, in.NodeID, func(n *model.Node) bool {
@@ -33,6 +40,9 @@ func (r *Area) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (
 		if name == in.Name && !in.Alone {
 			j.Volumes = append(j.Volumes, backedUpWith(v, volumes.SetOf(v, name), name, in.Backup)...)
 		}
+		if in.StopApps {
+			return j, r.restoreInPlace(v, w, j)
+		}
 		for _, o := range j.Volumes[1:] {
 			if err := checkUnused(v, o.Name); err != nil {
 				return nil, err
@@ -40,6 +50,33 @@ func (r *Area) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (
 		}
 		return j, r.restore(v, w, j)
 	})
+}
+
+// restoreInPlace enqueues a restore, and ends the replicas that use its volumes. The apps are not marked as stopped:
+// their next replicas wait for the job, so nothing has to start them afterwards.
+func (r *Area) restoreInPlace(v View, w *Writes, j *model.VolumeJob) error {
+	var replicas []*model.Service
+	for k := range j.Volumes {
+		o := &j.Volumes[k]
+		o.StopsApps, o.Joint = true, true
+		for i := range state.InstancesWith(v, o.As) {
+			switch s := core.ReplicaIn(v, i); {
+			case i.Desired == model.WantTerminated, core.EndsWithService(v, i.ID), slices.Contains(replicas, s):
+			case s == nil || s.Replica.Number == 0:
+				return model.Errorf(model.Conflict, "the volume %s is used by instance %s, which is no replica of an "+
+					"app: wait for its end, or terminate it", o.As, i.ID)
+			default:
+				replicas = append(replicas, s)
+			}
+		}
+	}
+	if err := r.restore(v, w, j); err != nil {
+		return err
+	}
+	for _, s := range replicas {
+		r.fleet.BeginRemoval(v, w, s, "its volume is being restored")
+	}
+	return nil
 }
 
 // backedUpWith returns the other volumes of a set that have a backup of the same moment as a backup of one volume. With
@@ -62,11 +99,16 @@ func backedUpWith(v View, set volumes.Set, name, id string) (others []model.JobV
 	return others
 }
 
+// backupsOf returns the backups of a volume that this server has made or inherited, newest first.
 func backupsOf(v View, name string) []model.VolumeBackup {
-	if o := v.VolumeRecord(name); o != nil {
-		return o.Backups
+	o := v.VolumeRecord(name)
+	if o == nil {
+		return nil
 	}
-	return nil
+	if k := slices.IndexFunc(o.Backups, func(b model.VolumeBackup) bool { return b.Foreign }); k >= 0 {
+		return o.Backups[:k]
+	}
+	return o.Backups
 }
 
 func checkNotMoving(v View, name string) error {
@@ -126,6 +168,9 @@ func (r *Area) prepareRestore(v View, j *model.VolumeJob) error {
 	for k := range j.Volumes {
 		o := &j.Volumes[k]
 		o.Temporary, o.KeptAs = volumes.TemporaryName(v, j, k), r.keptName(o.As, j.ID)
+		if j.Kind == model.RestoreJob && o.Backup == "" {
+			o.Backup = defaultBackup(v, o.Name)
+		}
 		if err := checkNotMoving(v, o.As); err != nil {
 			return err
 		}
@@ -172,6 +217,10 @@ func (r *Area) install(v View, w *Writes, j *model.VolumeJob) {
 	j.Task, j.StatusReason = model.RenameTask, "putting the volume in place"
 	w.VolumeJob(j, j.StatusReason)
 	for _, o := range j.Volumes {
+		w.Then(func(v View, w *Writes) error {
+			continueBackups(v, w, j, o)
+			return nil
+		})
 		r.replaceCopies(v, w, o, j.NodeUID)
 	}
 }

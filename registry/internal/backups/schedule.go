@@ -23,11 +23,12 @@ const (
 
 // Run advances jobs and moves, records where the volumes of apps are, and starts scheduled jobs, until ctx ends.
 func (r *Area) Run(ctx context.Context) error {
-	return core.RunAll(ctx, controller.Loop{Pass: r.reconcileVolumes}.Run, r.runMoves)
+	return core.RunAll(ctx, controller.Loop{Pass: r.reconcileVolumes}.Run, r.runMoves,
+		controller.Loop{Pass: r.rescanBackups}.Run, controller.Loop{Pass: r.surveyPlace}.Run) // these wait for the place
 }
 
 func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {
-	r.rescanBackups(ctx)
+	r.forgetLocations()
 	r.noteJobVolumes(ctx)
 	work := r.withVolumes.Take(ctx, r.Hub)
 	v := r.View()
@@ -52,6 +53,7 @@ func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {
 			r.reconcileSet(ctx, volumes.SingleSet(o.Name))
 		}
 	}
+	r.reconcileDaily(ctx)
 	if v.Meta().Sequences[model.VolumeJobSequence] > 0 {
 		r.CommitIfChanged(ctx, removeTemporaries)
 	}
@@ -106,9 +108,15 @@ func (r *Area) advanceJob(ctx context.Context, seen *model.VolumeJob) {
 			r.endJob(v, w, j.Clone(), "its node "+string(n.ID)+" is "+string(n.Status))
 		case restored != nil && restored.Status == model.Holds && j.Revision < restored.Revision:
 			r.endJob(v, w, j.Clone(), "the server was restored from a backup")
+		case j.Kind == model.VerifyJob && j.Service != "" && isAbandoned(v, j):
+			r.endWithFilesOnly(v, w, j.Clone(), "the app or the instance for its checks was removed")
+		case decided && failure != "" && !hasPassed(v, j):
+			r.endWithFilesOnly(v, w, j.Clone(), "the app has never passed its checks without a network: "+failure)
+		case decided && failure != "":
+			r.endJob(v, w, j.Clone(), "the app does not run with the restored data: "+failure)
 		case decided:
-			r.endJob(v, w, j.Clone(), failure)
-		case j.Status == model.JobWaiting && blockedBy(v, j) == nil:
+			r.endJob(v, w, j.Clone(), "")
+		case j.Status == model.JobWaiting && r.whyWaiting(v, j) == "":
 			r.startJob(v, w, j.Clone())
 		}
 		return nil
@@ -124,17 +132,15 @@ func (r *Area) reconcileSet(ctx context.Context, set volumes.Set) {
 		return nil
 	})
 	r.CommitIfChanged(ctx, func(v View, w *Writes) error {
-		for j := range v.OpenVolumeJobs() {
-			checks := j.Kind == model.VerifyJob && j.Service != ""
-			if j.Kind != model.SetAsideJob && !checks && volumes.IsInJob(j, set.BackedUp[0]) {
-				return nil
-			}
+		if isBusy(v, set.BackedUp[0]) || core.IsDrill(v) {
+			return nil
 		}
 		now := state.Stamp(r.Opts.Now())
-		if verificationDue(v, set, now) { // first, because backups may be due all the time
+		// First the verification, because backups may be due all the time.
+		if verificationDue(v, set, now) && !r.awaitsRecovery(v, set.BackedUp[0]) {
 			if _, err := r.verify(v, w, set); err != nil {
 				noteRefusal(v, w, set, func(o *model.VolumeRecord) {
-					o.Verification = &model.Verification{At: now, Reason: err.Error()}
+					o.Verification = &model.Verification{At: now, Reason: err.Error(), NeverPassed: !hasEverPassed(o)}
 				})
 			}
 		} else if backupDue(v, set, now) {
@@ -163,6 +169,9 @@ func noteOwner(v View, w *Writes, set volumes.Set, name string) {
 		}
 		volumes.UpdateHome(v, o)
 		every, path := set.Policy(v).Every, core.AppPath(set.App)
+		if followsDaily(v, name) {
+			every = day
+		}
 		if o.Home != "" && o.Owner != path {
 			o.Owner = volumes.OwnerOf(v, name)
 		}
@@ -197,6 +206,9 @@ func isDue(last *time.Time, interval time.Duration, now time.Time) bool {
 
 func backupDue(v View, set volumes.Set, now time.Time) bool {
 	return slices.ContainsFunc(scheduled(v, set), func(o *model.VolumeRecord) bool {
+		if followsDaily(v, o.Name) { // with the rest of its project
+			return false
+		}
 		interval := o.Every
 		if o.Failure != "" {
 			interval = min(interval, backupRetry)
@@ -219,7 +231,7 @@ func verificationDue(v View, set volumes.Set, now time.Time) bool {
 		}
 	}
 	for _, name := range set.Mounted {
-		if o := v.VolumeRecord(name); o == nil || len(o.Backups) == 0 {
+		if len(backupsOf(v, name)) == 0 {
 			return false
 		}
 	}

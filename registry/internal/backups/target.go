@@ -35,6 +35,9 @@ func (r *Area) SetTarget(
 	if r.VolumeTarget == nil {
 		return nil, 0, model.Errorf(model.Unavailable, "this server cannot store a place for backups")
 	}
+	if err := checkNoDrill(r.View()); err != nil { // the test writes a file
+		return nil, 0, err
+	}
 	if err := r.VolumeTarget.Test(ctx, in); err != nil {
 		return nil, 0, err
 	}
@@ -75,7 +78,8 @@ func (r *Area) saveTarget(ctx context.Context, in model.SetVolumeBackupTargetInp
 func (r *Area) scanKnownVolumes(ctx context.Context) {
 	for o := range r.View().VolumeRecords() {
 		if len(o.Backups) > 0 || o.AttemptedAt != nil {
-			_, _, _ = r.ScanVolumeBackups(ctx, o.Name) // if no node can, the next backup asks for the scan
+			// If no node can, the next backup asks for the scan.
+			_, _, _ = r.orderScan(ctx, o.Name, r.findCountingSources(ctx, o.Name))
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // VerifyVolumeBackup restores the newest backup of a volume into a temporary one. For a volume of an app, an isolated
-// replica must then pass its checks with the data. NO_CAPACITY: no node has room for it.
+// replica then runs with the data if there is room, and must pass its checks if one has ever done so.
 func (r *Area) VerifyVolumeBackup(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
 	return r.orderJob(ctx, model.CheckName("name", name), func(v View, w *Writes) (*model.VolumeJob, error) {
 		return r.verify(v, w, volumes.SetOf(v, name))
@@ -33,18 +33,19 @@ func (r *Area) verify(v View, w *Writes, set volumes.Set) (*model.VolumeJob, err
 	set = checkingReplica(v, set)
 	elsewhere := func(n *model.Node) bool { return !n.HasVolume(set.Mounted[0]) }
 	n, err := resticNode(v, nil, elsewhere)
-	if err == nil && set.App != nil {
-		n, err = r.checkNode(v, set, elsewhere)
-	}
 	if err != nil {
 		return nil, err
+	}
+	if set.App != nil {
+		n = cmp.Or(r.checkNode(v, set, elsewhere), n)
 	}
 	j := r.newJob(v, model.VerifyJob, n, 0)
 	if set.App != nil {
 		j.AppID, j.Replica = set.App.ID, set.Number
 	}
 	for k, name := range set.Mounted {
-		j.Volumes = append(j.Volumes, model.JobVolume{Name: name, Temporary: volumes.TemporaryName(v, j, k)})
+		j.Volumes = append(j.Volumes,
+			model.JobVolume{Name: name, Backup: defaultBackup(v, name), Temporary: volumes.TemporaryName(v, j, k)})
 	}
 	return r.enqueue(v, w, j), nil
 }
@@ -66,11 +67,11 @@ func checkingReplica(v View, set volumes.Set) volumes.Set {
 
 func isOneShot(a *model.App) bool { return a.HasCompleted() || a.Member != nil && a.Member.OneShot }
 
-// checkNode returns a node with room for the isolated replica of a set.
-func (r *Area) checkNode(v View, set volumes.Set, preferred func(*model.Node) bool) (*model.Node, error) {
+// checkNode returns a node with room for the isolated replica of a set, or nil.
+func (r *Area) checkNode(v View, set volumes.Set, preferred func(*model.Node) bool) *model.Node {
 	s, i, err := r.isolatedReplica(v, set, &model.VolumeJob{})
 	if err != nil {
-		return nil, err
+		return nil
 	}
 	ask := fleet.NeedOf(v, i, s)
 	refuse := ask.Refuse
@@ -79,16 +80,11 @@ func (r *Area) checkNode(v View, set volumes.Set, preferred func(*model.Node) bo
 		if at := ask; preferred(c.Node) {
 			at.Pinned = c.Node.UID
 			if n := scheduler.Choose(at, r.fleet.EmptiestNodes(v, at.Pinned), r.Opts.Scheduler); n != nil {
-				return n, nil
+				return n
 			}
 		}
 	}
-	verdict := r.fleet.ChooseNode(v, ask)
-	if verdict.Node == nil {
-		return nil, model.Errorf(model.NoCapacity, "no node has room to test the backup: %s",
-			apps.RefusalText(verdict, v.NodeByUID(ask.Pinned)))
-	}
-	return verdict.Node, nil
+	return r.fleet.ChooseNode(v, ask).Node
 }
 
 // isolatedReplica returns a copy of a replica that has the temporary volumes of a job, and can affect nothing else: it
@@ -125,6 +121,11 @@ func (r *Area) isolatedReplica(
 
 // startChecks launches the isolated replica of a job, which must be a copy, after its backups were downloaded.
 func (r *Area) startChecks(v View, w *Writes, j *model.VolumeJob) {
+	n := v.NodeByUID(j.NodeUID)
+	if slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return !n.HasVolume(o.Temporary) }) {
+		r.endWithFilesOnly(v, w, j, "the disk of "+string(n.ID)+" has no room for a copy, so the files were only read")
+		return
+	}
 	var sets []volumes.Set
 	if a := v.App(j.AppID); a != nil {
 		sets = volumes.SetsOf(v, a)
@@ -144,7 +145,7 @@ func (r *Area) startChecks(v View, w *Writes, j *model.VolumeJob) {
 		err = r.fleet.AttachService(v, s, i)
 	}
 	if err != nil {
-		r.endJob(v, w, j, "the backup was restored, but the app could not be started with it: "+err.Error())
+		r.endWithFilesOnly(v, w, j, "there is no room to start the app: "+err.Error())
 		return
 	}
 	w.Assign(i, "launched to verify a backup")
@@ -157,11 +158,11 @@ func (r *Area) startChecks(v View, w *Writes, j *model.VolumeJob) {
 // snapshot that it cannot read, and an older one must not pass in its place.
 func missedBackup(v View, j *model.VolumeJob, result *model.VolumeTaskResult) string {
 	for _, found := range result.Volumes {
-		o := v.VolumeRecord(found.Name)
-		if j.Kind != model.VerifyJob || o == nil || len(o.Backups) == 0 {
+		backups := backupsOf(v, found.Name)
+		if j.Kind != model.VerifyJob || len(backups) == 0 || backups[0].Former {
 			continue
 		}
-		newest := o.Backups[0]
+		newest := backups[0]
 		if !slices.ContainsFunc(found.Backups, func(b model.VolumeBackup) bool { return b.ID == newest.ID }) {
 			return fmt.Sprintf("backup %s of %s is missing or damaged", newest.ID, found.Name)
 		}
@@ -174,10 +175,10 @@ const longestSteady = 5 * time.Second
 
 // judgeChecks returns whether the isolated replica of a job has passed or failed its checks, and why it has failed.
 func (r *Area) judgeChecks(ctx context.Context, v View, j *model.VolumeJob) (decided bool, reason string) {
-	a, s := v.App(j.AppID), v.Service(j.Service)
-	if a == nil || s == nil || core.IsEnding(s, v.AnyInstance(s.InstanceID)) {
-		return true, "its app or its instance was removed"
+	if isAbandoned(v, j) {
+		return false, ""
 	}
+	a, s := v.App(j.AppID), v.Service(j.Service)
 	replica := s.Clone()
 	replica.Replica = &model.Replica{Number: 1}
 	var steady, late bool
@@ -199,8 +200,43 @@ func (r *Area) judgeChecks(ctx context.Context, v View, j *model.VolumeJob) (dec
 	case reason == "":
 		return false, ""
 	}
-	reason = core.HideOutput(v, reason, v.AnyInstance(s.InstanceID))
-	return true, "the app does not run with the restored data: " + reason
+	return true, core.HideOutput(v, reason, v.AnyInstance(s.InstanceID))
+}
+
+// isAbandoned reports whether the app of a verification, or its isolated replica, was removed.
+func isAbandoned(v View, j *model.VolumeJob) bool {
+	s := v.Service(j.Service)
+	return v.App(j.AppID) == nil || s == nil || core.IsEnding(s, v.AnyInstance(s.InstanceID))
+}
+
+// endWithFilesOnly lets a verification, which must be a copy, succeed without the checks of its app.
+func (r *Area) endWithFilesOnly(v View, w *Writes, j *model.VolumeJob, reason string) {
+	r.endJob(v, w, j, "")
+	j.StatusReason = model.Printable(reason, model.MaxReasonBytes) // the writes are applied later
+}
+
+// hasPassed reports whether the app of a verification has passed an earlier one. With a shared volume, that may have
+// been another app.
+func hasPassed(v View, j *model.VolumeJob) bool {
+	return slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool {
+		record := v.VolumeRecord(o.Name)
+		return hasEverPassed(record) && isJudgedBy(v, record, j)
+	})
+}
+
+// isJudgedBy reports whether a verification runs the app that tests a volume on schedule.
+func isJudgedBy(v View, o *model.VolumeRecord, j *model.VolumeJob) bool {
+	a := checkingReplica(v, volumes.SetOf(v, o.Name)).App
+	return a != nil && a.ID == j.AppID
+}
+
+// hasEverPassed reports whether an app has run with a backup of a volume. The record may be nil, or older than
+// NeverPassed.
+func hasEverPassed(o *model.VolumeRecord) bool {
+	if o == nil || o.Verification == nil || o.Verified == "" || o.Verification.NeverPassed {
+		return false
+	}
+	return o.Verification.Checked || o.Verification.Reason != ""
 }
 
 // noteVerification records how a verification has ended, and removes its replica.
@@ -217,8 +253,10 @@ func (r *Area) noteVerification(v View, w *Writes, j *model.VolumeJob) {
 			Restorable: j.Status == model.JobSucceeded, Backup: o.Backup, DataAt: o.DataAt, At: *j.EndedAt,
 			Took: max(j.EndedAt.Sub(*cmp.Or(j.StartedAt, j.EndedAt)), 0), Reason: j.StatusReason,
 		}
-		test.Checked = test.Restorable && j.Service != ""
+		test.Checked = test.Restorable && j.Service != "" && j.StatusReason == ""
 		volumes.ChangeRecord(v, w, o.Name, "a verification has "+string(j.Status), func(record *model.VolumeRecord) {
+			passes := test.Checked && isJudgedBy(v, record, j)
+			test.NeverPassed = !passes && !hasEverPassed(record)
 			if record.Verification = test; test.Restorable {
 				record.Verified = o.Backup
 			}

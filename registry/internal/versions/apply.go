@@ -28,7 +28,7 @@ func (r *Area) PlanFile(
 	if err := r.assumeImages(ctx, t, source); err != nil {
 		return nil, err
 	}
-	return r.tryTarget(t)
+	return r.tryWithBackups(ctx, t)
 }
 
 // Apply writes all apps of a project in one commit, or none, and returns while they are rolled out. NO_CAPACITY: a

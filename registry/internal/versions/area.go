@@ -89,7 +89,7 @@ func (r *Area) commitTarget(
 	var tried *model.ProjectPlan
 	t, refusal := prepare()
 	if refusal == nil {
-		tried, refusal = r.tryTarget(t)
+		tried, refusal = r.tryWithBackups(ctx, t)
 	}
 	plan, revision, err := r.commitOnce(ctx, request, func(v View, w *Writes, plan *model.ProjectPlan) error {
 		if refusal != nil { // only here, because a repeated request has succeeded before

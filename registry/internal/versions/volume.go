@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -22,6 +23,29 @@ func (c *change) checkExternalVolumes(v View) error {
 		}
 	}
 	return nil
+}
+
+// tryWithBackups is tryTarget that also refuses to let apps start without data that another cluster has backed up.
+func (r *Area) tryWithBackups(ctx context.Context, t *target) (*model.ProjectPlan, error) {
+	plan, err := r.tryTarget(t)
+	if err != nil || t.rollbackOf > 0 {
+		return plan, err
+	}
+	var names []string
+	for _, a := range plan.Apps[:len(t.members)] {
+		for _, o := range a.Plan.Volumes {
+			if model.CheckName("volume", o.Volume) == nil { // neither a host path nor temporary
+				names = append(names, o.Volume)
+			}
+		}
+	}
+	warnings, err := backups.CheckNewVolumes(ctx, r.core, names)
+	if err != nil {
+		return nil, err
+	}
+	t.warnings = append(t.warnings, warnings...)
+	plan.Warnings = append(plan.Warnings, warnings...)
+	return plan, nil
 }
 
 // recordVolumes notes the volumes that the members will create, and adds those of pruned apps to the plan.

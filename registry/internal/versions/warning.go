@@ -21,6 +21,9 @@ func memberWarnings(all []model.Warning) []model.Warning {
 
 // warnOfBackups names the volumes without a schedule, if they have had one until now, or others of the project have.
 func (c *change) warnOfBackups(v View) {
+	if volumes.DailyBackupsOf(v).Enabled {
+		return
+	}
 	decided, expected := map[string]bool{}, false
 	for a := range v.Apps() {
 		if every := a.Backup.BackupEvery; every != nil && a.Desired != model.WantTerminated {

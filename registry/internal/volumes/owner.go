@@ -69,7 +69,7 @@ func (r *Area) VolumeApps(scope state.Scope, o *model.Volume) []string {
 
 // LastVolumeBackup returns the newest backup of a volume, or nil.
 func (r *Area) LastVolumeBackup(scope state.Scope, o *model.Volume) *model.VolumeBackup {
-	if record := r.VolumeRecord(scope, o.Name); record != nil && len(record.Backups) > 0 {
+	if record := r.VolumeRecord(scope, o.Name); record != nil && len(record.Backups) > 0 && !record.Backups[0].Foreign {
 		return &record.Backups[0]
 	}
 	return nil

@@ -232,7 +232,7 @@ func (c *Review) warnOfEndedBackups() {
 			names = append(names, m.Name)
 		}
 	}
-	if len(names) == 0 || c.app.Backup.BackupEvery != nil {
+	if len(names) == 0 || c.app.Backup.BackupEvery != nil || DailyBackupsOf(c.v).Enabled {
 		return
 	}
 	c.warn(model.Warning{

@@ -33,7 +33,7 @@ function restoredWith(rows: VolumeRow[], name: string, at?: string): Volume[] {
 
 export function RestoreDialog({ record: { name, backups }, rows }: { record: Backups; rows: VolumeRow[] }): ReactNode {
   const { client, say, show } = useConsole();
-  const [id, setID] = useState(backups[0]!.id);
+  const [id, setID] = useState((backups.find((b) => !b.former && !b.foreign) ?? backups[0]!).id);
   const backup = backups.find((b) => b.id === id)!;
   const volumes = restoredWith(rows, name, backup.at);
   const submit = async (form: FormData): Promise<undefined> => {
@@ -47,6 +47,7 @@ export function RestoreDialog({ record: { name, backups }, rows }: { record: Bac
           {backups.map((b) => (
             <option key={b.id} value={b.id}>
               {moment(b.at)}, {bytes(b.size)}
+              {b.foreign ? ', by another server' : b.former && ', of a former volume'}
             </option>
           ))}
         </select>
@@ -86,7 +87,7 @@ function ReplaceDialog({
     const other = volumes.flatMap((v) => v.instances).find((i) => cluster.lines.INSTANCE.get(i.id)?.appId === '');
     if (other) throw new Error(`the instance ${other.name || other.id} uses the data: terminate it first`);
     // The dialog may have been closed by then, so a toast has the result.
-    await restoreInPlace(client, { name, backup: backup.id }, apps, setStep).then(
+    await restoreInPlace(client, { name, backup: backup.id }, setStep).then(
       () => say(`Restored ${name}.`),
       (cause: unknown) => say(messageOf(cause), true),
     );
@@ -108,7 +109,7 @@ function ReplaceDialog({
       />
       <p>
         The present data is kept under another name.
-        {apps.length > 0 && ' Keep this tab open: it starts the apps again.'}
+        {apps.length > 0 && ' The server starts the apps again, also if you close this tab.'}
       </p>
       <p role="status">
         <b>{step}</b>

@@ -143,6 +143,7 @@ function LastBackup({ record }: VolumeRow): ReactNode {
   const last = record?.backups[0];
   const notes = [
     last && `${record.backups.length} kept`,
+    last?.foreign && 'by another server',
     record && record.every !== '0s' && `every ${brief(record.every)}`,
   ];
   return (
@@ -178,7 +179,7 @@ function LastTest({ record }: VolumeRow): ReactNode {
       <Note>
         as of <Time at={test.dataAt ?? test.at} />, in {rounded(test.took)}
       </Note>
-      <Note>{test.checked && 'The app passed its checks'}</Note>
+      <Note>{test.checked ? 'The app passed its checks' : test.reason && `Files only: ${test.reason}`}</Note>
     </>
   );
 }

@@ -1,0 +1,2 @@
+  VolumeBackupPlace:
+    type: github.com/muster-cloud/muster/model.VolumeBackupPlace

@@ -1,0 +1,23 @@
+package restic
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/muster-cloud/muster/internal/diskreserve"
+)
+
+// LacksRoom reports whether the disk of a directory is too full to restore files of a size in bytes.
+func LacksRoom(dir string, size int64) bool {
+	room, err := diskreserve.Room(dir)
+	return err == nil && room < size+spareRoom
+}
+
+// Read reads and verifies all files of a snapshot without storing them.
+func (s *Session) Read(ctx context.Context, volume, id string) error {
+	if err := s.run(ctx, run{volume: volume, args: []string{"dump", "--no-lock", id, "/"}, out: io.Discard}); err != nil {
+		return fmt.Errorf("backup %s of %s cannot be restored: %w", id, volume, err)
+	}
+	return nil
+}

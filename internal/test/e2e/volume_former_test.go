@@ -1,0 +1,29 @@
+package e2e_test
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestBackups_OfAFormerVolume gives the name of a volume to a new one, and then returns to the former data.
+func TestBackups_OfAFormerVolume(t *testing.T) {
+	s := newBackupSite(t, 1)
+	s.deployNotes("--backup-keep", "1", "--backup-keep-days", "0", "--backup-pause", "0s")
+	s.createKey()
+	s.in("notes", "echo precious >/data/text")
+	former := s.backUp("notes")
+	s.mustCLI("app", "stop", "notes", "--wait")
+	s.mustCLI("volume", "remove", "notes", "--force")
+	s.mustCLI("app", "start", "notes", "--wait")
+	empty := s.backUp("notes")
+	s.fails("--backup "+former+" for the former one", "volume", "restore", "notes", "--stop-apps")
+	s.mustCLI("volume", "restore", "notes", "--backup", former, "--stop-apps")
+	s.prints("precious", "exec", "notes", "--", "cat", "/data/text")
+	if out := s.mustCLI("volume", "restore", "notes", "--as", "copy"); !strings.Contains(out, former) {
+		t.Errorf("after the return to %s: %s", former, out)
+	}
+	s.backUp("notes")
+	if list := s.mustCLI("volume", "list-backups", "notes"); strings.Contains(list, former) || !strings.Contains(list, empty) {
+		t.Errorf("%s of the restored volume should have expired, and not %s of the other one:\n%s", former, empty, list)
+	}
+}

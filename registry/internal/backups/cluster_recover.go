@@ -1,0 +1,157 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// RetryRecovery makes RecoverAll forget the restores that have failed so far. A restart of the server does too.
+func RetryRecovery(r *Area) { r.recoveryBegan.Store(0) }
+
+// RecoverAll takes the next step in restoring all lost volumes of the cluster on one node. Call it until pending, the
+// volumes that are still to come, is empty. missing has a sentence for each volume that cannot be restored; none starts
+// empty. The apps start by themselves, each after its volumes and dependencies.
+func RecoverAll(ctx context.Context, r *Area) (pending, missing []string, err error) {
+	v := r.View()
+	r.recoveryBegan.CompareAndSwap(0, v.Head().Revision)
+	failures := failedRestores(v, r.recoveryBegan.Load())
+	together, unlisted := map[string][]string{}, map[string]bool{}
+	for _, name := range absentVolumes(v) {
+		failed, key := failures[name], projectKey(v, name)
+		switch {
+		case volumes.RestoreOf(v, name) != nil:
+		case r.checkTarget() == nil && v.VolumeRecord(name) != nil && !r.rescan.wasTried(v, name):
+			unlisted[key] = true
+		case len(backupsOf(v, name)) == 0:
+			missing = append(missing, noBackupText(v, name))
+			continue
+		case len(failed) == 0:
+			together[key] = append(together[key], name)
+		case len(failed) == 1: // once more and alone, because another volume of that job may be the damaged one
+			together[name] = []string{name}
+		default:
+			missing = append(missing, failedRestoreText(v, name, failed[len(failed)-1]))
+			continue
+		}
+		pending = append(pending, name)
+	}
+	if len(unlisted) > 0 {
+		_, err = resticNode(v, nil, func(*model.Node) bool { return true })
+	}
+	for _, key := range slices.Sorted(maps.Keys(together)) {
+		if unlisted[key] {
+			continue
+		}
+		for names := range slices.Chunk(together[key], model.MaxJobVolumes) {
+			err = cmp.Or(err, r.MutateAsSystem(ctx, func(v View, w *Writes) error { return r.restoreLost(v, w, names) }))
+		}
+	}
+	return pending, missing, err
+}
+
+// absentVolumes returns the volumes that the cluster should have and that no node in it has, sorted.
+func absentVolumes(v View) []string {
+	var names []string
+	for o := range v.VolumeRecords() {
+		if o.Home != "" || o.Every > 0 {
+			names = append(names, o.Name)
+		}
+	}
+	for _, name := range dataVolumes(v, v.Nodes()) {
+		if o := v.VolumeRecord(name); o == nil || len(o.Superseded)+len(o.Kept) == 0 { // otherwise it may be given up
+			names = append(names, name)
+		}
+	}
+	return slices.DeleteFunc(core.Sorted(names), func(name string) bool {
+		return volumes.RestoreOf(v, name) == nil && hasNode(v, name)
+	})
+}
+
+// hasNode reports whether a node of the cluster has a volume, or should have it. A node that is merely silent may have
+// newer data than the backup.
+func hasNode(v View, name string) bool {
+	if o := v.VolumeRecord(name); o != nil {
+		if n := v.NodeByUID(o.Home); n != nil && n.Live() {
+			return true
+		}
+	}
+	return slices.ContainsFunc(volumes.HoldingNodes(v, name), (*model.Node).Live)
+}
+
+// failedRestores returns the restores that have failed after a revision, by volume.
+func failedRestores(v View, after int64) map[string][]*model.VolumeJob {
+	failed := map[string][]*model.VolumeJob{}
+	for j := range v.VolumeJobs() {
+		if j.Kind == model.RestoreJob && j.Status == model.JobFailed && j.Revision > after {
+			for _, o := range j.Volumes {
+				failed[o.As] = append(failed[o.As], j)
+			}
+		}
+	}
+	return failed
+}
+
+// restoreLost restores volumes in one job. It does not ask whether their apps fit: the data comes first.
+func (r *Area) restoreLost(v View, w *Writes, names []string) error {
+	if slices.ContainsFunc(names, func(name string) bool { return hasNode(v, name) || volumes.RestoreOf(v, name) != nil }) {
+		return nil // somebody else was faster
+	}
+	n, err := resticNode(v, nil, func(n *model.Node) bool { return len(n.Volumes) > 0 })
+	if err := cmp.Or(r.checkTarget(), err); err != nil {
+		return err
+	}
+	j := r.newJob(v, model.RestoreJob, n, 0)
+	for _, name := range names {
+		j.Volumes = append(j.Volumes, model.JobVolume{Name: name, As: name, Joint: true})
+	}
+	if err := r.restore(v, w, j); err != nil {
+		return err
+	}
+	users := volumes.AppsOf(v, names...)
+	r.abandonReplicas(v, w, lostReplicas(v, []volumes.Set{{BackedUp: names}}, users...))
+	for _, a := range users {
+		a = a.Clone()
+		if a.Member != nil {
+			a.EditMember().Node = n.UID
+		}
+		r.apps.WriteChangedApp(w, a, "a recovery was requested")
+	}
+	return nil
+}
+
+func noBackupText(v View, name string) string {
+	text := "the volume " + name + " has no backup"
+	if apps := volumes.AppsOf(v, name); len(apps) > 0 {
+		return text + "; to start without its data, run muster app recover " + core.AppPath(apps[0]) + " --empty"
+	}
+	if jobs := volumes.JobsOf(v, name); len(jobs) > 0 {
+		return text + "; to do without its data, run muster project recover " + jobs[0].Project + " --allow-empty"
+	}
+	return text
+}
+
+// failedRestoreText offers the backup before the one that could not be restored.
+func failedRestoreText(v View, name string, j *model.VolumeJob) string {
+	text := "the volume " + name + " was not restored: " + j.StatusReason
+	backups := slices.DeleteFunc(slices.Clone(backupsOf(v, name)), func(b model.VolumeBackup) bool { return b.Former })
+	k := slices.IndexFunc(backups, func(b model.VolumeBackup) bool { return b.ID == j.Volumes[0].Backup })
+	if k >= 0 && k+1 < len(backups) {
+		text += fmt.Sprintf("; for the backup before, of %s, run muster volume restore %s --alone --backup %s",
+			backups[k+1].At.UTC().Format(time.RFC3339), name, backups[k+1].ID)
+	}
+	return text
+}
+
+// awaitsRecovery reports whether a restored server has yet to list the backups of a volume, or to restore it. A test
+// would then take the room that the data needs.
+func (r *Area) awaitsRecovery(v View, name string) bool {
+	return !r.rescan.wasTried(v, name) || v.Holds(model.Restored) && !hasNode(v, name)
+}

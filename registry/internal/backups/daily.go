@@ -1,0 +1,222 @@
+package backups
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+const day = 24 * time.Hour
+
+// EnableDaily has all volumes without a schedule of their own backed up daily, also future ones.
+func EnableDaily(ctx context.Context, r *Area) error {
+	return r.MutateAsSystem(ctx, func(v View, w *Writes) error {
+		d := volumes.DailyBackupsOf(v)
+		if d.Enabled {
+			return nil
+		}
+		d.Enabled = true
+		return d.Write(w, "volumes are backed up daily by default")
+	})
+}
+
+// Daily reports whether EnableDaily was called.
+func Daily(v View) bool { return volumes.DailyBackupsOf(v).Enabled }
+
+// Covered returns the volumes that have a schedule, or are about to get the daily one, sorted.
+func Covered(v View) []string {
+	names := slices.DeleteFunc(dataVolumes(v, v.LiveNodes()), func(name string) bool { return !followsDaily(v, name) })
+	for o := range v.VolumeRecords() {
+		if o.Every > 0 {
+			names = append(names, o.Name)
+		}
+	}
+	return core.Sorted(names)
+}
+
+// PolicyOf returns the policy of an app, with the daily schedule if that applies to one of its volumes.
+func PolicyOf(v View, a *model.App) *model.BackupPolicy {
+	p := a.Backup.Policy()
+	if slices.ContainsFunc(projects.VolumesOf(v, a), func(name string) bool { return followsDaily(v, name) }) {
+		p.Every = day
+	}
+	return p
+}
+
+// dataVolumes returns the volumes on some nodes, without downloads and the unused copies that restores have kept.
+func dataVolumes(v View, nodes iter.Seq[*model.Node]) (names []string) {
+	kept := map[string]bool{}
+	for o := range v.VolumeRecords() {
+		for _, k := range o.Kept {
+			kept[k.Name] = projectKey(v, k.Name) == k.Name
+		}
+	}
+	for n := range nodes {
+		for _, name := range n.Volumes {
+			if n.HasVolume(name) && !kept[name] && !volumes.IsTemporary(v, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return core.Sorted(names)
+}
+
+// followsDaily reports whether the daily schedule applies to a volume.
+func followsDaily(v View, name string) bool {
+	d := volumes.DailyBackupsOf(v)
+	if !d.Enabled {
+		return false
+	}
+	if users := volumes.AppsOf(v, name); len(users) > 0 {
+		return !slices.ContainsFunc(users, func(a *model.App) bool { return a.Backup.BackupEvery != nil })
+	}
+	o := v.VolumeRecord(name)
+	return !slices.Contains(d.Exempt, name) && (o == nil || o.Every == 0 || o.Every == day)
+}
+
+// setExempt takes a volume without an app out of the daily schedule, or puts it back.
+func setExempt(v View, w *Writes, name string, exempt bool) error {
+	d := volumes.DailyBackupsOf(v)
+	if slices.Contains(d.Exempt, name) == exempt {
+		return nil
+	}
+	d.Exempt = slices.DeleteFunc(slices.Clone(d.Exempt), func(other string) bool { return other == name })
+	if exempt {
+		d.Exempt = append(d.Exempt, name)
+	}
+	return d.Write(w, "the schedule of "+name+" has changed")
+}
+
+// projectKey returns a text that is equal for volumes whose data belongs together. Apps and jobs that were given no
+// project are unrelated. A volume that neither uses has its name.
+func projectKey(v View, name string) string {
+	var project, user string
+	if apps := volumes.AppsOf(v, name); len(apps) > 0 {
+		project = apps[0].Project
+		if apps[0].Member == nil {
+			user = apps[0].Name
+		}
+	} else if jobs := volumes.JobsOf(v, name); len(jobs) > 0 {
+		project, user = jobs[0].Project, jobs[0].Name
+	} else {
+		return name
+	}
+	if project != model.DefaultProject {
+		user = ""
+	}
+	return strings.ToLower(project) + "/" + user
+}
+
+// reconcileDaily gives volumes without an app the daily schedule, and starts its backups.
+func (r *Area) reconcileDaily(ctx context.Context) {
+	v := r.View()
+	for _, name := range volumes.DailyBackupsOf(v).Exempt {
+		if !volumes.Exists(v, name) { // the next volume of this name is another one
+			r.CommitIfChanged(ctx, func(v View, w *Writes) error { return setExempt(v, w, name, false) })
+		}
+	}
+	if !Daily(v) || core.IsDrill(v) {
+		return
+	}
+	byProject, due := map[string][]string{}, map[string]bool{}
+	for _, name := range Covered(v) {
+		if !followsDaily(v, name) {
+			continue
+		}
+		o, key := v.VolumeRecord(name), projectKey(v, name)
+		if o == nil || o.Every == 0 {
+			r.CommitIfChanged(ctx, func(v View, w *Writes) error { return scheduleDaily(v, w, name) })
+		}
+		byProject[key] = append(byProject[key], name)
+		due[key] = due[key] || o == nil || o.Failure != "" || isDue(o.AttemptedAt, day, r.Opts.Now())
+	}
+	for _, key := range slices.Sorted(maps.Keys(byProject)) {
+		if due[key] {
+			r.CommitIfChanged(ctx, func(v View, w *Writes) error {
+				r.backUpDaily(v, w, byProject[key])
+				return nil
+			})
+		}
+	}
+}
+
+func scheduleDaily(v View, w *Writes, name string) error {
+	if volumes.SetOf(v, name).App == nil && followsDaily(v, name) && len(volumes.HoldingNodes(v, name)) > 0 {
+		volumes.ChangeRecord(v, w, name, "it is backed up daily", func(o *model.VolumeRecord) { o.Every = day })
+	}
+	return nil
+}
+
+// backUpDaily backs up those of a project's volumes at one moment that share a node with one that is due. A volume that
+// cannot be backed up does not hold the others back.
+func (r *Area) backUpDaily(v View, w *Writes, names []string) {
+	if slices.ContainsFunc(names, func(name string) bool { return isBusy(v, name) }) {
+		return
+	}
+	var batch jointBackups
+	now := state.Stamp(r.Opts.Now())
+	for _, name := range names {
+		users := usersOf(v, name)
+		j, err := r.planJointBackup(v, users)
+		if err == nil {
+			batch.add(j, users.policy().Pause > 0)
+		} else if model.CodeOf(err) != model.NotFound && isDailyDue(v, users, now) {
+			noteRefusal(v, w, volumes.SingleSet(name), func(o *model.VolumeRecord) { o.Failure = err.Error() })
+		}
+	}
+	for _, j := range batch.jobs {
+		var users group
+		for _, o := range j.Volumes {
+			users = append(users, usersOf(v, o.Name)...)
+		}
+		if isDailyDue(v, users, now) {
+			w.Then(func(v View, w *Writes) error {
+				j.ID = nextJobID(v, 0)
+				r.enqueueBackup(v, w, j)
+				return nil
+			})
+		}
+	}
+}
+
+// usersOf returns a set of only one volume for each app that mounts it, or else one without an app.
+func usersOf(v View, name string) (users group) {
+	set := volumes.SingleSet(name)
+	for _, set.App = range volumes.AppsOf(v, name) {
+		users = append(users, set)
+	}
+	if len(users) == 0 {
+		return group{set}
+	}
+	return users
+}
+
+// isDailyDue reports whether a volume of a group needs its backup. Nobody has asked for this schedule, so it does not
+// freeze the apps again soon after a pause that was too short.
+func isDailyDue(v View, g group, now time.Time) bool {
+	pause := g.policy().Pause
+	deploys := slices.ContainsFunc(g.apps(), func(a *model.App) bool { return a.Status == model.AppDeploying })
+	return slices.ContainsFunc(g.volumeNames(), func(name string) bool {
+		switch o := v.VolumeRecord(name); {
+		case o == nil || o.Every == 0:
+			return false
+		case deploys: // a pause could fail the release
+			return o.AttemptedAt != nil && isDue(o.AttemptedAt, 2*day, now)
+		case o.Failure != "" && pause > 0 && o.Paused >= pause:
+			return isDue(o.AttemptedAt, day, now)
+		case o.Failure != "":
+			return isDue(o.AttemptedAt, backupRetry, now)
+		default:
+			return isDue(o.AttemptedAt, day, now)
+		}
+	})
+}

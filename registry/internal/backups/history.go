@@ -1,0 +1,141 @@
+package backups
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// mergeBackups returns the backups of a record after a job has listed some. A scan lists all lines, other jobs one.
+func mergeBackups(
+	before []model.VolumeBackup, kind model.VolumeJobKind, o model.JobVolume, found model.VolumeResult,
+) []model.VolumeBackup {
+	known := map[string]model.VolumeBackup{}
+	if kind == model.BackupJob {
+		known[found.Backup] = model.VolumeBackup{VolumeID: o.VolumeID}
+	}
+	for _, b := range before {
+		known[b.ID] = b
+	}
+	var listed []model.VolumeBackup
+	for _, b := range found.Backups {
+		merged := known[b.ID]
+		merged.ID, merged.At, merged.Size = b.ID, state.Stamp(b.At), max(b.Size, merged.Size)
+		merged.Line, merged.Foreign = b.Line, b.Foreign
+		if model.IsVolumeID(b.VolumeID) {
+			merged.VolumeID = b.VolumeID
+		}
+		listed = append(listed, merged)
+		delete(known, b.ID)
+	}
+	others := slices.DeleteFunc(slices.Clone(before), func(b model.VolumeBackup) bool {
+		return kind == model.ScanJob || isFrom(b, o) || known[b.ID].ID == ""
+	})
+	at := 0
+	for kind != model.BackupJob && len(listed) > 0 && at < len(others) && precedes(others[at], listed[0]) {
+		at++
+	}
+	all := slices.Concat(others[:at], listed, others[at:])
+	if kind == model.BackupJob && found.Backup != "" && isNewVolume(before, o.VolumeID) {
+		for k, b := range all {
+			if id := dataID(b); id != "" && id != o.VolumeID && !b.Foreign {
+				all[k].Former, all[k].Undecided = true, true
+			}
+		}
+	}
+	return all
+}
+
+func precedes(a, b model.VolumeBackup) bool {
+	if a.Foreign != b.Foreign {
+		return b.Foreign
+	}
+	return a.At.After(b.At)
+}
+
+// dataID returns the id of the last volume that had the data of a backup; empty: unknown.
+func dataID(b model.VolumeBackup) string { return cmp.Or(b.ContinuedBy, b.VolumeID) }
+
+// isNewVolume reports whether a volume has none of some backups, and does not come from one.
+func isNewVolume(backups []model.VolumeBackup, id string) bool {
+	return id != "" && !slices.ContainsFunc(backups, func(b model.VolumeBackup) bool { return dataID(b) == id })
+}
+
+// continueBackups passes the backups of a volume on to the copy that a restore or a move puts in its place, which has a
+// new id. Call it before the record gets that id.
+func continueBackups(v View, w *Writes, j *model.VolumeJob, o model.JobVolume) {
+	id := v.NodeByUID(j.NodeUID).VolumeIdentity(o.Temporary).Found
+	if o.As != o.Name || id == "" || j.Kind == model.ImportJob {
+		return
+	}
+	volumes.ChangeRecord(v, w, o.Name, "its backups belong to the new copy", func(record *model.VolumeRecord) {
+		source := record.VolumeID
+		restored := slices.IndexFunc(record.Backups, func(b model.VolumeBackup) bool { return b.ID == o.Backup })
+		if restored >= 0 {
+			source = dataID(record.Backups[restored])
+		}
+		record.Backups = slices.Clone(record.Backups)
+		for k := range record.Backups {
+			b := &record.Backups[k]
+			if restored >= 0 {
+				b.Former, b.Undecided = dataID(*b) != source, false
+			}
+			if dataID(*b) == source {
+				b.ContinuedBy = id
+			}
+		}
+	})
+}
+
+// protectedBackups returns the ids of the backups that the next backup of a volume must retain: the verified one, and
+// those of other volumes that had its name. The node counts these too, so the volume's own are then chosen here.
+func protectedBackups(v View, o model.JobVolume, policy *model.BackupPolicy) (ids []string) {
+	var own []string
+	days := map[string]bool{}
+	displaced := false
+	for _, b := range backupsOf(v, o.Name) {
+		if dataID(b) != o.VolumeID {
+			ids = append(ids, b.ID)
+			continue
+		}
+		displaced = displaced || len(ids) > 0
+		date := b.At.UTC().Format(time.DateOnly)
+		if len(own) < policy.Keep-1 || !days[date] && len(days) < policy.KeepDays {
+			own = append(own, b.ID)
+		}
+		days[date] = true
+	}
+	if displaced {
+		ids = append(ids, own...)
+	}
+	if record := v.VolumeRecord(o.Name); record != nil && record.Verified != "" {
+		ids = append(ids, record.Verified)
+	}
+	return ids
+}
+
+// defaultBackup returns the id of a volume's newest backup if a former volume has a newer one. Otherwise it returns "",
+// and the node chooses.
+func defaultBackup(v View, name string) string {
+	backups := backupsOf(v, name)
+	if k := slices.IndexFunc(backups, func(b model.VolumeBackup) bool { return !b.Former }); k > 0 {
+		return backups[k].ID
+	}
+	return ""
+}
+
+// checkUnambiguous refuses to restore "the newest backup" of a name that a new volume has taken over.
+func checkUnambiguous(v View, name string) error {
+	backups := backupsOf(v, name)
+	k := slices.IndexFunc(backups, func(b model.VolumeBackup) bool { return b.Undecided })
+	if k <= 0 {
+		return nil
+	}
+	return model.Errorf(model.Conflict, "two volumes have had the name %s: choose --backup %s for the former one, as "+
+		"of %s, or --backup %s for the new one, as of %s", name,
+		backups[k].ID, backups[k].At.UTC().Format(time.RFC3339), backups[0].ID, backups[0].At.UTC().Format(time.RFC3339))
+}

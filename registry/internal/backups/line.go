@@ -1,0 +1,190 @@
+package backups
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/place"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// placeTimeout limits the listings at the place that one request needs.
+const placeTimeout = 20 * time.Second
+
+// placeOf returns the place for the backups of volumes, or nil.
+func placeOf(c *core.Core) *place.Place {
+	if holder, ok := c.VolumeTarget.(place.Holder); ok {
+		return holder.Place()
+	}
+	return nil
+}
+
+// describeServer returns what a place needs to find this server's line.
+func describeServer(c *core.Core) place.Server {
+	v := c.View()
+	s := place.Server{Cluster: v.Meta().ClusterUID, Epoch: v.Meta().Epoch, Now: state.Stamp(c.Opts.Now())}
+	last := &model.FormerEpoch{}
+	for _, last = range v.Meta().Lineage.Former {
+		s.Former = append(s.Former, last.Epoch)
+	}
+	s.Knows = func(volume, id string) (known, made bool) {
+		o := v.VolumeRecord(volume)
+		for _, b := range backupsOf(v, volume) {
+			if b.ID == id {
+				return true, o.AttemptedAt != nil && o.Revision > last.Revision && b.At.After(last.EndedAt)
+			}
+		}
+		return false, false
+	}
+	return s
+}
+
+// placeView is the lines of a place as this server sees them.
+type placeView struct {
+	*place.Place
+	own place.Line
+	all []place.Line
+}
+
+func (p placeView) sources(ctx context.Context, volume string) ([]place.Source, error) {
+	return p.Sources(ctx, p.own, p.all, volume)
+}
+
+func (p placeView) isOfOtherCluster(s place.Source) bool {
+	return s.Foreign && !p.isAncestor(s.Line) &&
+		!slices.ContainsFunc(p.all, func(l place.Line) bool { return l.ID == s.Line && l.Cluster == p.own.Cluster })
+}
+
+func (p placeView) isAncestor(line string) bool {
+	return slices.ContainsFunc(p.own.Ancestors, func(f place.Fork) bool { return f.Line == line })
+}
+
+func (p placeView) directory(line string) string {
+	return strings.TrimSuffix(strings.TrimSuffix(p.String(), "/")+"/"+place.Dir(line), "/")
+}
+
+// askPlace returns the result of ask, or zero if there is no place. It does not wait for ask beyond the limit, because
+// a mount that hangs cannot be interrupted.
+func askPlace[T any](
+	ctx context.Context, c *core.Core, limit time.Duration, ask func(context.Context, placeView) (T, error),
+) (none T, _ error) {
+	at := placeOf(c)
+	if at == nil {
+		return none, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	var answer T
+	done := make(chan error, 1)
+	go func() {
+		var all []place.Line
+		own, err := at.Find(ctx, describeServer(c))
+		if err == nil {
+			all, err = at.Lines(ctx)
+		}
+		if err == nil {
+			answer, err = ask(ctx, placeView{at, own, all})
+		}
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return answer, err
+	case <-ctx.Done():
+		return none, model.Errorf(model.Unavailable, "%s does not answer: %w", at, ctx.Err())
+	}
+}
+
+// ReadPlace lists the lines at the place, with the names of their volumes. CONFLICT: it cannot be read.
+func ReadPlace(ctx context.Context, r *Area) (*model.VolumeBackupPlace, error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return nil, err
+	}
+	lines, err := askPlace(ctx, r.Core, placeTimeout, describeLines)
+	if err != nil {
+		return nil, model.Errorf(model.Conflict, "%v", err) // clients would repeat the request after UNAVAILABLE
+	}
+	return &model.VolumeBackupPlace{Lines: append([]model.VolumeBackupLine{}, lines...)}, nil
+}
+
+func describeLines(ctx context.Context, p placeView) (lines []model.VolumeBackupLine, err error) {
+	for _, l := range p.all {
+		line := model.VolumeBackupLine{
+			ID:        l.ID,
+			Cluster:   l.Cluster,
+			Own:       l.ID == p.own.ID,
+			Ancestor:  p.isAncestor(l.ID),
+			Directory: p.directory(l.ID),
+		}
+		if !l.WrittenAt.IsZero() {
+			line.WrittenAt = &l.WrittenAt
+		}
+		if line.Volumes, err = p.Volumes(ctx, l.ID); err != nil {
+			return nil, err
+		}
+		if len(line.Volumes) > 0 {
+			lines = append(lines, line)
+		}
+	}
+	return lines, nil
+}
+
+// warnPlaceUnread is the code of the warning that the place could not be searched for the backups of new volumes.
+const warnPlaceUnread = "BACKUPS_NOT_SEARCHED"
+
+// CheckNewVolumes refuses to create volumes of which only another cluster has backups: this one is probably meant to
+// replace it. A place that is away blocks no deployment, and only causes a warning.
+func CheckNewVolumes(ctx context.Context, c *core.Core, names []string) ([]model.Warning, error) {
+	v := c.View()
+	names = slices.DeleteFunc(core.Sorted(names), func(name string) bool { return volumes.Exists(v, name) })
+	if len(names) == 0 {
+		return nil, nil
+	}
+	taken, err := askPlace(ctx, c, placeTimeout/4, func(ctx context.Context, p placeView) (taken []string, _ error) {
+		for _, name := range names {
+			sources, err := p.sources(ctx, name)
+			if err != nil {
+				return nil, err
+			}
+			if !hasCounting(sources) && slices.ContainsFunc(sources, p.isOfOtherCluster) {
+				taken = append(taken, name)
+			}
+		}
+		return taken, nil
+	})
+	if err != nil {
+		return []model.Warning{{
+			Code:        warnPlaceUnread,
+			Message:     "it is unknown whether the new volumes have backups of another cluster: " + err.Error(),
+			Avoid:       "repair the place, and run muster volume list-backups",
+			Acknowledge: "do nothing",
+		}}, nil
+	}
+	if len(taken) == 0 {
+		return nil, nil
+	}
+	commands := func(verb string) string {
+		return core.JoinFunc(taken, " && ", func(name string) string { return "muster volume " + verb + " " + name })
+	}
+	return nil, model.Errorf(model.Conflict, "another cluster has backups of %s, which would start empty here. To "+
+		"continue with that data, run %s. To start empty and leave these backups alone, run %s",
+		strings.Join(taken, ", "), commands("restore"), commands("create"))
+}
+
+// hasCounting reports whether there are own or inherited backups among some sources.
+func hasCounting(sources []place.Source) bool {
+	return slices.ContainsFunc(sources, func(s place.Source) bool { return !s.Foreign && len(s.Backups) > 0 })
+}
+
+// checkNoDrill refuses what would write to the place.
+func checkNoDrill(v View) error {
+	if core.IsDrill(v) {
+		return model.Errorf(model.Conflict, "this cluster is a drill, which only reads the place of the backups")
+	}
+	return nil
+}

@@ -1,0 +1,48 @@
+package backups
+
+import (
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// maxRestores is the number of restores that a node downloads at a time.
+const maxRestores = 4
+
+// SetGate holds new backups of volumes while catchingUp returns true, so that none needs a version or secret that the
+// server's backup lacks. catchingUp is also called in mutations, and must not block. Call SetGate before Run.
+func SetGate(r *Area, catchingUp func() bool) { r.catchingUp = catchingUp }
+
+// whyWaiting returns why a job cannot start yet, or "".
+func (r *Area) whyWaiting(v View, j *model.VolumeJob) string {
+	if before := blockedBy(v, j); before != nil {
+		return "it waits for " + before.ID
+	}
+	isUsed := func(o model.JobVolume) bool { return o.StopsApps && checkUnused(v, o.As) != nil }
+	isAhead := func(other *model.VolumeJob) bool {
+		return other.Kind == model.RestoreJob && other.NodeUID == j.NodeUID && other.Task == model.FetchTask
+	}
+	switch {
+	case j.Kind == model.BackupJob && r.catchingUp != nil && r.catchingUp():
+		return "it waits for the backup of the server"
+	case slices.ContainsFunc(j.Volumes, isUsed):
+		return "stopping the apps"
+	case j.Kind == model.RestoreJob && core.Count(state.Where(v.OpenVolumeJobs(), isAhead)) >= maxRestores:
+		return "it waits for other restores on its node"
+	}
+	return ""
+}
+
+// isBusy reports whether a scheduled job for a volume has to wait for another one.
+func isBusy(v View, name string) bool {
+	for j := range v.OpenVolumeJobs() {
+		checks := j.Kind == model.VerifyJob && j.Service != ""
+		if j.Kind != model.SetAsideJob && !checks && volumes.IsInJob(j, name) {
+			return true
+		}
+	}
+	return false
+}

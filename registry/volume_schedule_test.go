@@ -1,0 +1,160 @@
+package registry_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
+	"github.com/muster-cloud/muster/registry/internal/backups"
+)
+
+// skipHours sets the clock forward, and lets the jobs run that are then due.
+func (f *farm) skipHours(hours time.Duration) {
+	f.ahead.Add(int64(hours * time.Hour))
+	f.pass(40 * time.Second)
+}
+
+func (f *farm) setBackups(t *testing.T, app string, s model.BackupSettings) {
+	_, err := f.DeployApp(ctx, model.DeployAppInput{Project: "shop", Name: app, BackupSettings: s})
+	wantCode(t, err, "")
+	f.pass(20 * time.Second)
+}
+
+// backupJobs returns the volumes of each backup that has begun during some work.
+func (f *farm) backupJobs(work func()) (all []string) {
+	before := f.View().Head().Revision
+	work()
+	for j := range f.View().VolumeJobs() {
+		var names []string
+		for _, o := range j.Volumes {
+			names = append(names, o.Name)
+		}
+		if j.Kind == model.BackupJob && j.Revision > before {
+			all = append(all, strings.Join(names, " "))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+func TestDaily_CoversWhatHasNoSchedule(t *testing.T) {
+	t.Parallel()
+	withShopData(t, nil, func(t *testing.T, f *farm) {
+		after := func(hours time.Duration) []string { return f.backupJobs(func() { f.skipHours(hours) }) }
+		same(t, "the backups before the setup", 0, len(after(25)))
+		wantCode(t, backups.EnableDaily(ctx, f.Backups()), "")
+		same(t, "the first backups", []string{"media queue rows"}, after(0))
+		same(t, "the interval", 24*time.Hour, f.BackupPolicyOf(f.View().AppAt("shop/db")).Every)
+		f.disks.volumes[f.nodes[0].UID]["loose"] = "saved"
+		same(t, "the backups with a new volume", []string{"loose"}, after(0))
+		same(t, "the backups within a day", 0, len(after(23)))
+		same(t, "the next backups", []string{"loose", "media queue rows"}, after(2))
+
+		f.setBackups(t, "db", model.BackupSettings{BackupEvery: new(time.Duration)})
+		_, _, err := f.ScheduleVolumeBackups(ctx, "loose", 0)
+		wantCode(t, err, "")
+		same(t, "the backups after two have opted out", []string{"media queue"}, after(25))
+		same(t, "what is covered", []string{"media", "queue"}, backups.Covered(f.View()))
+	})
+}
+
+func TestDaily_WaitsADayAfterAnExceededPause(t *testing.T) {
+	t.Parallel()
+	withShopData(t, nil, func(t *testing.T, f *farm) {
+		after := func(hours time.Duration) int { return len(f.backupJobs(func() { f.skipHours(hours) })) }
+		f.disks.failure = "it has failed"
+		wantCode(t, backups.EnableDaily(ctx, f.Backups()), "")
+		same(t, "the attempts after another failure", []int{1, 1}, []int{after(0), after(1)})
+		f.disks.paused = model.DefaultBackupPause
+		same(t, "the attempts", []int{1, 0, 1}, []int{after(1), after(23), after(2)})
+		same(t, "the failure", f.disks.failure, f.View().VolumeRecord("rows").Failure)
+		f.setBackups(t, "db", model.BackupSettings{BackupPause: new(time.Minute)})
+		same(t, "the attempts with a longer pause", 1, after(1))
+	})
+}
+
+func TestBackups_WaitForThatOfTheServer(t *testing.T) {
+	t.Parallel()
+	withShopData(t, nil, func(t *testing.T, f *farm) {
+		var stored atomic.Bool
+		f.stop()
+		f.world = open(t, setup{dir: f.dir, opened: func(r *registry.Registry) {
+			backups.SetGate(r.Backups(), func() bool { return !stored.Load() })
+		}})
+		f.pass(time.Second)
+		same(t, "the tasks", 0, len(f.backUpShop(t)))
+		stored.Store(true)
+		f.pass(10 * time.Second)
+		same(t, "the backups", 1, len(f.disks.backups["rows"]))
+	})
+}
+
+func TestVerify_FailsOnlyIfTheAppHasPassedBefore(t *testing.T) {
+	t.Parallel()
+	withShopData(t, nil, func(t *testing.T, f *farm) {
+		f.backUpShop(t)
+		verify := func(runs bool, want string) {
+			t.Helper()
+			f.alter = func(_ *model.Node, in *model.InstanceReportInput) {
+				if i := f.View().AnyInstance(in.ID); !runs && i != nil && i.Isolated {
+					for k := range in.Services {
+						in.Services[k].Status = model.ServiceFailed
+					}
+				}
+			}
+			_, _, err := f.VerifyVolumeBackup(ctx, "rows")
+			wantCode(t, err, "")
+			f.pass(20 * time.Second)
+			test := f.View().VolumeRecord("rows").Verification
+			if got := fmt.Sprintln(test.Restorable, test.Checked, test.Reason); !strings.HasPrefix(got, want) {
+				t.Errorf("the result is %q, want %q", got, want)
+			}
+		}
+		verify(false, "true false the app has never passed")
+		f.disks.failure = "unreadable"
+		verify(false, "false false unreadable")
+		f.disks.failure = ""
+		verify(false, "true false the app has never passed")
+		verify(true, "true true")
+		verify(false, "false false the app does not run")
+		verify(false, "false false the app does not run")
+		_, _, err := f.CordonNode(ctx, "n1", "")
+		wantCode(t, err, "")
+		verify(true, "true false there is no room")
+	})
+}
+
+func TestRestoreVolume_StopsAndStartsTheApps(t *testing.T) {
+	t.Parallel()
+	for end, want := range map[string]string{"success": "saved", "restart": "saved", "failure": "newer", "cancel": "newer"} {
+		t.Run(end, func(t *testing.T) {
+			withData(t, func(t *testing.T, f *farm) {
+				f.disks.stalled = model.FetchTask
+				j, _, err := f.RestoreVolume(ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
+				wantCode(t, err, "")
+				same(t, "the job while the app runs", model.JobWaiting, j.Status)
+				f.pass(30 * time.Second)
+				same(t, "the replicas", 0, len(f.places()))
+				switch end {
+				case "restart":
+					f.stop()
+					f.world = open(t, setup{dir: f.dir})
+				case "failure":
+					f.disks.failure = "damaged"
+				case "cancel":
+					_, _, err = f.CancelVolumeJob(ctx, j.ID)
+					wantCode(t, err, "")
+				}
+				f.disks.stalled = ""
+				f.pass(30 * time.Second)
+				f.is(model.AppRunning, "")
+				same(t, "the data", want, f.disks.volumes[f.nodes[0].UID]["data"])
+			})
+		})
+	}
+}

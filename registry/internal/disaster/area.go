@@ -49,7 +49,7 @@ type Area struct {
 // New returns the area. It starts nothing.
 func New(c *core.Core, f *fleet.Area, b *backups.Area) *Area {
 	r := &Area{core: c, fleet: f, backups: b, wake: make(chan struct{}, 1)}
-	backups.SetGate(b, r.admitsBackup)
+	backups.SetGate(b, r.holdsVolumes)
 	return r
 }
 

@@ -64,16 +64,20 @@ func (r *Area) isScheduled(v View) bool {
 	return r.isSetUp(v) && !core.IsDrill(v) && (r.server().Recovery() == nil || r.outcomeOf(v).HasVolumes)
 }
 
-// admitsBackup holds the backup of a volume back until the server's has what its data may need. If the server's
-// fails, data without its newest secret is still better than none.
-func (r *Area) admitsBackup(v View, j *model.VolumeJob) bool {
+// holdsVolumes reports whether the server's backup lacks what the data of a volume may need. It is false if that backup
+// fails or cannot keep up with the changes: data without its newest secret is still better than none.
+func (r *Area) holdsVolumes() bool {
+	v := r.core.View()
 	if !r.isScheduled(v) {
-		return true
+		return false
 	}
 	s, to := r.readSchedule(v)
-	return s.to == to && (s.failure != "" || s.began.After(j.CreatedAt) ||
-		s.outline.definitions == r.outlineOf(r.core.View()).definitions)
+	starves := func(j *model.VolumeJob) bool { return isWaiting(j) && s.began.Sub(j.CreatedAt) > changesGap }
+	return s.to != to || s.failure == "" && s.outline.definitions != r.outlineOf(v).definitions &&
+		!slices.ContainsFunc(openBackups(v), starves)
 }
+
+func isWaiting(j *model.VolumeJob) bool { return j.Status == model.JobWaiting }
 
 func (r *Area) isDue(v View) bool {
 	if !r.isScheduled(v) {
@@ -88,9 +92,9 @@ func (r *Area) isDue(v View) bool {
 		return false
 	}
 	open := openBackups(v)
-	isHeld := func(j *model.VolumeJob) bool { return j.Status == model.JobWaiting && !r.admitsBackup(v, j) }
 	o := r.outlineOf(v)
-	return slices.ContainsFunc(open, isHeld) || o.volumes != s.outline.volumes && len(open) == 0 ||
+	return slices.ContainsFunc(open, isWaiting) && r.holdsVolumes() ||
+		o.volumes != s.outline.volumes && len(open) == 0 ||
 		o.definitions != s.outline.definitions && now.Sub(s.began) >= changesGap
 }
 

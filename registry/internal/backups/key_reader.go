@@ -1,4 +1,0 @@
-package backups
-
-// Key returns the key of the backups, or "". Callers that show it to anyone must use RevealVolumeBackupKey.
-func Key(r *Area) string { return r.volumeKey.get() }

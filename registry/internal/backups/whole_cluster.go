@@ -1,0 +1,59 @@
+package backups
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// Key returns the key of the backups, or "". Callers that show it to anyone must use RevealVolumeBackupKey.
+func Key(r *Area) string { return r.volumeKey.get() }
+
+// BackUpAll starts a backup of each volume with a schedule, unless it is in one. Those of a project on one node are of
+// one moment. The record of a volume says why it cannot be backed up.
+func BackUpAll(ctx context.Context, r *Area) error {
+	v := r.View()
+	byProject := map[string][]string{}
+	for _, name := range Covered(v) {
+		key := projectKey(v, name)
+		byProject[key] = append(byProject[key], name)
+	}
+	for _, key := range slices.Sorted(maps.Keys(byProject)) {
+		err := r.MutateAsSystem(ctx, func(v View, w *Writes) error {
+			r.backUpTogether(v, w, byProject[key])
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Area) backUpTogether(v View, w *Writes, names []string) {
+	var batch jointBackups
+	open := slices.Collect(v.OpenVolumeJobs())
+	for _, name := range names {
+		backsItUp := func(j *model.VolumeJob) bool { return j.Kind == model.BackupJob && volumes.IsInJob(j, name) }
+		if slices.ContainsFunc(open, backsItUp) {
+			continue
+		}
+		users := usersOf(v, name)
+		j, err := r.planJointBackup(v, users)
+		if err == nil {
+			batch.add(j, users.policy().Pause > 0)
+		} else if model.CodeOf(err) != model.NotFound {
+			noteRefusal(v, w, volumes.SingleSet(name), func(o *model.VolumeRecord) { o.Failure = err.Error() })
+		}
+	}
+	for _, j := range batch.jobs {
+		w.Then(func(v View, w *Writes) error {
+			j.ID = nextJobID(v, 0)
+			r.enqueueBackup(v, w, j)
+			return nil
+		})
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/internal/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -82,6 +83,7 @@ type Agent struct {
 
 	services  *deploy.Manager
 	directory *directoryCopy
+	ranking   diskRanking
 	ingress   *ingressState  // nil: the node has none
 	sessions  sync.WaitGroup // running commands
 
@@ -187,6 +189,7 @@ func New(o Options) (*Agent, error) {
 // start or has to stop: SUPERSEDED, DUPLICATE_IDENTITY or FORBIDDEN from the registry, and at the first registration
 // also errors that only a change of its settings can solve. The instances continue in any case.
 func (a *Agent) Run(ctx context.Context) error {
+	diskreserve.Release(a.o.StateDir, startParts)
 	file, err := openIdentity(ctx, a.o.StateDir)
 	if err != nil {
 		return err
@@ -208,6 +211,9 @@ func (a *Agent) Run(ctx context.Context) error {
 	a.limitTotalMemory(ctx)
 	a.prepareIngress()
 	a.loadDirectory(ctx)
+	if len(file.read().Revive) > 0 {
+		a.ranking.update(a.rankDiskUsers(ctx))
+	}
 	whole := ctx
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return a.serve(ctx) })
@@ -220,6 +226,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.trimAppLogs(ctx) })
 	group.Go(func() error { return a.measure(ctx) })
 	group.Go(func() error { return a.measureDisks(ctx) })
+	group.Go(func() error { return a.keepDiskReserve(ctx) })
 	group.Go(func() error { return a.examine(ctx) })
 	group.Go(func() error { return a.examineUnits(ctx) })
 	group.Go(func() error { return a.serveNames(ctx) })

@@ -122,7 +122,7 @@ func (a *Agent) updateDirectory(ctx context.Context, node model.NodeUID, u *dire
 	changesFilter := slices.ContainsFunc(u.Members, func(m *directory.Member) bool {
 		before := c.records.Member(m.ID)
 		if m.Node != string(node) || before == nil {
-			return m.Node == string(node) && m.Closed
+			return m.Node == string(node) && (m.Closed || m.IsInternal())
 		}
 		return !slices.Equal(before.Accepts, m.Accepts) || !slices.Equal(before.Outsiders, m.Outsiders)
 	})
@@ -185,11 +185,12 @@ func (a *Agent) retryDirectory(ctx context.Context) error {
 	return nil
 }
 
-// awaitDirectory waits for a short time until the consumers know an instance, so that its first connections work.
-func (a *Agent) awaitDirectory(ctx context.Context, w *model.Assignment) {
+// awaitDirectory waits for a short time until the consumers know an instance, so that its first connections work. It
+// reports false if the record is still missing.
+func (a *Agent) awaitDirectory(ctx context.Context, w *model.Assignment) bool {
 	c := a.directory
 	if len(c.consumers) == 0 || w.Project == "" || w.Addr == "" {
-		return
+		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, directoryWait)
 	defer cancel()
@@ -199,11 +200,23 @@ func (a *Agent) awaitDirectory(ctx context.Context, w *model.Assignment) {
 		changed := c.changed
 		c.mu.Unlock()
 		if known {
-			return
+			return true
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
 		}
 	}
+	return false
+}
+
+// awaitConfinement reports whether a step may continue. An internal or isolated instance never starts before its record
+// has arrived, because the rules that confine it follow from that.
+func (a *Agent) awaitConfinement(ctx context.Context, s step) bool {
+	w := s.wanted
+	if w == nil || w.Runtime.Internal == nil || !*w.Runtime.Internal || a.awaitDirectory(ctx, w) {
+		return true
+	}
+	a.o.Logger.Warn("an instance waits for the directory, which confines its network", "machine", s.machine)
+	return false
 }

@@ -15,7 +15,9 @@ const unitsInterval = time.Minute
 // examine looks for problems of the host until ctx ends. The heartbeats report them.
 func (a *Agent) examine(ctx context.Context) error {
 	if host, ok := a.o.Driver.(driver.Health); ok {
-		a.repeat(ctx, "host", a.interval, host.Problems)
+		a.repeat(ctx, "host", a.interval, func(ctx context.Context) []model.NodeConditionInput {
+			return a.ranking.addTo(host.Problems(ctx))
+		})
 	}
 	return nil
 }

@@ -219,6 +219,9 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 	if !a.pull(ctx, s) || !a.fetchMountedFiles(ctx, s) || !a.fetchSecrets(ctx, s) || !a.awaitVolumes(ctx, s) {
 		return
 	}
+	if !a.awaitTurn(ctx, s) || !a.awaitConfinement(ctx, s) {
+		return
+	}
 	leave, err := a.volumes.pauses.enter(ctx, &gateHolder{volumes: s.volumes})
 	if err != nil {
 		return
@@ -285,6 +288,7 @@ func (a *Agent) do(ctx, working context.Context, s step) error {
 		}
 		return a.launched(working, s.machine, err)
 	case relaunch:
+		a.makeRoomForRelaunch()
 		launchCtx, cancel := context.WithTimeout(working, launchLimit)
 		defer cancel()
 		again, ok := a.o.Driver.(Relauncher)

@@ -64,6 +64,15 @@ func (c *Client) OpenProject(ctx context.Context, name string) (*Project, error)
 	return once(ctx, c, newCall(operations.OpenProject, name, pick))
 }
 
+// IsolateProject isolates a project, or ends its isolation. It returns CONFLICT if the project has apps or instances.
+func (c *Client) IsolateProject(ctx context.Context, name string, isolated bool) (*Project, error) {
+	send := func(ctx context.Context, api graphql.Client, name string) (*operations.IsolateProjectResponse, error) {
+		return operations.IsolateProject(ctx, api, name, isolated)
+	}
+	pick := func(r *operations.IsolateProjectResponse) *Project { return orZero(r.IsolateProject).Project }
+	return once(ctx, c, newCall(send, name, pick))
+}
+
 // AllowProject changes who may connect to a project while it is closed.
 func (c *Client) AllowProject(ctx context.Context, input model.AllowProjectInput) (*Project, error) {
 	pick := func(r *operations.AllowProjectResponse) *Project { return orZero(r.AllowProject).Project }

@@ -36,7 +36,7 @@ const MaxFeatures = 256
 // Features lists the features of the agents of this version, sorted.
 func Features() []string {
 	features := append(runtimeFeatures(),
-		architectureFeature+runtime.GOARCH, FeatureAppSessions,
+		architectureFeature+runtime.GOARCH, FeatureAppSessions, FeatureIsolation,
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
 	)

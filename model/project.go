@@ -14,6 +14,8 @@ const (
 	ExternalNetworkPrefix = "external:"
 	// MaxAllowed is the maximum length of Project.Allowed.
 	MaxAllowed = 128
+	// FeatureIsolation is advertised by agents that confine the instances of isolated projects.
+	FeatureIsolation = "isolation"
 )
 
 // Project has the settings of a project. One without stored settings is open. All names are in lower case.
@@ -23,6 +25,8 @@ type Project struct {
 	Closed bool `json:"closed"`
 	// Allowed lists other projects as PROJECT, single apps as PROJECT/APP, and IPv4 networks. It is sorted.
 	Allowed []string `json:"allowed"`
+	// Isolated reports that its instances connect only to each other, whatever Closed and Allowed say.
+	Isolated bool `json:"isolated,omitempty"`
 	// Applied is nil unless the project is deployed as a whole.
 	Applied *AppliedProject `json:"applied,omitempty"`
 }

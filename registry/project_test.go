@@ -79,17 +79,19 @@ func TestProjects_AreListedAndWatched(t *testing.T) {
 			}
 			page.After = c.PageInfo.EndCursor
 		}
-		same(t, "projects", []string{"{blog false [] <nil>}", "{main false [] <nil>}", "{shop true [] <nil>}"}, names)
+		same(t, "projects",
+			[]string{"{blog false [] false <nil>}", "{main false [] false <nil>}", "{shop true [] false <nil>}"}, names)
 		events, err := f.Projects().Watch(untilEnd(t), watch.Request{Initial: true})
 		same(t, "the error", nil, err)
 		next := func() string {
 			e := <-events
 			return fmt.Sprint(e.Type, " ", f.Projects().Changed(e.Change))
 		}
-		same(t, "the first events", []string{"PRESENT &{shop true [] <nil>}", "SYNCED <nil>"}, []string{next(), next()})
+		same(t, "the first events",
+			[]string{"PRESENT &{shop true [] false <nil>}", "SYNCED <nil>"}, []string{next(), next()})
 		_, _, err = f.Projects().Open(ctx, "shop")
 		same(t, "the error", nil, err)
-		same(t, "the change", "CHANGE &{shop false [] <nil>}", next())
+		same(t, "the change", "CHANGE &{shop false [] false <nil>}", next())
 	})
 }
 

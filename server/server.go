@@ -16,7 +16,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/internal/backup"
-	"github.com/muster-cloud/muster/internal/drill"
 	"github.com/muster-cloud/muster/internal/scrub"
 	"github.com/muster-cloud/muster/internal/upload"
 	"github.com/muster-cloud/muster/registry/images"
@@ -172,7 +171,7 @@ func (s *Server) openData(ctx context.Context, replica bool) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.drill, err = drill.Marked(ctx, s.store); err != nil {
+	if err := s.readDrillMark(ctx); err != nil {
 		return err
 	}
 	if s.authority != nil {
@@ -228,6 +227,7 @@ func (s *Server) Run(ctx context.Context) error {
 		group.Go(s.serve)
 		group.Go(func() error { return s.serveDNS(s.closingDown) })
 		group.Go(func() error { return s.scanFiles(s.closingDown) })
+		group.Go(func() error { return s.keepDiskReserve(s.closingDown) })
 		close(s.serving)
 		s.log.Info("serving", "url", s.URL(), "addr", s.Addr().String(), "data_dir", s.options.DataDir)
 	}

@@ -52,7 +52,8 @@ func (n *Network) guardPort(machine string, addr netip.Addr) error {
 	}
 	n.adoptRules()
 	t.inCharge = true
-	if err := n.settleTraffic(); err != nil && !t.writer.IsCurrent() {
+	isolated := t.plan.Directory().Machine(machine).IsIsolated()
+	if err := n.settleTraffic(); err != nil && (isolated || !t.writer.IsCurrent()) {
 		return err
 	}
 	return nil

@@ -10,13 +10,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
 
 const (
-	// A disk is full when less than a twentieth of it is free, and less than this number of bytes.
-	leastFree = 1 << 30
-	freePart  = 20
 	// A disk has no inodes left when less than a fiftieth of them is free, and less than this number.
 	leastInodes = 10_000
 	inodePart   = 50
@@ -92,7 +90,7 @@ func (s *diskSpace) problems(dir string, fs *unix.Statfs_t) (found []model.NodeC
 	}
 	const advice = "free some space there, or enlarge the disk; du -xhd3 %s | sort -h lists the largest directories"
 	size := fs.Blocks * uint64(fs.Bsize)
-	if least := min(size/freePart, leastFree); s.below("bytes "+dir, fs.Bavail*uint64(fs.Bsize), least) {
+	if least := uint64(diskreserve.Margin(int64(size))); s.below("bytes "+dir, fs.Bavail*uint64(fs.Bsize), least) {
 		found = append(found, model.NodeConditionInput{
 			Code: model.DiskFull,
 			Message: fmt.Sprintf("the disk of %s is full: less than %s of %s are free; "+advice,

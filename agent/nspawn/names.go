@@ -84,6 +84,7 @@ func netInstance(spec driver.Spec) netd.Instance {
 		Project:   cmp.Or(spec.Project, directory.DefaultProject),
 		Namespace: network.Namespace(spec.Machine),
 		Resolvers: spec.Runtime.DNS,
+		Internal:  spec.Runtime.Internal != nil && *spec.Runtime.Internal,
 	}
 }
 

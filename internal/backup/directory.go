@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -50,7 +51,22 @@ func (d directory) Names(_ context.Context, prefix string) ([]Stored, error) {
 	return found, nil
 }
 
-func (d directory) Write(_ context.Context, name string, _ int64, write func(io.Writer) error) error {
+// checkRoom keeps backups from filling a disk. Small files and restic's indexes pass, because pruning writes them.
+func (d directory) checkRoom(name string, size int64) error {
+	const small = 64 << 10
+	if size <= small || filepath.Base(filepath.Dir(name)) == "index" {
+		return nil
+	}
+	if err := diskreserve.CheckRoom(d.path, size); errors.Is(err, unix.ENOSPC) {
+		return d.failed(fmt.Errorf("%w, except for a reserve", unix.ENOSPC))
+	}
+	return nil // the write reports a missing directory
+}
+
+func (d directory) Write(_ context.Context, name string, size int64, write func(io.Writer) error) error {
+	if err := d.checkRoom(name, size); err != nil {
+		return err
+	}
 	if err := WriteFile(filepath.Join(d.path, name), write); err != nil {
 		return d.failed(err)
 	}

@@ -8,12 +8,18 @@ import (
 const (
 	// InternalGroup has the instances that must not connect to addresses outside of the cluster.
 	InternalGroup = "(internal)"
+	// IsolatedGroup has the instances that connect only within their projects. Each is also internal and closed, does
+	// not route, and makes the cluster Filtered.
+	IsolatedGroup = "(isolated)"
 	// externalPrefix begins the name of a network that all projects share. Its group has no project.
 	externalPrefix = "external:"
 )
 
 // IsInternal reports whether the instance is in InternalGroup. m may be nil.
 func (m *Member) IsInternal() bool { return m != nil && slices.Contains(m.Groups, InternalGroup) }
+
+// IsIsolated reports whether the instance is in IsolatedGroup. m may be nil.
+func (m *Member) IsIsolated() bool { return m != nil && slices.Contains(m.Groups, IsolatedGroup) }
 
 func isExternalNetwork(group string) bool { return strings.HasPrefix(group, ":") }
 

@@ -105,8 +105,8 @@ func Extend(dir string, f *os.File, bytes int64, keep int) bool {
 	}
 }
 
-// Release frees up to a number of parts, if the disk has less room than these or hardly any inodes. Other programs can
-// take that space, so use it at once. It reports whether it has freed any.
+// Release frees up to a number of parts, if the disk has no room for half of them, or hardly any inodes. Other programs
+// can take that space, so use it at once. It reports whether it has freed any.
 func Release(dir string, parts int) (released bool) {
 	const fewInodes = 16
 	for range parts {

@@ -57,7 +57,7 @@ func Begin(ctx context.Context, db Store) error {
 
 // batchOf returns the commit that adds the object to the state and to the change log.
 func batchOf(s *model.State, o *model.Object, at time.Time) *model.Batch {
-	var tag [4]byte
+	var tag [8]byte
 	rand.Read(tag[:])
 	change := &model.Change{
 		Revision: o.Revision,

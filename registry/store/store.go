@@ -14,6 +14,7 @@ import (
 	"gorm.io/gorm"
 	"gorm.io/gorm/callbacks"
 
+	"github.com/muster-cloud/muster/internal/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -29,6 +30,7 @@ type Store struct {
 	history *gorm.DB // read-only
 	keeper  *gorm.DB // one connection, for checkpoints during commits
 	pools   []*sql.DB
+	file    *os.File // the database, once the disk was full; closing it would end SQLite's locks
 	traced  counting
 	self    atomic.Pointer[identity]
 	// diskFailed is set when a write fails because of the disk, and cleared when one succeeds.
@@ -64,6 +66,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	diskreserve.Release(o.Dir, startParts)
 	s := &Store{o: o, lock: lock, writing: make(chan struct{}, 1)}
 	if err := s.open(ctx); err != nil {
 		return nil, errors.Join(err, s.release())
@@ -163,6 +166,9 @@ func (s *Store) release() error {
 	var errs []error
 	for _, pool := range s.pools {
 		errs = append(errs, pool.Close())
+	}
+	if s.file != nil {
+		errs = append(errs, s.file.Close())
 	}
 	return errors.Join(append(errs, s.lock.Close())...)
 }

@@ -38,12 +38,16 @@ func (s *Store) tx(ctx context.Context, do func(*gorm.DB) error) error {
 	if s.log != nil {
 		return s.propose(ctx, counted)
 	}
+	return s.withRoom(ctx, keptParts, func() error { return s.localTx(ctx, counted) })
+}
+
+func (s *Store) localTx(ctx context.Context, do func(*gorm.DB) error) error {
 	tx := s.writer.WithContext(ctx).Begin()
 	if tx.Error != nil {
 		return tx.Error
 	}
 	defer tx.Rollback() // no effect after a commit
-	if err := counted(tx); err != nil {
+	if err := do(tx); err != nil {
 		return err
 	}
 	if err := tx.Commit().Error; err != nil {

@@ -126,7 +126,11 @@ func (p *process) newServer(a *attachment) *nameserver.Server {
 		if asker == nil {
 			asker = unlisted
 		}
-		return nameserver.Answer(&p.names, asker, query)
+		reply := nameserver.Answer(&p.names, asker, query)
+		if reply == nil && a.Internal {
+			return nameserver.Reply(query, false, nil)
+		}
+		return reply
 	}
 	// A deployment chooses these addresses. From the node, queries would reach its loopback and closed projects.
 	if own := otherResolvers(a.Resolvers); len(own) > 0 {

@@ -16,6 +16,8 @@ type Instance struct {
 	Namespace string `json:"namespace"`
 	// Resolvers has the name servers from its settings; empty: those of the node.
 	Resolvers []string `json:"resolvers,omitempty"`
+	// Internal reports that no query is forwarded, also while the directory lacks the instance.
+	Internal bool `json:"internal,omitempty"`
 }
 
 // request is a message to net. One field is set.

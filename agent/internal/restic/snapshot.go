@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -156,9 +157,10 @@ func (s *Session) Restore(ctx context.Context, volume, id, target string) (size 
 	if err := errors.Join(unix.Statfs(filepath.Dir(target), &disk), os.Mkdir(target, 0o700)); err != nil {
 		return stats.Size, err
 	}
-	if free := int64(disk.Bavail) * disk.Bsize; free < stats.Size+spareRoom {
+	spare := max(spareRoom, diskreserve.Margin(int64(disk.Blocks)*disk.Bsize))
+	if free := int64(disk.Bavail) * disk.Bsize; free < stats.Size+spare {
 		return stats.Size, fmt.Errorf("the node has %d MiB free, but backup %s of %s needs %d MiB, and %d MiB must "+
-			"stay free: make room there", free>>20, id, volume, stats.Size>>20+1, spareRoom>>20)
+			"stay free: make room there", free>>20, id, volume, stats.Size>>20+1, spare>>20)
 	}
 	args = []string{"restore", "--no-lock", "--target", target, id}
 	out.Reset()

@@ -41,7 +41,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 		backupCommand(cli), recoverCommand(cli), moveCommand(cli),
 		closing,
 		verbCommand(cli, "open", "Accept connections from every instance again", (*client.Client).OpenProject),
-		allowCommand(cli))
+		allowCommand(cli), isolateCommand(cli))
 }
 
 func completeProjects(
@@ -128,7 +128,7 @@ func allowCommand(cli *kit.CLI) *cobra.Command {
 					cli.Notify("%s does not exist yet; if that is a mistake, repeat the command with --remove", caller)
 				}
 			}
-			if !p.Closed {
+			if !p.Closed && !p.Isolated {
 				cli.Notify("%s is open to every instance; the list applies after muster project close %[1]s", p.Name)
 			}
 			return cli.PrintResult(p, func(w io.Writer) { printProject(cli, w, p) })
@@ -153,15 +153,20 @@ func isUnknownCaller(ctx context.Context, api *client.Client, caller string) boo
 }
 
 func access(p *client.Project) string {
+	if p.Isolated {
+		return "isolated"
+	}
 	if p.Closed {
 		return "closed"
 	}
 	return "open"
 }
 
-func printProject(cli *kit.CLI, w io.Writer, p *client.Project) {
-	if p.Applied != nil {
-		printApplied(cli, w, p)
+func printAccess(w io.Writer, p *client.Project) {
+	if p.Isolated {
+		_, _ = fmt.Fprintf(w, "%s is isolated. Its apps connect only to each other; reach them with muster forward "+
+			"and muster exec.\n", p.Name)
+		return
 	}
 	callers := []string{"every instance of the cluster"}
 	if p.Closed {
@@ -179,6 +184,13 @@ func printProject(cli *kit.CLI, w io.Writer, p *client.Project) {
 	if !p.Closed && len(p.Allowed) > 0 {
 		_, _ = fmt.Fprintf(w, "Once closed, it allows %s.\n", strings.Join(p.Allowed, ", "))
 	}
+}
+
+func printProject(cli *kit.CLI, w io.Writer, p *client.Project) {
+	if p.Applied != nil {
+		printApplied(cli, w, p)
+	}
+	printAccess(w, p)
 	_, _ = fmt.Fprintln(w)
 	if len(p.Apps) == 0 {
 		_, _ = fmt.Fprintln(w, "It has no apps.")

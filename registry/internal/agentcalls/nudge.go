@@ -3,6 +3,7 @@ package agentcalls
 import (
 	"context"
 
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -32,6 +33,9 @@ func (r *Area) sendNudges(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case n := <-r.nudges:
+			if core.IsFormerNode(r.View(), n.UID) {
+				continue
+			}
 			if err := r.Agents.Nudge(ctx, n); err != nil {
 				r.Logger.Debug("nudge failed; the next heartbeat informs the agent", "instance", n.Instance, "err", err)
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
 const (
@@ -59,6 +60,9 @@ func (w *watcher) startAttempts(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	v := w.core.View()
+	if core.IsDrill(v) {
+		return
+	}
 	for _, t := range allTargets(v) {
 		l := w.linkOf(t)
 		if l.busy || l.delivered != "" || time.Now().Before(l.next) {

@@ -47,6 +47,9 @@ func (r *Area) sendMessage(ctx context.Context, v View, t *target, m *notify.Mes
 	if r.core.AlertSender == nil {
 		return errNoSender
 	}
+	if core.IsDrill(v) {
+		return errors.New("this cluster is a drill, and sends no alerts or heartbeats")
+	}
 	if t.isHeartbeat() {
 		return r.core.AlertSender.SendHeartbeat(ctx, t.address(v))
 	}

@@ -23,3 +23,26 @@ func IsFormerNode(v View, uid model.NodeUID) bool {
 	mark := drillMark(v)
 	return mark != nil && slices.Contains(mark.FormerNodes, uid)
 }
+
+// DrillSymptoms returns the notice that the cluster is a drill, or nothing.
+func DrillSymptoms(v View) []state.Symptom {
+	if !IsDrill(v) {
+		return nil
+	}
+	return []state.Symptom{{
+		Code:     "DRILL",
+		Kind:     model.KindCluster,
+		Severity: model.SeverityWarning,
+		Notice:   true,
+		Summary:  "this cluster is a drill, and serves no visitors",
+		Because: []string{
+			"it was recovered with --drill, so all of its projects are isolated",
+			"it sends no alerts, runs no scheduled jobs, orders no certificates and writes no backups",
+		},
+		Remedies: []model.Remedy{{
+			Title:   "Look at an app",
+			Text:    "look at an app, and delete the machine afterwards: %s",
+			Command: "muster forward PROJECT/APP PORT",
+		}},
+	}}
+}

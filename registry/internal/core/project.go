@@ -26,11 +26,21 @@ func OwnerOf(v View, i *model.Instance) (project, app string) {
 	return model.DefaultProject, path
 }
 
+// IsIsolated reports whether the instances of a project connect only to each other, whatever the scope of the view.
+func IsIsolated(v View, project string) bool {
+	v.Scope = state.Scope{}
+	p := Projects.Get(v, strings.ToLower(project))
+	return p != nil && p.Isolated || IsDrill(v)
+}
+
 // PlacementFeatures returns RequiredFeatures, and what the project of the instance requires.
 func PlacementFeatures(v View, i *model.Instance, services ...*model.Service) []string {
 	features := RequiredFeatures(i, services...)
 	v.Scope = state.Scope{} // it also applies to callers who cannot see the project
 	name, _ := OwnerOf(v, i)
+	if IsIsolated(v, name) {
+		return append(features, model.FeatureIsolation)
+	}
 	p := Projects.Get(v, name)
 	return append(features, FilterFeatures(v, p != nil && p.Closed)...)
 }

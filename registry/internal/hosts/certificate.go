@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/internal/hostcert"
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
 // ordersPerHour is the limit for one name. Let's Encrypt allows five failures.
@@ -155,6 +156,8 @@ func (r *Area) directory() string {
 // refusal returns why no certificate is ordered for a public name, or "".
 func (r *Area) refusal(name string) string {
 	switch {
+	case core.IsDrill(r.core.View()):
+		return "this cluster is a drill, and orders no certificates"
 	case strings.HasPrefix(name, "*"):
 		return "the server cannot order a certificate for a wildcard"
 	case r.directory() == "":

@@ -99,7 +99,8 @@ func (t *trace) examineDNS(ctx context.Context) bool {
 	switch {
 	case strings.HasSuffix("."+t.name, ".localhost"):
 		return t.addOK(model.LinkDNS, "browsers and curl resolve "+t.name+" to their own machine, which must be a node")
-	case t.core.ACME == nil || routing.IsInternal(site) || site != t.name || !valid && t.refusal(site) != "":
+	case t.core.ACME == nil || routing.IsInternal(site) || site != t.name || !valid && t.refusal(site) != "",
+		core.IsDrill(t.stock.view):
 		return t.addLink(model.LinkDNS, model.LinkUnknown, "the server has not resolved "+t.name, advice)
 	}
 	probe := t.core.ACME.Probe(ctx, t.name, thumbprint(t.stock.view), cmp.Or(c, &certificate{}).Serial)

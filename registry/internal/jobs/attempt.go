@@ -36,6 +36,8 @@ func (r *Area) startAttempt(v View, w *Writes, j *state.Job, run state.Run) erro
 	switch a, restored := v.App(j.AppID), v.Condition(model.Restored); {
 	case late < 0 && run.Attempts > 0:
 		return nil
+	case run.Actor == "" && core.IsDrill(v):
+		return r.setStatus(w, &run, onStop, "this cluster is a drill")
 	case a != nil && a.Desired == model.WantStopped && run.Actor == "":
 		return r.setStatus(w, &run, onStop, "its app is stopped")
 	case a != nil && a.TargetRelease == 0:

@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/mesh"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
 const (
@@ -80,6 +81,9 @@ func (r *Area) snapshotPaths() *pathSnapshot {
 	s := &pathSnapshot{tag: r.PeersTag(v), nodes: map[model.NodeUID]*model.Node{}, outdated: make(chan struct{})}
 	var nodes []mesh.Node
 	for n := range v.LiveNodes() {
+		if core.IsFormerNode(v, n.UID) {
+			continue
+		}
 		s.nodes[n.UID] = n
 		node := mesh.Node{ID: n.ID, UID: n.UID, Older: !slices.Contains(n.Features, model.FeaturePaths)}
 		node.Addr, _ = netip.ParseAddr(n.Addr) // checked at the registration

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
 // PeersTag returns a tag that changes whenever a node's list of peers does.
@@ -28,7 +29,7 @@ func (r *Area) Peers(ctx context.Context, uid model.NodeUID, incarnation int64) 
 		Nodes:   []*model.Peer{},
 	}
 	for n := range v.LiveNodes() {
-		if n.UID != uid {
+		if n.UID != uid && !core.IsFormerNode(v, n.UID) {
 			p.Nodes = append(p.Nodes, peerOf(n))
 		}
 	}
@@ -45,7 +46,7 @@ func (r *Area) PeerChanges(
 		return nil, err
 	}
 	changes, tag, ok := r.PeerLog.since(since)
-	if !ok {
+	if !ok || core.IsDrill(r.View()) { // the log has the former nodes too
 		all, err := r.Peers(ctx, uid, incarnation)
 		if err != nil {
 			return nil, err

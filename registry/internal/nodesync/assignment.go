@@ -39,7 +39,7 @@ func (r *Area) Assignments(ctx context.Context, uid model.NodeUID, incarnation i
 	for i := range v.InstancesOn(uid) {
 		// The services of an UNKNOWN instance continue until an operator adopts or terminates the instance.
 		if i.Status != model.Terminated && (i.Status != model.Unknown || len(v.ServicesOf(i.ID)) > 0) {
-			a.Instances = append(a.Instances, withJobRun(v, i, assignment(v, i, now)))
+			a.Instances = append(a.Instances, withIsolation(v, n, withJobRun(v, i, assignment(v, i, now))))
 		}
 	}
 	for _, p := range r.participants {
@@ -77,6 +77,19 @@ func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
 		Drain: fleet.DrainTimeLeft(i.DrainUntil, longest, now), Services: serviceAssignments(v, services, now),
 		Runtime: runtime, StartsOffline: startsOffline(v, i, services), Project: project, App: app,
 	}
+}
+
+// withIsolation makes an instance of an isolated project internal, so that its node starts it only with its record of
+// the directory. A node whose agent was replaced by an older one has to stop it.
+func withIsolation(v View, n *model.Node, a *model.Assignment) *model.Assignment {
+	if !core.IsIsolated(v, a.Project) {
+		return a
+	}
+	a.Runtime.Internal = new(true)
+	if a.Desired == model.WantRunning && !slices.Contains(n.Features, model.FeatureIsolation) {
+		a.Desired = model.WantStopped
+	}
+	return a
 }
 
 // startsOffline reports whether a node may start an instance after a boot without asking the server. That excludes

@@ -44,6 +44,11 @@ func (r *Area) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*R
 	if joined == "" { // otherwise the key identifies the node
 		recognise(r.View(), &in)
 	}
+	if core.IsFormerNode(r.View(), core.ValueOrZero(in.UID)) {
+		// After any other code, the agent would end and not look for its own server again.
+		return nil, model.Errorf(model.Unavailable,
+			"this server is a drill, and node %s belongs to the real cluster: give the drill another address", in.ID)
+	}
 	if err := r.checkIdentity(ctx, &in); err != nil {
 		return nil, err
 	}

@@ -25,13 +25,15 @@ func New(c *core.Core) *Area { return &Area{c} }
 
 const edgePrefix = "project:"
 
-// SettingsOf returns the stored settings of a project, or those of an open one.
+// SettingsOf returns the stored settings of a project, or those of an open one. In a drill, it is isolated.
 func SettingsOf(v View, name string) *model.Project {
 	name = strings.ToLower(name)
-	if p := core.Projects.Get(v, name); p != nil {
-		return p
+	p := cmp.Or(core.Projects.Get(v, name), &model.Project{Name: name, Allowed: []string{}})
+	if core.IsDrill(v) {
+		p = new(*p)
+		p.Isolated = true
 	}
-	return &model.Project{Name: name, Allowed: []string{}}
+	return p
 }
 
 // AppsOf returns the apps of a project, oldest first.
@@ -109,6 +111,9 @@ func (r *Area) Networks(p *model.Project) []*model.ProjectNetwork {
 // Exceptions describes the ways into a project that the filter leaves open.
 func (r *Area) Exceptions(p *model.Project) []string {
 	v := r.core.View()
+	if core.IsIsolated(v, p.Name) {
+		return []string{}
+	}
 	var found []string
 	for _, i := range instancesOf(v, p.Name) {
 		for _, s := range v.ServicesOf(i.ID) {

@@ -40,6 +40,29 @@ func (r *Area) Open(ctx context.Context, name string) (*model.Project, int64, er
 	})
 }
 
+// Isolate isolates a project or ends its isolation. CONFLICT: it has apps or instances, or the cluster is a drill. So an
+// instance is isolated for all of its life or never, on which nodes rely.
+func (r *Area) Isolate(ctx context.Context, name string, isolated bool) (*model.Project, int64, error) {
+	reason := "isolated"
+	if !isolated {
+		reason = "its isolation was ended"
+	}
+	return r.changeSettings(ctx, name, reason, func(v View, p *model.Project) error {
+		switch {
+		case p.Isolated == isolated:
+			return requireProject(v, p.Name)
+		case core.IsDrill(v):
+			return model.Errorf(model.Conflict, "this cluster is a drill, whose projects stay isolated: "+
+				"to serve from the backup, recover it on a blank machine without --drill")
+		case IsInUse(v, p.Name):
+			return model.Errorf(model.Conflict, "the isolation of %s cannot change while it has apps or instances: "+
+				"remove them first, or use a new project", p.Name)
+		}
+		p.Isolated = isolated
+		return nil
+	})
+}
+
 // Allow changes who may connect to a closed project. NOT_FOUND: it has neither apps nor settings, or a caller to remove
 // is not in its list.
 func (r *Area) Allow(ctx context.Context, in model.AllowProjectInput) (*model.Project, int64, error) {
@@ -96,9 +119,10 @@ func (r *Area) changeSettings(
 		before := SettingsOf(v, name)
 		p = new(*before)
 		switch err := edit(v, p); {
-		case err != nil, p.Closed == before.Closed && slices.Equal(p.Allowed, before.Allowed):
+		case err != nil, p.Closed == before.Closed && p.Isolated == before.Isolated &&
+			slices.Equal(p.Allowed, before.Allowed):
 			return err
-		case !p.Closed && len(p.Allowed) == 0 && p.Applied == nil:
+		case !p.Closed && !p.Isolated && len(p.Allowed) == 0 && p.Applied == nil:
 			core.Projects.Delete(v, w, p.Name, reason)
 			return nil
 		}

@@ -156,8 +156,9 @@ func (p *publisher) clusterRecord(v View) *directory.Cluster {
 			c.Blocks = append(c.Blocks, block)
 		}
 	}
+	c.Filtered = core.IsDrill(v)
 	for _, project := range core.Projects.From(v, "") {
-		if project.Closed {
+		if project.Closed || project.Isolated {
 			c.Filtered = true
 			break
 		}

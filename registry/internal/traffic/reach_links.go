@@ -137,6 +137,12 @@ func (p *path) examineFilter(context.Context) *model.Link {
 	switch {
 	case to == nil:
 		return working(kind, "there is no receiver that could refuse")
+	case to.Project != p.from.Project && (to.IsIsolated() || p.from.IsIsolated()):
+		isolated := to.Project
+		if p.from.IsIsolated() {
+			isolated = p.from.Project
+		}
+		return broken(kind, "deploy both into one project", "the project %s is isolated", isolated)
 	case !to.Closed:
 		return working(kind, "the project %s is open", to.Project)
 	case to.Admits(p.from):

@@ -21,12 +21,16 @@ func (r *Area) appRecord(v View, a *model.App) *directory.App {
 	}
 	aliases, networks := projects.NamesOf(v, a)
 	record.Aliases = aliases
-	record.Networks = networkGroups(record.Project, networks)
+	record.Networks = networkGroups(record.Project, networks, core.IsIsolated(v, a.Project))
 	return record
 }
 
-func networkGroups(project string, networks []string) (groups []string) {
+// networkGroups gives an isolated project its own copy of each external network.
+func networkGroups(project string, networks []string, isolated bool) (groups []string) {
 	for _, name := range networks {
+		if isolated {
+			name = strings.Replace(name, model.ExternalNetworkPrefix, "isolated:", 1)
+		}
 		groups = append(groups, directory.NetworkGroup(project, name))
 	}
 	return groups
@@ -34,7 +38,7 @@ func networkGroups(project string, networks []string) (groups []string) {
 
 // memberRecord returns the record of an instance, or nil if it has no address or is nil.
 func memberRecord(v View, i *model.Instance) *directory.Member {
-	if i == nil || i.Status == model.Terminated || i.Isolated {
+	if i == nil || i.Status == model.Terminated || i.Isolated || core.IsFormerNode(v, i.NodeUID) {
 		return nil
 	}
 	addr, err := netip.ParseAddr(i.Addr)
@@ -67,15 +71,28 @@ func memberRecord(v View, i *model.Instance) *directory.Member {
 	} else if name != "" && !slices.ContainsFunc(m.Names, func(n directory.Name) bool { return n.Name == name }) {
 		m.Names = append(m.Names, directory.Name{Name: name, State: m.State})
 	}
-	networks := networkGroups(project, projects.NetworksOf(settings))
+	isolated := core.IsIsolated(v, project)
+	networks := networkGroups(project, projects.NetworksOf(settings), isolated)
 	m.Groups = append(m.Groups, networks...)
-	if settings.Internal != nil && *settings.Internal {
+	if isolated || settings.Internal != nil && *settings.Internal {
 		m.Groups = append(m.Groups, directory.InternalGroup)
 	}
-	if p := core.Projects.Get(v, project); p != nil {
+	if p := core.Projects.Get(v, project); isolated {
+		isolateMember(m, p, networks)
+	} else if p != nil {
 		addCallers(m, p, networks)
 	}
 	return m
+}
+
+// isolateMember also closes the instance, and binds it to its address. The project may be nil.
+func isolateMember(m *directory.Member, p *model.Project, networks []string) {
+	m.Groups = append(m.Groups, directory.IsolatedGroup)
+	m.Routes = false
+	m.Closed, m.Accepts = true, []string{m.Project}
+	if p != nil && p.Closed {
+		m.Accepts = networks
+	}
 }
 
 // addCallers adds who may connect to an instance of a project.

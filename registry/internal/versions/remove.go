@@ -112,7 +112,7 @@ func finishRemoval(v View, w *Writes, p model.Project) error {
 	if forgets {
 		p.Applied = nil
 	}
-	if forgets && len(p.Allowed) == 0 && (!p.Closed || !projects.IsInUse(v, p.Name)) {
+	if forgets && !p.Isolated && len(p.Allowed) == 0 && (!p.Closed || !projects.IsInUse(v, p.Name)) {
 		core.Projects.Delete(v, w, p.Name, reason)
 		return nil
 	}

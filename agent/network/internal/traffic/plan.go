@@ -40,6 +40,7 @@ type Plan struct {
 	filter      filter
 	outsiders   outsiders
 	bridge      bridge
+	isolation   isolation
 }
 
 // NewPlan returns the plan of an empty directory.
@@ -49,6 +50,7 @@ func NewPlan() *Plan {
 		filter:      newFilter(),
 		outsiders:   outsiders{machines: newSet("machines", nftables.TypeIPAddr)},
 		bridge:      newBridge(),
+		isolation:   newIsolation(),
 	}
 }
 
@@ -60,7 +62,8 @@ func (p *Plan) HasApps() bool { return len(p.translation.targets) > 0 }
 
 // IsEmpty reports whether there is nothing to translate or to filter.
 func (p *Plan) IsEmpty() bool {
-	return !p.HasApps() && !p.directory.Cluster().Filtered && !p.directory.Cluster().GuardsOpen && !p.hasInternal()
+	return !p.HasApps() && !p.directory.Cluster().Filtered && !p.directory.Cluster().GuardsOpen && !p.hasInternal() &&
+		len(p.isolation.machines) == 0
 }
 
 // Targets returns the addresses to which the address of an app leads.
@@ -117,7 +120,9 @@ func (p *Plan) Tables(node Node) []ruleset.Table {
 	p.translation.addTo(&ip, s)
 	p.filter.addTo(&ip, s)
 	p.outsiders.addTo(&ip, s, &p.filter)
-	return []ruleset.Table{ip, p.bridge.table(s, p.filter.open)}
+	bridge := p.bridge.table(s, p.filter.open)
+	p.isolation.addTo(&ip, &bridge, s, &p.filter)
+	return []ruleset.Table{ip, bridge}
 }
 
 // site is a node in its cluster.

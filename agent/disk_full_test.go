@@ -1,0 +1,68 @@
+package agent_test
+
+import (
+	"context"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/internal/test/smalldisk"
+	"github.com/muster-cloud/muster/model"
+)
+
+// crowded is a driver whose disk one machine has filled.
+type crowded struct {
+	*drivertest.Fake
+	largest string
+}
+
+func (crowded) DiskLimits(context.Context) error { return nil }
+
+func (crowded) FailedUnits(context.Context) []model.NodeConditionInput { return nil }
+
+func (crowded) Problems(context.Context) []model.NodeConditionInput {
+	return []model.NodeConditionInput{{Code: model.DiskFull, Message: "the disk is full"}}
+}
+
+func (d crowded) DiskUsage(_ context.Context, machine string) (int64, error) {
+	if machine == d.largest {
+		return 400 << 20, nil
+	}
+	return 2 << 20, nil
+}
+
+func TestDiskReserve_TheLargestAppIsNamedAndBootsLast(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		smalldisk.Mount(t, w.dir, 500)
+		if err := os.Mkdir(w.dir+"/disks", 0o700); err != nil {
+			t.Fatal(err)
+		}
+		web, hog := w.cloud.launch(), w.cloud.launch()
+		i := w.cloud.instances[hog]
+		i.Project, i.App = "shop", "hog"
+		w.change = func(o *agent.Options) { o.Driver = crowded{drivertest.NewFake(w.host), i.Machine} }
+		a := w.start()
+		pass(5 * time.Second)
+		smalldisk.Fill(t, w.dir+"/disks/log")
+		pass(40 * time.Second)
+		if got := w.conditions()[0].Message; !strings.HasPrefix(got, "app shop/hog takes 400 MiB, and the disk") {
+			t.Errorf("the condition says: %s", got)
+		}
+
+		a.stop()
+		w.host.Restart()
+		w.boot += "+"
+		smalldisk.Fill(t, w.dir+"/disks/log")
+		w.start()
+		pass(5 * time.Second)
+		w.wantRunning(web)
+		if err := os.WriteFile(w.dir+"/disks/other", make([]byte, 1<<20), 0o600); err != nil {
+			t.Errorf("the other app has no room: %v", err)
+		}
+		pass(10 * time.Second)
+		w.wantRunning(web, hog)
+	})
+}

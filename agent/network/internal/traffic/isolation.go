@@ -1,0 +1,139 @@
+package traffic
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/google/nftables"
+	"github.com/google/nftables/expr"
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/network/internal/ruleset"
+)
+
+// isolation confines the isolated instances of this node to their projects. It judges every packet and not only new
+// connections, so the flows of an address's former owner open nothing. It relies on no other node.
+type isolation struct {
+	machines map[string]bool // the isolated ones among the ports, also after their records have gone
+
+	local    *ruleset.Set   // their addresses
+	ports    *ruleset.Set   // their ports
+	orphans  *ruleset.Set   // the ports of those without a record
+	projects []*ruleset.Set // for each of their projects, its instances on all nodes
+}
+
+func newIsolation() isolation {
+	return isolation{
+		local:   newSet("isolated", nftables.TypeIPAddr),
+		ports:   newSet("isolated", nftables.TypeIFName),
+		orphans: newSet("orphans", nftables.TypeIFName),
+	}
+}
+
+func (x *isolation) updateSite(s site) {
+	var local, ports, orphans []string
+	machines, projects := map[string]bool{}, map[string]bool{}
+	for _, port := range s.Ports {
+		switch m := s.memberAt(port); {
+		case m.IsIsolated():
+			local = append(local, addressKey(m.Address))
+			projects[m.Project] = true
+		case m == nil && x.machines[port.Machine]:
+			orphans = append(orphans, nameKey(port.Name))
+		default:
+			continue
+		}
+		machines[port.Machine] = true
+		ports = append(ports, nameKey(port.Name))
+	}
+	x.machines = machines
+	x.local.Replace(local)
+	x.ports.Replace(ports)
+	x.orphans.Replace(orphans)
+	x.updateProjects(s, slices.Sorted(maps.Keys(projects)))
+}
+
+func (x *isolation) updateProjects(s site, names []string) {
+	x.projects = x.projects[:min(len(x.projects), len(names))]
+	for k, name := range names {
+		if k == len(x.projects) {
+			x.projects = append(x.projects, newSet("project-"+strconv.Itoa(k), nftables.TypeIPAddr))
+		}
+		var members []string
+		for m := range s.Group(name) {
+			if m.IsIsolated() && m.Address.Is4() && s.MemberAt(m.Address) == m {
+				members = append(members, addressKey(m.Address))
+			}
+		}
+		x.projects[k].Replace(members)
+	}
+}
+
+// addTo adds its sets and chains to the tables that have those of the filter, if the node has isolated instances.
+func (x *isolation) addTo(ip, bridge *ruleset.Table, s site, f *filter) {
+	x.updateSite(s)
+	if len(x.machines) == 0 {
+		return
+	}
+	bridge.Sets = append(bridge.Sets, x.ports, x.orphans)
+	bridge.Chains = append(bridge.Chains, x.bridgeChains(s)...)
+
+	var forward, input, output rules
+	forward.add(in(x.local, sender()), goTo("confine"))
+	forward.add(in(x.local, receiver()), isRelated(), accept())
+	forward.add(in(x.local, receiver()), goTo("confine"))
+	input.add(inputName().is(nameKey(s.Bridge)), in(x.local, sender()), goTo("refuse"))
+	output.add(in(x.local, receiver()), isRelated(), accept())
+	output.add(in(x.local, receiver()), goTo("refuse"))
+	ip.Sets = append(append(ip.Sets, x.local), x.projects...)
+	ip.Chains = append(ip.Chains,
+		filterChain("isolate-forward", nftables.ChainHookForward, beforeFilter+1, forward),
+		filterChain("isolate-input", nftables.ChainHookInput, beforeFilter, input),
+		filterChain("isolate-output", nftables.ChainHookOutput, beforeFilter, output),
+		ruleset.Chain{Name: "confine", Rules: x.confiningRules(s, f)},
+		ruleset.Chain{Name: "refuse", Rules: reject()},
+	)
+}
+
+// isRelated matches refusals and other errors about a connection, such as a packet that is too large.
+func isRelated() rule { return connection(expr.CtKeySTATE).hasAny(expr.CtStateBitRELATED) }
+
+// confiningRules judge a routed packet from or to an isolated instance.
+func (x *isolation) confiningRules(s site, f *filter) (all rules) {
+	all.add(isTranslated(), originalReceiver().outside(s.Blocks), goTo("refuse")) // a published port
+	for _, project := range x.projects {
+		all.add(in(project, sender()), in(project, receiver()), accept())
+	}
+	if s.Cluster().Filtered {
+		// The directory may not have a new instance yet. The caller repeats a dropped packet.
+		for _, network := range s.instanceNetworks() {
+			all.add(receiver().within(network), notIn(f.known, receiver()), notIn(f.nodes, receiver()), drop())
+		}
+	}
+	all.add(goTo("refuse"))
+	return all
+}
+
+// bridgeChains leave isolated instances only ARP, and IPv4 through the node's routing.
+func (x *isolation) bridgeChains(s site) []ruleset.Chain {
+	var from, to rules
+	from.add(notIn(x.ports, inputName()), accept())
+	from.add(in(x.orphans, inputName()), drop())
+	from.add(carries(unix.ETH_P_ARP), accept())
+	from.add(carries(unix.ETH_P_IP), passToNode(s))
+	from.add(drop())
+
+	to.add(notIn(x.ports, outputName()), accept())
+	to.add(in(x.orphans, outputName()), drop())
+	to.add(carries(unix.ETH_P_ARP), accept())
+	for _, subnet := range s.Subnets {
+		to.add(carries(unix.ETH_P_IP), receiver().is(broadcastKey(subnet)), drop())
+		to.add(carries(unix.ETH_P_IP), receiver().within(subnet), accept())
+	}
+	to.add(drop())
+	return []ruleset.Chain{
+		filterChain("from-isolated", nftables.ChainHookPrerouting, beforeBridging+1, from),
+		filterChain("to-isolated", nftables.ChainHookPostrouting, beforeBridging, to),
+	}
+}

@@ -1,0 +1,73 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"os"
+	"syscall"
+
+	"github.com/mattn/go-sqlite3"
+
+	"github.com/muster-cloud/muster/internal/diskreserve"
+	"github.com/muster-cloud/muster/model"
+)
+
+const (
+	// startParts is the share of the reserve for a start on a full disk.
+	startParts = 2
+	// keptParts is the share of the reserve that background work leaves to operators and starts.
+	keptParts = diskreserve.Parts / 4
+	// growth is the space that a file gets at a time. The file system needs some of a part for itself.
+	growth = diskreserve.PartSize * 3 / 4
+	// roomAttempts limits the retries of one write.
+	roomAttempts = 3
+)
+
+func isDiskFull(err error) bool {
+	cause, _ := errors.AsType[sqlite3.Error](err)
+	return cause.Code == sqlite3.ErrFull || cause.Code == sqlite3.ErrIoErr && cause.SystemErrno == syscall.ENOSPC
+}
+
+// withRoom calls write, and again after making room if a full disk has prevented it. It leaves keep parts of the
+// reserve. The caller holds the lock of writes.
+func (s *Store) withRoom(ctx context.Context, keep int, write func() error) error {
+	err := write()
+	for attempt := range roomAttempts {
+		if !isDiskFull(err) || errors.Is(err, model.ErrOutcomeUnknown) {
+			break
+		}
+		// Usually it is enough to use the blocks of the log again.
+		if restarted := attempt == 0 && s.restartLog(ctx, keep); !restarted && !s.extendLog(keep) {
+			break
+		}
+		err = write()
+	}
+	return err
+}
+
+// restartLog copies the write-ahead log into the database, so that the next write begins at its start.
+func (s *Store) restartLog(ctx context.Context, keep int) bool {
+	for step := 1; ; step++ {
+		var result struct{ Busy, Log, Checkpointed int }
+		err := s.writer.WithContext(ctx).Raw("PRAGMA wal_checkpoint(RESTART)").Scan(&result).Error
+		if !isDiskFull(err) {
+			return err == nil && result.Busy == 0
+		}
+		if s.file == nil {
+			s.file, _ = os.OpenFile(s.path(), os.O_WRONLY, 0) // Extend fails for nil
+		}
+		if step > diskreserve.Parts || !diskreserve.Extend(s.o.Dir, s.file, growth, keep) {
+			return false
+		}
+	}
+}
+
+// extendLog makes room behind the write-ahead log. SQLite has no locks on that file, so it may be closed.
+func (s *Store) extendLog(keep int) bool {
+	log, err := os.OpenFile(s.path()+"-wal", os.O_WRONLY, 0)
+	if err != nil {
+		return false
+	}
+	defer log.Close()
+	return diskreserve.Extend(s.o.Dir, log, growth, keep)
+}

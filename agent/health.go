@@ -17,7 +17,7 @@ func (a *Agent) examine(ctx context.Context) error {
 	if host, ok := a.o.Driver.(driver.Health); ok {
 		fills := withheldFills{}
 		a.repeat(ctx, "host", a.interval, func(ctx context.Context) []model.NodeConditionInput {
-			return append(host.Problems(ctx), fills.find(a)...)
+			return append(a.ranking.addTo(host.Problems(ctx)), fills.find(a)...)
 		})
 	}
 	return nil

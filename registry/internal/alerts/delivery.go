@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/notify"
+	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
 const (
@@ -57,6 +58,9 @@ func (w *watcher) startAttempts(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	v := w.core.View()
+	if core.IsDrill(v) {
+		return
+	}
 	for _, t := range allTargets(v) {
 		links := slices.Clone(w.links[t.UID])
 		if slices.ContainsFunc(links, func(l *link) bool { return l.busy || l.delivered != "" }) {

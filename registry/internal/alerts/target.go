@@ -48,6 +48,9 @@ func (r *Area) sendMessage(ctx context.Context, t *target, to notify.Address, m 
 	if r.core.AlertSender == nil {
 		return errNoSender
 	}
+	if core.IsDrill(v) {
+		return errors.New("this cluster is a drill, and sends no alerts or heartbeats")
+	}
 	if t.isHeartbeat() {
 		return r.core.AlertSender.SendHeartbeat(ctx, to)
 	}

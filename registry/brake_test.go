@@ -161,9 +161,9 @@ func TestBrake_EndsWhenTheyReturn(t *testing.T) {
 		w.want("with a fresh prune clock", "HUUHH")
 		w.pass(2 * time.Minute)
 		w.want("after the fresh prune clock", "H--HH")
-		// 3 turns and the brake, one return and the brake, 2 prunes
-		if got := w.ServerInfo().Revision - before; got != 8 {
-			t.Errorf("%d changes, want 8", got)
+		// 3 turns and the brake, one return and the brake, 2 prunes; and the change of a problem for each
+		if got := w.ServerInfo().Revision - before; got != 16 {
+			t.Errorf("%d changes, want 16", got)
 		}
 	})
 }

@@ -120,7 +120,7 @@ func TestDrill_LeavesTheFormerNodesAlone(t *testing.T) {
 		plain := s.launch(t, launch(model.Nano))
 		same(t, "the notices before", 0, len(core.DrillSymptoms(s.View())))
 		s.beginDrill(t)
-		same(t, "the notice", true, core.DrillSymptoms(s.View())[0].Notice)
+		same(t, "the notice", "DRILL", s.WhyCluster(ctx).Notices[0].Code)
 		s.must(s.TerminateInstance(ctx, plain.ID))
 		s.pass(time.Second)
 		same(t, "the nudges", 0, s.agents.nudged.Load())

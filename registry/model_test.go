@@ -62,6 +62,9 @@ func present(t rapid.TB, v registry.View) map[string]string {
 	for e := range v.Entries() {
 		put(e.ObjectID(), e)
 	}
+	for o := range v.Objects() {
+		objects[o.ID] = o.Body
+	}
 	return objects
 }
 
@@ -91,7 +94,7 @@ func checkLog(t rapid.TB, w *world) {
 		switch c.Kind {
 		case model.KindNode:
 			legal = legal || model.NodeStatus(c.PreviousStatus).MayBecome(model.NodeStatus(c.Status))
-		case model.KindRegistration:
+		case model.KindRegistration, model.KindProblem, model.KindAddress:
 			legal = true
 		case model.KindService:
 			legal = legal || model.ServiceStatus(c.PreviousStatus).MayBecome(model.ServiceStatus(c.Status))

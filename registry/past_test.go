@@ -147,7 +147,7 @@ func TestDifference_ListsWhatDiffers(t *testing.T) {
 				if change == nil {
 					change = e.Node.Before
 				}
-				if change.Kind != model.KindRegistration {
+				if change.Kind != model.KindRegistration && change.Kind != model.KindProblem {
 					got[change.ObjectID], fields = e.Node.Kind, append(fields, e.Node.Fields...)
 				}
 			}

@@ -28,8 +28,8 @@ func plants() map[string]plant {
 
 func objectPlants() map[string]plant {
 	return map[string]plant{
-		"NODE_SILENT": func(p *troubled, on bool) { p.silent[p.nodes[0].UID] = on },
-		"BRAKE":       func(p *troubled, on bool) { p.silent[p.nodes[0].UID], p.silent[p.nodes[1].UID] = on, on },
+		"NODE_SILENT": func(p *troubled, on bool) { p.silence(on, 1) },
+		"BRAKE":       func(p *troubled, on bool) { p.silence(on, 2) },
 		"APP_UNHEALTHY": func(p *troubled, on bool) {
 			p.startApps(1, nil)
 			p.acts["a0"] = when(on, "crash")
@@ -69,6 +69,15 @@ func objectPlants() map[string]plant {
 				_, _, _ = p.PullImage(ctx, model.PullImageInput{Reference: "images.test/typo:1"})
 			}
 		},
+	}
+}
+
+// silence makes the first nodes silent, or lets them return.
+func (p *troubled) silence(on bool, count int) {
+	for _, n := range p.nodes[:count] {
+		if p.silent[n.UID] = on; !on {
+			p.returns(p.t, n)
+		}
 	}
 }
 
@@ -126,7 +135,7 @@ func serverPlants() map[string]plant {
 			p.commit(func(_ state.View, w *state.Writes) { w.Condition(c) })
 		},
 		"EXPIRY_POSTPONED": func(p *troubled, on bool) {
-			p.silent[p.nodes[0].UID] = on
+			p.silence(on, 1)
 			p.setup.opts.Probe = func(context.Context) error { return when(p.on.Load(), io.EOF) }
 			p.attach(func(*registry.Registry) {})
 		},
@@ -163,11 +172,11 @@ func nodePlants() map[string]plant {
 	}
 	all := map[string]plant{
 		"INSTANCES_NOT_ENDING": func(p *troubled, on bool) {
-			if clear(p.silent); on {
+			if on {
 				p.keepInstance(true)
-				p.silent[p.nodes[0].UID] = true
-				p.keepInstance(false)
+				p.must(p.TerminateInstance(ctx, "i-1"))
 			}
+			p.silence(on, 1)
 		},
 		"CAPACITY_EXCEEDED": func(p *troubled, on bool) {
 			p.keepInstance(on)
@@ -244,11 +253,9 @@ func dataPlants() map[string]plant {
 		},
 		"VOLUME_MISSING": func(p *troubled, on bool) {
 			p.runWithVolumes("data")
-			p.must(p.StopApp(ctx, "web"))
-			p.run(time.Minute)
-			if p.disks.volumes[p.nodes[0].UID]["data"] = ""; on {
-				delete(p.disks.volumes[p.nodes[0].UID], "data")
-			}
+			p.disks.directories = []model.VolumeDirectory{{Name: "data", ID: strings.Repeat("a", 32)}}
+			p.run(time.Second)
+			p.disks.directories = []model.VolumeDirectory{{Name: "data", ID: strings.Repeat(cmp.Or(when(on, "b"), "a"), 32)}}
 		},
 	}
 }
@@ -261,6 +268,14 @@ func (p *troubled) keepHost(on bool, h model.HostInput) {
 
 func hostPlants() map[string]plant {
 	return map[string]plant{
+		"HOST_NOT_SERVED": func(p *troubled, on bool) {
+			p.keepHost(true, model.HostInput{Host: "a.localhost"})
+			p.tick = func() {
+				outages := when(on, []model.HostOutageInput{{Host: "a.localhost", App: "app-1", Cause: "frozen"}})
+				_, err := p.Hosts().Report(ctx, model.ReportIngressInput{UID: p.nodes[0].UID, Incarnation: 1, Outages: outages})
+				wantCode(p.t, err, "")
+			}
+		},
 		"NO_INGRESS":          func(p *troubled, on bool) { p.keepHost(on, model.HostInput{Host: "a.localhost"}) },
 		"CERTIFICATE_FAILING": func(p *troubled, on bool) { p.keepHost(on, model.HostInput{Host: "shop.example"}) },
 		"AUTH_APP_MISSING": func(p *troubled, on bool) {

@@ -36,6 +36,7 @@ func TestProblems_EachCode(t *testing.T) {
 		switch code := row[1]; {
 		case code == "STARTUP_GRACE", code == "SERVICE_FAILED": // no problem, and a part of SERVICE_UNHEALTHY
 		case code == "READ_ONLY": // cannot outlast a restart: TestProblems_ThatCannotBeStored
+		case code == "DRILL": // never ends: TestDrill_LeavesTheFormerNodesAlone
 		case plants()[code] == nil:
 			t.Errorf("no test plants %s", code)
 		default:

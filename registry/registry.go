@@ -117,6 +117,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Fleet:      r.fleet,
 		Discovery:  r.discovery,
 		Alerts:     r.alerts,
+		Disaster:   r.disaster,
 		Backups:    r.backups,
 		Hosts:      r.hosts,
 	})

@@ -20,7 +20,8 @@ type disks struct {
 	stalled model.VolumeTaskKind            // tasks of this kind do not end
 	paused  time.Duration                   // by each backup
 	// repository, if set, replaces backups and content.
-	repository func(*model.VolumeTask, model.JobVolume, map[string]string) (model.VolumeResult, error)
+	repository  func(*model.VolumeTask, model.JobVolume, map[string]string) (model.VolumeResult, error)
+	directories []model.VolumeDirectory // that the nodes with volumes describe
 }
 
 // work applies the assignments of a node, and completes its report.
@@ -46,6 +47,7 @@ func (d *disks) work(wanted *model.Assignments, in *model.ReportInstancesInput) 
 		}
 	}
 	in.Volumes = append([]string{}, slices.Sorted(maps.Keys(here))...)
+	in.VolumeDirectories = when(len(here) > 0, d.directories)
 }
 
 func (d *disks) do(t *model.VolumeTask, here map[string]string) model.VolumeTaskResult {

@@ -29,7 +29,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"local", []string{"model"}, "how programs find the server of their machine: the commands write it and read it, and neither needs the other's code"},
 	{"registry/images", []string{"model", "archive", "internal/replace", "internal/oci", "internal/scrub"}, "a leaf like the others, on the format that it keeps"},
 	{"registry/internal/state", []string{"model"}, "the state in memory knows no rules: package registry decides what is written"},
-	{"registry/internal/explain", []string{"internal/schedule", "model", "registry/internal/state", "internal/naming", "internal/phrase", "internal/imageref"}, "it reads a view and the facts that it is given, and changes nothing"},
+	{"registry/internal/explain", []string{"internal/routing", "internal/schedule", "model", "registry/internal/state", "internal/naming", "internal/phrase", "internal/imageref"}, "it reads a view and the facts that it is given, and changes nothing"},
 	{"registry/auth", []string{"model"}, "what both ends of a connection spell the same: the client and the agent use it too"},
 	{"registry/store", []string{"model", "keyfile"}, "a leaf like the others, with its key in a file"},
 	{"registry/...", []string{"model"}, "leaves never import each other: what two of them need is vocabulary, or the registry's to connect"},

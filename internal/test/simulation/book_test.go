@@ -143,7 +143,7 @@ func (b *book) judgeStepLocked(row, before *model.Change) {
 	case model.KindRegistration, model.KindApp, model.KindRelease, model.KindImage, model.KindVolume, model.KindVolumeJob,
 		model.KindProjectVersion, model.KindAddress, model.KindProjectMove, model.KindJob, model.KindJobRun:
 		legal = true
-	case model.KindCluster:
+	case model.KindCluster, model.KindProblem:
 		legal = status != row.Status
 	}
 	if !legal {

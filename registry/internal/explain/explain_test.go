@@ -203,13 +203,13 @@ func TestExplain(t *testing.T) {
 		"conditions, for a service": {
 			(*scene).conditions, "svc-1",
 			[]string{"node a: packets are dropped\n", "run on a.example, as root: nft x\n", "node a: 30080 is closed\n"},
-			"svc-3", "a",
+			"svc-3", "a a",
 		},
 		"conditions, for the node": {
-			(*scene).conditions, "a", []string{"WARNING DEGRADED", "it accepts new instances\n", "node a: svc-3 flaps\n"}, "30080", "a",
+			(*scene).conditions, "a", []string{"WARNING DEGRADED", "it accepts new instances\n", "node a: svc-3 flaps\n"}, "30080", "a a",
 		},
 		"conditions, for an instance": {
-			(*scene).conditions, "i-7", []string{"its services are well\n", "node a: packets are dropped\n"}, "its node and", "a",
+			(*scene).conditions, "i-7", []string{"its services are well\n", "node a: packets are dropped\n"}, "its node and", "a a",
 		},
 		"a full disk": {
 			func(c *scene) { c.n.Conditions = []model.NodeCondition{{Code: model.DiskFull, Message: "no room"}} }, "a",

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/routing"
+
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -128,6 +130,7 @@ func (t tracer) traceSymptom(f *Finding, s state.Symptom) {
 		if own != nil && (own.Severity == model.SeverityCritical || own.Severity == f.Severity) {
 			f.Cause, f.Covered = own.Key, true
 		}
+		t.setCause(f, keyOf(SubjectOf(f.Key), routing.WarnAuthMissing))
 		t.traceDependencies(f, a)
 	}
 	t.setCause(f, t.deadNode(s.Node))

@@ -20,7 +20,7 @@ type nodeOutage struct {
 }
 
 // Symptoms returns the hosts whose requests keep failing, sorted by name. The ingresses have damped them already.
-func (r *Area) Symptoms(v View) (found []state.Symptom) {
+func Symptoms(r *Area, v View) (found []state.Symptom) {
 	byHost := r.feed.listOutages(v)
 	for _, key := range slices.Sorted(maps.Keys(byHost)) {
 		found = append(found, describeOutages(v, storedHosts.Get(v, key), byHost[key]))
@@ -46,7 +46,7 @@ func (f *feed) listOutages(v View) map[string][]nodeOutage {
 
 // needsApp reports whether a host exists, should be served, and sends requests to an app.
 func needsApp(v View, h *model.Host, app model.AppID) bool {
-	if h == nil || isStopped(v.App(h.AppID)) {
+	if h == nil || isStopped(v.App(h.AppID)) || core.IsIsolated(v, v.App(h.AppID).Project) {
 		return false
 	}
 	if h.AppID == app || h.ForwardAuth == "" {

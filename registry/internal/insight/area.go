@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/disaster"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
@@ -36,6 +37,7 @@ type Area struct {
 	hosts      *hosts.Area
 	alerts     *alerts.Area
 	backups    *backups.Area
+	disaster   *disaster.Area
 	problems   *problems.Area
 
 	disk      diskState
@@ -60,6 +62,7 @@ type Areas struct {
 	Hosts      *hosts.Area
 	Alerts     *alerts.Area
 	Backups    *backups.Area
+	Disaster   *disaster.Area
 }
 
 // New returns the area. It starts nothing.
@@ -75,6 +78,7 @@ func New(c *core.Core, uses Areas) *Area {
 		hosts:      uses.Hosts,
 		alerts:     uses.Alerts,
 		backups:    uses.Backups,
+		disaster:   uses.Disaster,
 	}
 	r.problems = problems.New(c, r.judge)
 	r.Pasts.loading = make(chan struct{}, 1)

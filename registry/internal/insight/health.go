@@ -29,10 +29,10 @@ func (r *Area) newHealthScope(scope state.Scope, f *model.HealthFilter) (*health
 	}
 	h.kinds, h.nodeID, h.all = f.Kinds, f.NodeID, f.All
 	if f.Project != nil {
-		if err := model.CheckName("project", *f.Project); err != nil {
+		h.project = strings.ToLower(model.ProjectName(*f.Project))
+		if err := model.CheckName("project", h.project); err != nil {
 			return nil, err
 		}
-		h.project = strings.ToLower(*f.Project)
 	}
 	v := r.ViewOf(scope)
 	if _, err := core.ResolveNodeUID(v, f.NodeID); err != nil {

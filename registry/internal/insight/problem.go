@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/alerts"
 	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -32,6 +33,10 @@ func (r *Area) observeSymptoms(v View) *observation {
 			r.catalog.FileSymptoms(v),
 			hosts.SettingSymptoms(r.hosts, v),
 			alerts.Symptoms(r.alerts, v),
+			hosts.Symptoms(r.hosts, v),
+			backups.Symptoms(r.backups),
+			r.disaster.Symptoms(),
+			core.DrillSymptoms(v),
 		)
 	}
 	for _, s := range o.all {

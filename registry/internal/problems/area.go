@@ -34,6 +34,7 @@ type Area struct {
 	conditions map[model.ConditionName]bool        // those that this area has declared to hold
 	began      time.Time
 	judgedAt   time.Time // by the wall clock
+	polledAt   time.Time
 	nextPoll   time.Time
 
 	unstored []*model.Change // only Run uses it
@@ -130,6 +131,7 @@ func (r *Area) judge(ctx context.Context, poll bool) {
 		r.current = e.Trace(r.observe(e))
 	}
 	if poll {
+		r.polledAt = began
 		r.nextPoll = began.Add(min(max(pollEvery, pollRest*time.Since(began)), slowestPoll))
 	}
 }

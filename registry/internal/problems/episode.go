@@ -39,7 +39,7 @@ type episode struct {
 
 // observe returns the findings of all units that count, and those of inherited problems whose end is not certain.
 func (r *Area) observe(e explain.Explainer) (all []*explain.Finding) {
-	tolerated := map[string]time.Time{}
+	tolerated, seen := map[string]time.Time{}, map[string]bool{}
 	for _, found := range r.units {
 		for _, f := range found {
 			o := cmp.Or(r.episodes[f.Key], &episode{})
@@ -56,14 +56,15 @@ func (r *Area) observe(e explain.Explainer) (all []*explain.Finding) {
 				o.firstSeen = first
 			}
 			o.lastSeen = time.Now()
-			o.inherited = false
+			o.inherited = o.inherited && time.Since(r.began) < pollEvery // before, it may come from an outdated row
+			seen[f.Key] = true
 			r.episodes[f.Key] = o
 			all = append(all, f)
 		}
 	}
 	r.tolerated = tolerated
-	for _, o := range r.episodes {
-		if o.inherited && r.awaitsObservation(e.View, o.open) {
+	for key, o := range r.episodes {
+		if o.inherited && !seen[key] && r.awaitsObservation(e.View, o.open) {
 			all = append(all, e.Recall(o.open,
 				"this was found before the server started or took over, and has not been checked again yet"))
 		}
@@ -83,6 +84,8 @@ func (r *Area) advanceEpisodes() (changes []*model.Change) {
 				due[key] = f
 			}
 		case time.Since(o.lastSeen) < o.damping():
+		case o.open != nil && r.polledAt.Sub(o.lastSeen) < o.damping():
+			r.nextPoll = time.Time{} // only a poll can confirm its end
 		case o.open != nil:
 			ends = append(ends, o.end(r.now()))
 		case time.Since(o.improved) >= flapWindow:

@@ -40,8 +40,10 @@ func (r *Area) awaitsObservation(v state.View, p *state.Problem) bool {
 		return r.now().Sub(p.Since).Abs() < explain.PullFailureKept && (image == nil || image.ImportedAt.Before(p.Since))
 	}
 	switch name := model.ConditionName(p.Code); {
-	case p.Notice, !state.IsDerived(name):
+	case name == model.Insecure, !state.IsDerived(name):
 		return false
+	case p.Notice:
+		return p.Kind == model.KindCluster && time.Since(r.began) < slowestPoll
 	case name == model.DiskLow, name == model.DiskFailed, name == model.ReadOnly, name == model.AuthorityExpiring:
 		return false
 	}

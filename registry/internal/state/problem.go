@@ -20,15 +20,6 @@ type Problem struct {
 	InstanceID model.InstanceID `json:"instanceId,omitempty"`
 }
 
-func problems() kind[string, model.Object] {
-	k := objects(model.KindProblem)
-	k.status = func(o *model.Object) (string, string) {
-		p := Problems.decode(o)
-		return p.Status(), p.Summary
-	}
-	return k
-}
-
 // Change returns the change that brings a problem from a status to its present one. It has no revision yet.
 func (p *Problem) Change(from string, at time.Time) *model.Change {
 	body, _ := json.Marshal(p) // cannot fail for texts and present times
@@ -46,7 +37,7 @@ func (p *Problem) Change(from string, at time.Time) *model.Change {
 
 // WriteProblem applies a result of Problem.Change, unless the view has it already.
 func WriteProblem(v View, w *Writes, c *model.Change) {
-	k, o := problems(), new(*c.Stored)
+	k, o := objects(model.KindProblem), new(*c.Stored)
 	o.Decoded = new(atomic.Value)
 	switch before := k.get(v, o.ID); {
 	case c.Deleted && before != nil:
@@ -58,7 +49,7 @@ func WriteProblem(v View, w *Writes, c *model.Change) {
 
 // WalkProblems walks the open problems that the view may see and keep selects.
 func WalkProblems(v View, keep func(*Problem) bool) Walk {
-	return problems().walk(v, byID, func(o *model.Object) bool {
+	return objects(model.KindProblem).walk(v, byID, func(o *model.Object) bool {
 		return o.Kind == model.KindProblem && SeesProblem(v, v.Scope, Problems.decode(o)) && keep(Problems.decode(o))
 	})
 }

@@ -23,7 +23,9 @@ func TestSeesChange_DeniesByDefault(t *testing.T) {
 	limited := state.Scope{Key: model.KeyScope{Nodes: []string{"lab-*"}}}
 	registrar := state.ScopeOf(model.WithPrincipal(t.Context(), model.Principal{Role: model.Registrar}))
 	for _, kind := range kinds {
-		sees := func(s state.Scope) bool { return s.SeesChange(state.View{}, &model.Change{Kind: kind}) }
+		sees := func(s state.Scope) bool {
+			return s.SeesChange(state.View{}, &model.Change{Kind: kind, ObjectID: "BRAKE"})
+		}
 		public := kind == model.KindCluster || kind == model.KindImage || kind == model.KindRegistration
 		secret := kind == model.KindKey || kind == model.KindToken
 		if sees(limited) != public || sees(state.Scope{}) == secret || sees(registrar) {

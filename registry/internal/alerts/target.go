@@ -48,7 +48,7 @@ func (r *Area) sendMessage(ctx context.Context, t *target, to notify.Address, m 
 	if r.core.AlertSender == nil {
 		return errNoSender
 	}
-	if core.IsDrill(v) {
+	if core.IsDrill(r.core.View()) {
 		return errors.New("this cluster is a drill, and sends no alerts or heartbeats")
 	}
 	if t.isHeartbeat() {

@@ -253,9 +253,9 @@ func dataPlants() map[string]plant {
 		},
 		"VOLUME_MISSING": func(p *troubled, on bool) {
 			p.runWithVolumes("data")
-			p.disks.directories = []model.VolumeDirectory{{Name: "data", ID: strings.Repeat("a", 32)}}
+			p.disks.directories = []model.VolumeDirectory{{Name: "data", ID: "vol-"+strings.Repeat("a", 16)}}
 			p.run(time.Second)
-			p.disks.directories = []model.VolumeDirectory{{Name: "data", ID: strings.Repeat(cmp.Or(when(on, "b"), "a"), 32)}}
+			p.disks.directories = []model.VolumeDirectory{{Name: "data", ID: "vol-"+strings.Repeat(cmp.Or(when(on, "b"), "a"), 16)}}
 		},
 	}
 }

@@ -153,7 +153,7 @@ func TestAssignedPorts_WaitAlsoIfTheirInstanceStays(t *testing.T) {
 		f.confirmDirectory(t, n)
 		nextPort := func() int {
 			in := web(i.ID)
-			in.Publish = &model.Published{}
+			in.Publish = &model.Published{Protocol: model.TCP}
 			s, _, err := f.DeployService(ctx, in)
 			wantCode(t, err, "")
 			f.pass(2 * time.Second)

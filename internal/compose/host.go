@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"net"
 	"slices"
@@ -17,6 +18,13 @@ func (s *Service) translateHost(entry any) {
 	fields, isMapping := entry.(map[string]any)
 	if !isMapping {
 		fields = map[string]any{"host": entry}
+	}
+	fields = maps.Clone(fields)
+	if headers := fields["headers"]; headers != nil {
+		fields["headers"] = headerLines(headers)
+	}
+	if url, given := fields["forward_auth"]; given && url == nil {
+		fields["forward_auth"] = "" // refused below, because the host would be public
 	}
 	var h model.HostInput
 	var name, protocol *string
@@ -46,6 +54,31 @@ func (s *Service) translateHost(entry any) {
 		return
 	}
 	s.AddHost(h)
+}
+
+// headerLines returns headers as a list of NAME: VALUE, which YAML reads as a mapping unless it is quoted.
+func headerLines(value any) []any {
+	lines := []any{}
+	switch value := value.(type) {
+	case []any:
+		for _, element := range value {
+			lines = append(lines, headerLines(element)...)
+		}
+	case map[string]any:
+		for _, name := range slices.Sorted(maps.Keys(value)) {
+			switch field := value[name]; {
+			case field == nil:
+				lines = append(lines, name+":")
+			case isNested(field):
+				lines = append(lines, field) // decodeKeys refuses it
+			default:
+				lines = append(lines, fmt.Sprintf("%s: %v", name, field))
+			}
+		}
+	default:
+		lines = append(lines, value)
+	}
+	return lines
 }
 
 // AddHost gives the service a host that the user has named. What h leaves open comes from the same host in the file.

@@ -134,6 +134,12 @@ func TestUp_KeepsRestrictions(t *testing.T) {
 			{hosted("web", "{host: SITE, allow_from: [192.0.2.1]}"), "up", 0, ""},
 			{hosted("web", locked), "up", refused, "loses its allowed networks|not becomes public"},
 		},
+		"unquoted": {
+			{hosted("web", "{host: SITE, headers: [X-A: b, 'X-C: d']}"), "up --plan -o json", 0, "X-A: b|X-C: d"},
+			{hosted("web", "{host: SITE, headers: {Age: 1, Server: }}"), "up --plan -o json", 0, `Age: 1|Server:\"`},
+			{hosted("web", "{host: SITE, headers: {Age: [1]}}"), "up", exit.Usage, "list of texts"},
+			{hosted("web", "{host: SITE, forward_auth: }"), "up", exit.Usage, "forward_auth is empty"},
+		},
 		"wider-networks": {
 			{hosted("web", office+", {host: SITE/a, allow_from: [10.1.0.0/16]}, {host: SITE/b, allow_from: [10.0.0.0/7]}"), "up", 0, ""},
 			{hosted("web", office), "up", refused, "SITE/a loses its allowed networks and admits 10.0.0.0/8|not SITE/b loses"},

@@ -1,7 +1,6 @@
 package hosts
 
 import (
-	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -146,8 +145,10 @@ func WaiverWarnings(v View, app *model.App, in *model.DeployAppInput, before []*
 			continue
 		}
 		names := given.Untranslated.Names
-		h := cmp.Or(listedHost(v, given.Host),
-			&model.Host{Name: given.Host, AppName: app.Name, Withheld: without(names, given.Waive)})
+		h := listedHost(v, given.Host)
+		if h == nil || h.AppID != app.ID { // it has yielded its name
+			h = &model.Host{Name: given.Host, AppName: app.Name, Withheld: without(names, given.Waive)}
+		}
 		waived := h.Waived
 		if k := slices.IndexFunc(before, func(old *model.Host) bool { return keyOf(old) == given.Host }); k >= 0 {
 			waived = without(waived, before[k].Waived)
@@ -160,7 +161,7 @@ func WaiverWarnings(v View, app *model.App, in *model.DeployAppInput, before []*
 				Avoid:       "change its labels, or " + adviseWaiver(h, names),
 				Acknowledge: "remove its router, or set traefik.enable=false",
 			})
-		case len(waived) > 0 && h.AppID == app.ID:
+		case len(waived) > 0:
 			all = append(all, model.Warning{
 				Code:        model.WarnProtectionWaived,
 				Message:     given.Host + " is served although " + describeUntranslated(waived),

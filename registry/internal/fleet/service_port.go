@@ -33,7 +33,7 @@ func (r *Area) givePort(v View, s *model.Service, i *model.Instance) error {
 	return nil
 }
 
-// portRefusal returns why a node cannot take services, which may be nil, because muster needs one of their ports; or "".
+// portRefusal returns why a node cannot take services, which may be nil, because muster needs their port; or "".
 func portRefusal(v View, n *model.Node, services ...*model.Service) string {
 	for _, p := range n.ReservedPorts() {
 		for _, s := range services {

@@ -43,7 +43,8 @@ func NoPort(s *model.Service, p PortRange) string {
 			": remove services that nobody needs, or widen --publish-from and --publish-to"
 	}
 	return "every port of its node from " + p.String() +
-		" is taken, or rests for " + p.Rest.String() + " after its last service (--address-rest) and while a node is away" +
+		" is taken, or rests for " + p.Rest.String() + " after its last service (--address-rest)" +
+		" and while a node is away" +
 		": remove services that nobody needs, or widen --publish-from and --publish-to"
 }
 

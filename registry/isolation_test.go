@@ -102,6 +102,7 @@ func (f *farm) markDrill(t *testing.T) {
 	wantCode(t, err, "")
 	wantCode(t, drill.Begin(ctx, db), "")
 	wantCode(t, db.Close(), "")
+	time.Sleep(time.Millisecond) // starts are ordered by their times, and virtual time stands still
 }
 
 // beginDrill continues as a drill, which none of the present nodes calls.

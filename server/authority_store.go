@@ -217,7 +217,11 @@ func (a *authority) writeFiles(ca *auth.CA, text []byte) error {
 			return fmt.Errorf("write the copy of the certificate authority: %w", err)
 		}
 	}
-	if err := renameio.WriteFile(filepath.Join(a.dir, bundleFile), auth.EncodeBundle(ca.Roots()), 0o644); err != nil {
+	path, bundle := filepath.Join(a.dir, bundleFile), auth.EncodeBundle(ca.Roots())
+	if before, _ := os.ReadFile(path); bytes.Equal(before, bundle) {
+		return nil // the disk may be full
+	}
+	if err := renameio.WriteFile(path, bundle, 0o644); err != nil {
 		return fmt.Errorf("write the authority's certificates: %w", err)
 	}
 	return nil

@@ -28,6 +28,13 @@ func isDiskFull(err error) bool {
 	return cause.Code == sqlite3.ErrFull || cause.Code == sqlite3.ErrIoErr && cause.SystemErrno == syscall.ENOSPC
 }
 
+func unlessDiskFull(err error) error {
+	if isDiskFull(err) {
+		return nil
+	}
+	return err
+}
+
 // withRoom calls write, and again after making room if a full disk has prevented it. It leaves keep parts of the
 // reserve. The caller holds the lock of writes.
 func (s *Store) withRoom(ctx context.Context, keep int, write func() error) error {

@@ -42,7 +42,9 @@ func TestDiskReserve_LastsForOperatorsAndAStart(t *testing.T) {
 		if err := addNode(&model.AuditEntry{At: epochStart()}); err != nil {
 			t.Fatalf("an operator's commit %s: %v", when, err)
 		}
-		_ = s.Close() // it may lack the room to copy its log
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
 		smalldisk.Fill(t, dir+"/app")
 		s = open(t, store.Options{Dir: dir})
 	}

@@ -142,8 +142,8 @@ func (s *Store) Close() error {
 	return s.closeErr
 }
 
-// settleDown reduces the database to one file. While another process reads it, the write-ahead log remains, which the
-// next start can read.
+// settleDown reduces the database to one file. While another process reads it or the disk is full, the write-ahead log
+// remains, which the next start can read.
 func (s *Store) settleDown() error {
 	history, err := s.history.DB()
 	if err != nil {
@@ -156,8 +156,8 @@ func (s *Store) settleDown() error {
 	return errors.Join(
 		history.Close(),
 		keeper.Close(),
-		s.writer.Exec("PRAGMA optimize").Error,
-		s.writer.Exec("PRAGMA wal_checkpoint(TRUNCATE)").Error,
+		unlessDiskFull(s.writer.Exec("PRAGMA optimize").Error),
+		unlessDiskFull(s.writer.Exec("PRAGMA wal_checkpoint(TRUNCATE)").Error),
 	)
 }
 

@@ -10,6 +10,8 @@ import (
 
 const drillSetting = state.Kind[drill.Mark](model.KindSetting)
 
+const drillCode = "DRILL"
+
 func drillMark(v View) *drill.Mark {
 	v.Scope = state.Scope{}
 	return drillSetting.Get(v, drill.Key)
@@ -30,7 +32,7 @@ func DrillSymptoms(v View) []state.Symptom {
 		return nil
 	}
 	return []state.Symptom{{
-		Code:     "DRILL",
+		Code:     drillCode,
 		Kind:     model.KindCluster,
 		Severity: model.SeverityWarning,
 		Notice:   true,

@@ -262,6 +262,7 @@ func mutations() map[string]rule {
 		"reportIngress":     ofAgents(`reportIngress(input: {uid: %q, incarnation: 1, sequence: 1, applied: 0, problem: ""}) { revision }`),
 		"reportDirectory":   ofAgents(`reportDirectory(input: {uid: %q, incarnation: 1, mark: ""}) { revision }`),
 		"setForwarding":     only(admin, plain(`setForwarding(input: {mode: ALL}) { revision }`)),
+		"isolateProject":    only(admin+operator, plain(`isolateProject(input: {name: "apart"}) { revision }`)),
 		"closeProject":      only(admin+operator, plain(`closeProject(input: {name: "empty"}) { revision }`)),
 		"openProject":       only(admin+operator, plain(`openProject(input: {name: "main"}) { revision }`)),
 		"allowProject":      only(admin+operator, plain(`allowProject(input: {name: "main", add: "blog"}) { revision }`)),

@@ -24,6 +24,9 @@ type layer struct {
 var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{".", []string{"model"}, "only aliases, for programs outside"},
 	{"model", []string{"internal/units", "internal/imageref"}, "the vocabulary needs only parsers, so that everything can stand on it"},
+	{"internal/diskreserve", []string{"model"}, "server, agent and backups agree on when a disk is full"},
+	{"internal/drill", []string{"model"}, "the mark is written before a registry exists"},
+	{"internal/test/smalldisk", nil, "tests of every layer use it"},
 	{"archive", nil, "what an image is on its way: all who read one check the same"},
 	{"keyfile", []string{"model", "internal/replace", "internal/textfile"}, "secrets in files: all who keep one keep it the same way"},
 	{"local", []string{"model"}, "how programs find the server of their machine: the commands write it and read it, and neither needs the other's code"},
@@ -46,7 +49,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
 	{"server/internal/zone", []string{"model", "internal/directory", "internal/nameserver"}, "it answers from what it is given"},
-	{"server", []string{"model", "internal/notify/sender", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/inventory", "internal/placedir", "internal/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
+	{"server", []string{"internal/drill", "model", "internal/notify/sender", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/inventory", "internal/placedir", "internal/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
 	{"client/internal/replay", nil, "it knows streams, and nothing of the API"},
 	{"client", []string{"model", "client/internal/replay", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
@@ -136,7 +139,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 // areaLayers returns the rows of the registry's areas: each may import only the areas before it.
 func areaLayers() (rows []layer) {
 	below := []string{
-		"internal/mesh", "internal/volumefill",
+		"internal/mesh", "internal/volumefill", "internal/drill",
 		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
 		"internal/notify", "internal/hostcert", "internal/inventory", "internal/mailbox", "internal/routing", "internal/redact",
 		"registry/watch", "registry/scheduler", "registry/liveness", "internal/schedule", "internal/phrase", "registry/auth",
@@ -174,7 +177,7 @@ func commandLayers() (rows []layer) {
 }
 
 // anywhere lists the packages of a few lines that every other may import.
-var anywhere = []string{"internal/takeover", "internal/delay", "internal/lazy", "internal/loopback", "internal/cors", "internal/tcplimit", "agent/internal/workers"}
+var anywhere = []string{"internal/diskreserve", "internal/takeover", "internal/delay", "internal/lazy", "internal/loopback", "internal/cors", "internal/tcplimit", "agent/internal/workers"}
 
 // ban forbids what a package reaches, however many imports away.
 type ban struct {

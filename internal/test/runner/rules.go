@@ -49,6 +49,7 @@ func rules() []rule {
 		newRule(all, "failures of paths, and the journey across NATs", e2e+`\.TestPaths_.*`, root),
 		newRule(all, "the cost of probes among 250 peers", `agent/network\.TestProbes_.*`, root),
 		newRule(all, "moves with kills, and recovery of projects", e2e+`\.TestProjectData_.*`, root),
+		newRule(all, "an isolated project on two nodes", e2e+`\.TestIsolation_.*`, root),
 		newRule(all, "the memory of 50 apps", e2e+`\.TestFootprint`, root),
 		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, root),
 		newRule(ci, "the recovery of a cluster", e2e+`\.TestFire_OneMachine`, root, "buildah"),
@@ -83,6 +84,7 @@ func rules() []rule {
 			`.*\.Test(Manager_MakesRoom|Store_CheckDisk|Servers_OfADynamicUser|(Store|Puller)_AFullDiskLeavesNothing)|`+
 				`archive\.Test(RoundTrip|UnpacksWhatTarMakes|UnpackLayer)`,
 			root),
+		newRule(ci, "the reserve on full disks", `.*\.TestDiskReserve_.*`, root),
 		newRule(quick, "a shell in the minimal image", `agent/image\.TestStore_BuildMinimal`, chroot, "busybox"),
 		newRule(quick, "failed builds of the minimal image", `agent/image\.TestStore_BuildMinimalRefuses`, "busybox"),
 		newRule(quick, "a copy to another file system",

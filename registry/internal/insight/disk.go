@@ -102,7 +102,7 @@ func (s *diskState) conditionLocked() *model.Condition {
 		return c
 	}
 	c.Reason = fmt.Sprintf("the disk of %s has %s; free some space there, or enlarge it: "+
-		"mutations are refused once it is full", s.disk.Path, room)
+		"mutations are refused once it is full and the reserve is spent", s.disk.Path, room)
 	return c
 }
 

@@ -15,6 +15,7 @@ export const keyFields = {
   JobRun: 'id',
   JoinToken: 'id',
   Node: 'id',
+  Problem: 'id',
   Project: 'id',
   Registration: 'key',
   Release: 'id',

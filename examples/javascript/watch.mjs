@@ -18,8 +18,9 @@ const { values: options } = parseArgs({
 });
 
 const query = `subscription Health($since: Cursor) {
-  healthChanges(since: $since) {
+  healthChanges(all: true, since: $since) {
     type cursor revision kind objectId previousStatus status reason left
+    problem { id code subject severity notice since endedAt summary remedies { text command } }
   }
 }`;
 

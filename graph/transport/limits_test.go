@@ -24,6 +24,7 @@ func defuse(h http.Handler, body string) string {
 }
 
 func TestLimits_RefuseBombsBeforeTheyCost(t *testing.T) {
+	defuse(newFixture(t, transport.Options{}).handler, audit.Body("{ __typename }")) // parses the schema, once a process
 	for _, b := range audit.Bombs() {
 		t.Run(b.Name, func(t *testing.T) {
 			h := newFixture(t, transport.Options{}).handler

@@ -76,13 +76,17 @@ func startWatcher(t *testing.T, dir, url string) *watcher {
 	return &watcher{t, json.NewDecoder(out), bufio.NewScanner(failures), stop}
 }
 
-// expect reads the next events. It skips those of the cluster, and SYNCED unless that is wanted.
+// expect reads the next events. It skips problems, conditions of the cluster, and SYNCED unless that is wanted.
 func (w *watcher) expect(want ...string) {
 	w.t.Helper()
 	for len(want) > 0 {
-		var e struct{ Type, Kind, ObjectID string }
+		var e struct {
+			Type, Kind, ObjectID string
+			Problem              any
+		}
 		err := w.events.Decode(&e)
 		switch got := strings.TrimSpace(e.Type + " " + e.ObjectID); {
+		case e.Problem != nil:
 		case got == want[0]:
 			want = want[1:]
 		case err != nil || e.Kind == "INSTANCE" || e.Type == "RESTART":

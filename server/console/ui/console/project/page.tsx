@@ -75,7 +75,9 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
             <Picture project={project} volumes={volumes} />
           ) : (
             <Empty icon={Layers} title="No apps">
-              {volumeNames.length > 0 && project.applied && 'Its volumes are kept, and the next deployment uses them again.'}
+              {volumeNames.length > 0 &&
+                project.applied &&
+                'Its volumes are kept, and the next deployment uses them again.'}
             </Empty>
           ),
           Logs: hasApps && <AppLogs apps={project.apps} />,

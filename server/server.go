@@ -43,6 +43,7 @@ type Server struct {
 	listener     *cappedListener
 	dns          *dnsSockets  // nil: none
 	cluster      string       // its uid
+	drill        bool         // the cluster was recovered for practice, and must not affect the real one
 	store        *store.Store // nil: the server only votes
 	unlock       func()       // frees the data directory of such a server
 	images       *images.Store
@@ -170,6 +171,9 @@ func (s *Server) openData(ctx context.Context, replica bool) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := s.readDrillMark(ctx); err != nil {
+		return err
+	}
 	if s.authority != nil {
 		s.authority.store = s.store
 	}
@@ -223,6 +227,7 @@ func (s *Server) Run(ctx context.Context) error {
 		group.Go(s.serve)
 		group.Go(func() error { return s.serveDNS(s.closingDown) })
 		group.Go(func() error { return s.scanFiles(s.closingDown) })
+		group.Go(func() error { return s.keepDiskReserve(s.closingDown) })
 		close(s.serving)
 		s.log.Info("serving", "url", s.URL(), "addr", s.Addr().String(), "data_dir", s.options.DataDir)
 	}

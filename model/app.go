@@ -210,7 +210,7 @@ type AppFilter struct {
 // Matches reports whether the filter selects a. A nil filter selects all apps.
 func (f *AppFilter) Matches(a *App) bool {
 	return f == nil || (f.ID == nil || *f.ID == a.ID) &&
-		(f.Project == nil || *f.Project == a.Project) &&
+		(f.Project == nil || strings.EqualFold(ProjectName(*f.Project), a.Project)) &&
 		(f.Name == nil || *f.Name == a.Name) &&
 		(len(f.Status) == 0 || slices.Contains(f.Status, a.Status))
 }

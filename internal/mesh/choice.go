@@ -30,7 +30,7 @@ func (p pair) order() Order {
 			o.Plain = reason
 		}
 		if p.isPresent() && p.directFails() {
-			o.Missing = reason + "; repair or remove that route, and let ICMP pass"
+			o.Missing = reason + "; repair or remove that route, and let ICMP and TCP pass"
 		}
 		return o
 	}

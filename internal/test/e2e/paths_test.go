@@ -81,7 +81,7 @@ func TestPaths_FollowTheNetwork(t *testing.T) {
 		s.setSwitchRules(rules...)
 		s.takesAtMost(30*time.Second, want, func() { s.awaitPath(a, b, want) })
 	}
-	change("WireGuard", dropForeign)
+	change("WireGuard", "ip protocol tcp "+dropForeign) // pings still pass
 	s.transfer(a, b, 8)
 	signalAll(a.tunnelProcesses(), syscall.SIGKILL)
 	s.takesAtMost(30*time.Second, "a crashed tunnel returns", func() { s.transfer(b, a, 1) })
@@ -155,6 +155,11 @@ func TestPaths_Encrypt(t *testing.T) {
 	s.setSwitchRules(fmt.Sprintf("ip saddr %s ip daddr %s %s", addressOf(a.k), addressOf(b.k), dropTunnels))
 	s.takesAtMost(30*time.Second, "a relay takes over", func() { s.awaitPath(a, b, "relayed") })
 	measure("relayed by light3, MTU 1420")
+	check(t, c.on("nft", `add table ip pings; add chain ip pings f { type filter hook forward priority 0; policy drop; }
+		add rule ip pings f ct state established,related accept; add rule ip pings f ip protocol icmp accept`).Run())
+	s.awaitPath(a, b, "let the firewall of the relay light3 forward")
+	check(t, c.on("nft", "add rule ip pings f ct state new iifname "+c.tunnelName()+" accept").Run())
+	s.awaitPath(a, b, "relayed by light3")
 
 	c.stop()
 	s.startAgent(c, "--node-routes=false")

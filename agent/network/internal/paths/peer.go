@@ -38,6 +38,7 @@ type peer struct {
 	series   [mesh.Relay + 1]probe.Series // by the kind of path
 	endpoint netip.AddrPort               // at which its tunnel last worked
 
+	answersTCP   bool      // its agent has said so
 	wasDirect    bool      // the direct route has answered before
 	recheckUntil time.Time // zero: no tunnel is ordered
 	dialed       bool      // the tunnel has an endpoint

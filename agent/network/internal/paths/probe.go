@@ -67,19 +67,42 @@ func (n *Node) sendRound(p *peer, kind mesh.Kind, now time.Time) {
 		s.SetLimit(p.MTU)
 	}
 	s.Slow = kind != mesh.Direct && len(n.peers) > manyPeers
-	for _, size := range s.StartRound(now) {
-		err := n.sendPacket(p, probe.Packet{
-			From:  probeAddress(n.subnet, kind),
-			To:    probeAddress(p.Subnet, kind),
-			Kind:  kind,
-			Token: s.Token,
-			Size:  max(size, probe.SmallSize),
-			UDP:   s.UDP && kind == mesh.Direct,
-		})
-		// A firewall for the node's own packets says nothing about those of instances. Other errors count as a loss.
-		if errors.Is(err, unix.EPERM) && kind == p.path.Kind && (kind != mesh.Direct || p.Route != mesh.Gateway) {
-			s.RecordAnswer(size)
-		}
+	sizes := s.StartRound(now)
+	if len(sizes) == 0 {
+		return
+	}
+	packet := probe.Packet{
+		From:       probeAddress(n.subnet, kind),
+		To:         probeAddress(p.Subnet, kind),
+		Kind:       kind,
+		Token:      s.Token,
+		UDP:        s.UDP && kind == mesh.Direct,
+		AnswersTCP: true,
+	}
+	for _, size := range sizes {
+		packet.Size = max(size, probe.SmallSize)
+		n.sendProbe(p, packet)
+	}
+	s.TCP = p.answersTCP && kind != mesh.Tunnel // no firewall on the way sees the protocols in a tunnel
+	if s.TCP {
+		packet.TCP = true
+		n.sendProbe(p, packet)
+	}
+}
+
+func (n *Node) sendProbe(p *peer, packet probe.Packet) {
+	err, kind := n.sendPacket(p, packet), packet.Kind
+	// A firewall for the node's own packets says nothing about those of instances. Other errors count as a loss.
+	if errors.Is(err, unix.EPERM) && kind == p.path.Kind && (kind != mesh.Direct || p.Route != mesh.Gateway) {
+		recordAnswer(&p.series[kind], packet)
+	}
+}
+
+func recordAnswer(s *probe.Series, packet probe.Packet) {
+	if packet.TCP {
+		s.RecordConnection()
+	} else {
+		s.RecordAnswer(packet.Size)
 	}
 }
 
@@ -113,9 +136,12 @@ func (n *Node) handleProbe(packet probe.Packet, link int) {
 	before := *s
 	if !packet.IsAnswer {
 		_ = n.sendPacket(p, packet.Answer()) // the peer repeats its probe
-		s.Hurry()
+		p.answersTCP = packet.TCP || packet.AnswersTCP
+		if packet.TCP || !s.TCP { // where only pings pass, the two nodes would hurry each other for ever
+			s.Hurry()
+		}
 	} else if packet.Token == s.Token {
-		s.RecordAnswer(packet.Size)
+		recordAnswer(s, packet)
 		p.wasDirect = p.wasDirect || kind == mesh.Direct
 	}
 	if s.State != before.State || s.MTU != before.MTU || s.Due.Before(before.Due) {

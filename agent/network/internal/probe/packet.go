@@ -16,6 +16,7 @@ const (
 	atToken  = 32
 	atKind   = 40
 	atAnswer = 41
+	atTCP    = 42
 	// SmallSize is the size of the smallest probe, in bytes.
 	SmallSize = 64
 )
@@ -31,12 +32,14 @@ const (
 
 // Packet is a probe or its answer.
 type Packet struct {
-	From, To netip.Addr
-	Kind     mesh.Kind // of the path that it tests
-	Token    uint64    // of its series
-	Size     int       // with the IP header; at least SmallSize
-	UDP      bool
-	IsAnswer bool
+	From, To   netip.Addr
+	Kind       mesh.Kind // of the path that it tests
+	Token      uint64    // of its series
+	Size       int       // with the IP header; at least SmallSize
+	UDP        bool
+	TCP        bool // such a packet has no Size
+	AnswersTCP bool // the agent that has sent the probe; older ones do not
+	IsAnswer   bool
 }
 
 // Answer returns the answer to a probe.
@@ -47,10 +50,16 @@ func (p Packet) Answer() Packet {
 }
 
 func (p Packet) encode() []byte {
+	if p.TCP {
+		return p.encodeSegment()
+	}
 	b, order := make([]byte, p.Size), binary.BigEndian
 	order.PutUint32(b[atMagic:], magic)
 	order.PutUint64(b[atToken:], p.Token)
 	b[atKind] = byte(p.Kind)
+	if p.AnswersTCP {
+		b[atTCP] = 1
+	}
 	header := b[atHeader:]
 	if p.IsAnswer {
 		b[atAnswer] = 1
@@ -67,31 +76,44 @@ func (p Packet) encode() []byte {
 		order.PutUint16(header[4:], uint16(p.Token))
 		order.PutUint16(header[2:], checksum(b[atHeader:SmallSize])) // the rest is zero
 	}
+	p.writeIPHeader(b)
+	return b
+}
+
+// writeIPHeader completes a header that has its protocol.
+func (p Packet) writeIPHeader(b []byte) {
+	order := binary.BigEndian
 	b[0] = plainIPv4
-	order.PutUint16(b[2:], uint16(p.Size))
+	order.PutUint16(b[2:], uint16(len(b)))
 	order.PutUint16(b[6:], dontFragment)
 	b[8] = timeToLive
 	copy(b[12:], p.From.AsSlice())
 	copy(b[16:], p.To.AsSlice())
 	order.PutUint16(b[10:], checksum(b[:atHeader]))
-	return b
 }
 
 // decode returns the packet in b; false: it is no probe, or only a fragment of one.
 func decode(b []byte) (Packet, bool) {
 	order := binary.BigEndian
-	if len(b) < SmallSize || b[0] != plainIPv4 || order.Uint16(b[6:])&^dontFragment != 0 {
+	if len(b) < segmentSize || b[0] != plainIPv4 || order.Uint16(b[6:])&^dontFragment != 0 {
+		return Packet{}, false
+	}
+	if b[9] == unix.IPPROTO_TCP {
+		return decodeSegment(b)
+	}
+	if len(b) < SmallSize || order.Uint32(b[atMagic:]) != magic {
 		return Packet{}, false
 	}
 	icmp := b[9] == unix.IPPROTO_ICMP
 	p := Packet{
-		From:     netip.AddrFrom4([4]byte(b[12:])),
-		To:       netip.AddrFrom4([4]byte(b[16:])),
-		Kind:     mesh.Kind(b[atKind]),
-		Token:    order.Uint64(b[atToken:]),
-		Size:     int(order.Uint16(b[2:])),
-		UDP:      b[9] == unix.IPPROTO_UDP,
-		IsAnswer: b[atAnswer] != 0 || icmp && b[atHeader] != echoRequest,
+		From:       netip.AddrFrom4([4]byte(b[12:])),
+		To:         netip.AddrFrom4([4]byte(b[16:])),
+		Kind:       mesh.Kind(b[atKind]),
+		Token:      order.Uint64(b[atToken:]),
+		Size:       int(order.Uint16(b[2:])),
+		UDP:        b[9] == unix.IPPROTO_UDP,
+		AnswersTCP: b[atTCP] != 0,
+		IsAnswer:   b[atAnswer] != 0 || icmp && b[atHeader] != echoRequest,
 	}
 	return p, (icmp || p.UDP) && p.Kind <= mesh.Relay && p.Size >= SmallSize && p.Size <= len(b)
 }

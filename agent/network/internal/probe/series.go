@@ -35,20 +35,23 @@ type Series struct {
 	Token uint64
 	Due   time.Time // of the next round
 	UDP   bool      // alternates until a probe is answered
+	TCP   bool      // answers count only in rounds whose probe by TCP is answered too
 	Slow  bool      // the pause after an answer is half an Interval longer
 
-	sent    time.Time
-	waiting bool // for an answer to the last round
-	misses  int  // consecutive rounds without an answer
-	answers int  // consecutive rounds with one
-	sized   int  // rounds with large probes since the path came up
-	narrow  int  // consecutive rounds in which only smaller probes were answered
-	largest int  // answered in these rounds
+	sent      time.Time
+	waiting   bool // for an answer to the last round
+	connected bool // the probe by TCP of the last round was answered
+	held      int  // the largest answer that waits for that
+	misses    int  // consecutive rounds without an answer
+	answers   int  // consecutive rounds with one
+	sized     int  // rounds with large probes since the path came up
+	narrow    int  // consecutive rounds in which only smaller probes were answered
+	largest   int  // answered in these rounds
 }
 
 // NewSeries returns a series whose first round is due.
 func NewSeries(state mesh.State, mtu int) Series {
-	return Series{State: state, MTU: mtu, Token: rand.Uint64()}
+	return Series{State: state, MTU: mtu, Token: rand.Uint64N(1 << tokenBits)}
 }
 
 // SetLimit sets Limit. An MTU that was unknown or at the limit follows it.
@@ -77,6 +80,7 @@ func (s *Series) StartRound(now time.Time) []int {
 		s.judgeSizes()
 	}
 	s.waiting = true
+	s.connected, s.held = false, 0
 	s.sent = now
 	s.Due = now.Add(s.pauseWithoutAnswer())
 	if s.State != mesh.Up || s.Limit == 0 {
@@ -101,7 +105,9 @@ func (s *Series) StartRound(now time.Time) []int {
 func (s *Series) countMiss() {
 	s.misses++
 	s.answers = 0
-	s.UDP = !s.UDP
+	if s.held == 0 {
+		s.UDP = !s.UDP
+	}
 	if s.misses >= lossRounds || s.State == mesh.Pending && s.misses >= newRounds {
 		s.State = mesh.Down
 		s.sized, s.narrow, s.largest = 0, 0, 0
@@ -130,8 +136,20 @@ func (s *Series) pauseWithoutAnswer() time.Duration {
 	return Interval
 }
 
+// RecordConnection counts the answer to a probe by TCP.
+func (s *Series) RecordConnection() {
+	s.connected = true
+	if s.held > 0 {
+		s.RecordAnswer(s.held)
+	}
+}
+
 // RecordAnswer counts an answer, however late it is.
 func (s *Series) RecordAnswer(size int) {
+	if s.TCP && !s.connected {
+		s.held = max(s.held, size)
+		return
+	}
 	if s.waiting {
 		s.answers++
 	}

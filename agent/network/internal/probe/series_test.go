@@ -78,3 +78,19 @@ func TestSeries_APauseOfTheAgentIsNoLoss(t *testing.T) {
 		t.Error("the path is down")
 	}
 }
+
+func TestSeries_NeedsTCPBesidesPings(t *testing.T) {
+	p := newPath()
+	p.run(time.Minute, 1500)
+	p.TCP = true
+	if p.run(17*time.Second, 1500); p.State != mesh.Down {
+		t.Fatal("a path that carries only pings is up")
+	}
+	for range 20 {
+		p.run(probe.QuickPause, 1500)
+		p.RecordConnection()
+	}
+	if p.State != mesh.Up || p.MTU != 1500 {
+		t.Errorf("with TCP: state %d, MTU %d", p.State, p.MTU)
+	}
+}

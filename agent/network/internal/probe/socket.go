@@ -50,11 +50,15 @@ func Open() (*Socket, error) {
 	return s, nil
 }
 
-// attachFilter makes the kernel pass only packets with the magic number.
+// attachFilter makes the kernel pass only packets with the magic number, or from or to the discard port.
 func attachFilter(fd int) error {
 	filter := []unix.SockFilter{
 		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: atMagic},
-		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: magic, Jf: 1},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: magic, Jt: 4},
+		{Code: unix.BPF_LD | unix.BPF_H | unix.BPF_ABS, K: atHeader},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: discardPort, Jt: 2},
+		{Code: unix.BPF_LD | unix.BPF_H | unix.BPF_ABS, K: atHeader + 2},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: discardPort, Jf: 1},
 		{Code: unix.BPF_RET | unix.BPF_K, K: 1 << 16},
 		{Code: unix.BPF_RET | unix.BPF_K},
 	}

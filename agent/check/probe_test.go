@@ -41,6 +41,11 @@ func handler(t *testing.T) http.Handler {
 		case <-r.Context().Done():
 		}
 	})
+	mux.HandleFunc("/named", func(w http.ResponseWriter, r *http.Request) {
+		if r.Host != "shop.example:81" || r.TLS != nil && r.TLS.ServerName != "shop.example" {
+			w.WriteHeader(http.StatusForbidden)
+		}
+	})
 	mux.HandleFunc("/cut", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", "100")
 		fmt.Fprint(w, "half")
@@ -81,6 +86,8 @@ func TestProbe_HTTP(t *testing.T) {
 		"by TLS, verified":        {tls, model.Check{TLS: true}, model.CheckCritical, "certificate"},
 		"TLS where none is":       {plain, model.Check{TLS: true, SkipVerify: true}, model.CheckCritical, "does not look like a TLS handshake"},
 		"none where TLS is":       {tls, model.Check{}, model.CheckCritical, "400 Bad Request"},
+		"without its name":        {plain, model.Check{Path: "/named"}, model.CheckCritical, "give the check host=NAME"},
+		"with its name":           {tls, model.Check{Path: "/named", Host: "shop.example:81", TLS: true, SkipVerify: true}, model.CheckOK, "200 OK"},
 		"nobody there":            {plain, model.Check{Port: 1}, model.CheckCritical, "connection refused"},
 	} {
 		t.Run(name, func(t *testing.T) {

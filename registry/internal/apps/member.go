@@ -33,9 +33,11 @@ func observeMember(v View, o *observedApp, l *core.Laps) {
 		o.state.Stopped = true
 	case a.Member.Waits && a.RollsOut() && a.Replicas > 0:
 		o.observeExits(v)
+		o.tolerateChecks(v, l)
 		o.holdRollout(projects.UnmetDependencies(v, a), l)
 	default:
 		o.observeExits(v)
+		o.tolerateChecks(v, l)
 		live := func(r rollout.Replica) bool { return !r.Ending && !(r.Move && r.Unreachable) }
 		if o.target != nil && !slices.ContainsFunc(o.state.Have, live) {
 			o.holdStart(projects.UnmetDependencies(v, a), l)
@@ -52,13 +54,17 @@ func (o *observedApp) observeExits(v View) {
 		if r.Number == 0 || r.Ending {
 			continue
 		}
-		final := s.Status == model.ServiceFailed || s.Status == model.ServiceStopped && !succeeded(s) ||
+		completed := succeeded(s) && !isEndedServer(v, s)
+		if succeeded(s) && !completed {
+			o.failures[r.ID] = serverEnded
+		}
+		final := s.Status == model.ServiceFailed || s.Status == model.ServiceStopped && !completed ||
 			v.AnyInstance(s.InstanceID).Status == model.Failed || o.isBrokenUpdate(v, s)
-		r.Failed = r.Failed && (final || !o.app.RollsOut() && !succeeded(s))
+		r.Failed = r.Failed && (final || !o.app.RollsOut() && !completed)
 		if r.Release != o.app.TargetRelease || r.Number > o.app.Replicas {
 			continue
 		}
-		if succeeded(s) {
+		if completed {
 			ended[r.Number] = true
 		}
 		if o.app.Member.OneShot {
@@ -124,7 +130,7 @@ func othersReadySince(v View, a *model.App, since time.Time) bool {
 
 // isOverdue reports whether an app has waited for its whole deadline for a dependency that makes no progress.
 func (o *observedApp) isOverdue(u projects.Unmet, l *core.Laps) bool {
-	return !u.Advances && l.Elapsed("dependency "+u.App, o.app.ProgressAt, o.app.Rollout.Deadline)
+	return !u.Advances && l.Attended("dependency "+u.App, o.app.ProgressAt, o.app.Rollout.Deadline)
 }
 
 // holdRollout keeps an app on its current release until its dependencies are met.

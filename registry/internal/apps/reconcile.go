@@ -110,6 +110,7 @@ func (r *Area) reconcileApp(ctx context.Context, id model.AppID) (wait time.Dura
 			if ctx.Err() == nil {
 				r.Logger.Warn("cannot commit the next step of an app; retrying", "app", a.Name, "err", err)
 			}
+			r.Stopwatches.Restart(id, string(id)) // the reports of nodes cannot be stored either
 			return controller.RetryAfter, false
 		}
 	}

@@ -3,6 +3,7 @@ package apps
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -23,6 +24,7 @@ type observedApp struct {
 	state          rollout.App
 	services       map[string]*model.Service // by id
 	failures       map[string]string         // why a replica has failed, by id
+	tolerated      map[string]bool           // by id: see tolerateChecks
 	refusals       map[int]string            // why a replica has no room, by number
 	expired        []*model.Instance         // of removed replicas whose lease has expired
 	placer         *Placer                   // nil until it is needed
@@ -35,7 +37,8 @@ type observedApp struct {
 func (r *Area) observeApp(v View, a *model.App) *observedApp {
 	o := &observedApp{
 		app: a, target: v.Release(a.ID, a.TargetRelease),
-		services: map[string]*model.Service{}, failures: map[string]string{}, refusals: map[int]string{},
+		tolerated: map[string]bool{},
+		services:  map[string]*model.Service{}, failures: map[string]string{}, refusals: map[int]string{},
 		state: rollout.App{
 			Replicas: a.Replicas, Stopped: a.Desired != model.WantRunning, Paused: a.Paused,
 			Target: a.TargetRelease, Current: a.CurrentRelease, Baseline: a.Baseline,
@@ -51,7 +54,7 @@ func (r *Area) observeApp(v View, a *model.App) *observedApp {
 	}
 	r.Stopwatches.Observe(a.ID, func(l *core.Laps) {
 		counts := a.RollsOut() && !a.Paused && !volumes.IsRecovering(v, a)
-		o.state.Overdue = counts && l.Elapsed(string(a.ID), a.ProgressAt, a.Rollout.Deadline)
+		o.state.Overdue = counts && l.Attended(string(a.ID), a.ProgressAt, a.Rollout.Deadline)
 		for s := range v.ReplicasOf(a.ID) {
 			i := v.AnyInstance(s.InstanceID)
 			if i == nil || i.Status == model.Terminated && i.Lease == 0 {
@@ -76,10 +79,27 @@ func (r *Area) observeApp(v View, a *model.App) *observedApp {
 			observeMember(v, o, l)
 			o.stopForData(v)
 		}
+		o.state.Overdue = o.state.Overdue && !o.awaitsServer(v)
 		o.due = l.Next
 	})
 	r.observeFailedStarts(v, o)
 	return o
+}
+
+// awaitsServer reports whether a replica of the target has done its part, and only has to be admitted or published.
+// Its report may have waited for the server.
+func (o *observedApp) awaitsServer(v View) bool {
+	return slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool {
+		s := o.services[r.ID]
+		if r.Release != o.app.TargetRelease || r.Number == 0 || r.Ready || r.Ending || isOneShot(o.app) {
+			return false
+		}
+		if !r.Serving {
+			return discovery.WhyUnhealthy(v, s) == ""
+		}
+		_, err := firstEntry(v, s)
+		return err == nil && s.NeverPublished && discovery.WhyUnstable(v, s) == ""
+	})
 }
 
 func observeReplica(v View, s *model.Service, i *model.Instance, l *core.Laps) rollout.Replica {
@@ -99,6 +119,7 @@ func observeReplica(v View, s *model.Service, i *model.Instance, l *core.Laps) r
 	if since, ended := endOf(s, i); ended {
 		out.Dead = i.StatusReason == model.LeaseExpired || l.Elapsed(string(i.ID), since, restartDelay)
 	}
+	out.Dead = out.Dead || !out.Unreachable && failsObsoleteCheck(v, s)
 	if out.Number == 0 || discovery.WhyUnhealthy(v, s) != "" || i.Desired != model.WantRunning {
 		return out
 	}

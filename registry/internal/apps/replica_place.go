@@ -101,6 +101,7 @@ func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*
 		}
 		return nil, reason
 	}
+	addHostChecks(v, p.app, release, s)
 	if err := p.r.fleet.AttachService(v, s, i); err != nil {
 		return nil, fmt.Sprintf("%s: %v", verdict.Node.ID, err)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -96,12 +97,14 @@ func (r *Area) prepareRollback(ctx context.Context, in model.RollbackAppInput) r
 			return nil, err
 		}
 		if copied, err := r.restoreWithPresentSecrets(ctx, v, w, a, release); copied != nil || err != nil {
+			hosts.FollowRelease(v, w, a, release)
 			return copied, err
 		}
 		release = release.Clone()
 		r.setTargetRelease(v, w, a, release, fmt.Sprintf("a rollback to release %d was requested", number))
 		a.Desired = model.WantRunning
 		r.WriteChangedApp(w, a, fmt.Sprintf("rolling back to release %d", number))
+		hosts.FollowRelease(v, w, a, nil)
 		return release, nil
 	}
 }

@@ -32,8 +32,11 @@ func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 	}
 	a := o.app.Clone()
 	o.followFirstReplica(v, a)
+	o.recordPasses(a)
 	ready, fresh := map[int]bool{}, map[int]bool{}
-	for _, replica := range o.state.Have {
+	for k := range o.state.Have {
+		replica := &o.state.Have[k]
+		replica.Ready = replica.Ready && !o.tolerated[replica.ID]
 		if replica.Ready {
 			ready[replica.Number] = true
 			if replica.Release == a.TargetRelease {
@@ -198,6 +201,8 @@ func WhyNotReady(v View, s *model.Service) string {
 		return fmt.Sprintf("its instance is %s: %s", i.Status, i.StatusReason)
 	case s.Replica.Number == 0, s.Status == model.ServiceRunning && isOneShot(v.App(s.Replica.AppID)):
 		return "its command runs"
+	case isEndedServer(v, s):
+		return serverEnded + "; muster up starts it again, and restart: unless-stopped prevents this"
 	case h.Health == model.HealthUnknown && s.Status == model.ServiceRunning:
 		return "its checks have not passed yet"
 	case h.Reason != "" && s.Status == model.ServiceRunning && s.PortCheckAdvice() != "":

@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -44,6 +45,7 @@ func (r *Area) stepApp(v View, w *Writes, o *observedApp, output string) rollout
 		case rollout.Prepare:
 			prepare(w, o.target)
 		case rollout.Complete:
+			o.recordChecks(a)
 			w.App(a, completeRollout(v, w, a, o.target))
 			return kind
 		case rollout.Fail:
@@ -57,12 +59,15 @@ func (r *Area) stepApp(v View, w *Writes, o *observedApp, output string) rollout
 	}
 }
 
-// progresses reports whether steps restart the deadline. Removing a replica of the target, or starting an old one,
-// does not.
+// progresses reports whether steps restart the deadline. Removing a replica of the target, starting an old one, or
+// admitting an unhealthy one does not.
 func progresses(o *observedApp, steps []rollout.Step) bool {
 	first := steps[0]
 	if first.Kind == rollout.Retire {
 		return o.services[first.ID].Replica.Release != o.app.TargetRelease
+	}
+	if first.Kind == rollout.Admit {
+		return !o.tolerated[first.ID]
 	}
 	return first.Kind != rollout.Start || first.Release == o.app.TargetRelease
 }
@@ -138,7 +143,11 @@ func admit(w *Writes, o *observedApp, steps []rollout.Step) {
 		next := o.services[step.ID].Clone()
 		next.Replica = new(*next.Replica)
 		next.Replica.Serving, next.Replica.Flapped = true, ""
-		w.AssignService(next, "it has been healthy for "+next.StableFor.String())
+		reason := "it has been healthy for " + next.StableFor.String()
+		if o.tolerated[step.ID] {
+			reason = "it gets requests although it is unhealthy, because its failing checks have never passed"
+		}
+		w.AssignService(next, reason)
 		if release != nil && release.Number == next.Replica.Release && release.Spec.SHA256 == "" && next.SHA256 != "" {
 			release = release.Clone()
 			release.Spec.SHA256 = next.SHA256
@@ -166,6 +175,8 @@ func retiredBecause(v View, o *observedApp, s *model.Service) string {
 		return "its node is lost, and its app replaces it"
 	case n.Drain != nil && !ended:
 		return "its node is drained, and its app replaces it"
+	case failsObsoleteCheck(v, s):
+		return "it fails the check of a port to which no host leads any more"
 	case s.Replica.Release == a.TargetRelease && ended:
 		return "it has ended, and its app replaces it"
 	case s.Replica.Release == a.TargetRelease:
@@ -226,4 +237,5 @@ func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 	}
 	a.Status, a.StatusReason = model.AppDeploying, fmt.Sprintf("release %d has failed", failed.Number)
 	w.App(a, a.StatusReason)
+	hosts.FollowRelease(v, w, a, nil)
 }

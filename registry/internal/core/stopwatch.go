@@ -1,6 +1,7 @@
 package core
 
 import (
+	"maps"
 	"sync"
 	"time"
 
@@ -54,4 +55,24 @@ func (l *Laps) Elapsed(object string, at time.Time, span time.Duration) bool {
 		l.Next = left
 	}
 	return left <= 0
+}
+
+// longestLap is the most that Attended counts between two readings. A server that keeps up reads once a second.
+const longestLap = 2 * time.Second
+
+// Attended is Elapsed without the time in which the server was paused, or busy with others.
+func (l *Laps) Attended(object string, at time.Time, span time.Duration) bool {
+	e, lastReading := event{object, at.UnixMicro()}, event{object: "reading of " + object}
+	if began, known := l.before[e]; known && l.now[lastReading].IsZero() {
+		l.before[e] = began.Add(max(time.Since(l.before[lastReading])-longestLap, 0))
+	}
+	l.now[lastReading] = time.Now()
+	return l.Elapsed(object, at, span)
+}
+
+// Restart lets the stopwatches of one object of an app begin again.
+func (s *Stopwatches) Restart(id model.AppID, object string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.ofApp[id], func(e event, _ time.Time) bool { return e.object == object })
 }

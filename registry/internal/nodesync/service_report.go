@@ -249,6 +249,10 @@ func observedReplica(s, next *model.Service, m *model.ServiceReportInput) *model
 	}
 	replica := *s.Replica
 	replica.Forwarded = replica.Forwarded || m.Forwarded
+	isOK := func(c model.CheckResult) bool { return c.Status == model.CheckOK }
+	if slices.ContainsFunc(s.CheckResults, isOK) && !slices.ContainsFunc(next.CheckResults, isOK) {
+		replica.Passed = true
+	}
 	fell := s.Health == model.HealthOK && (next.Health == model.HealthBad || next.Health == model.HealthWarning)
 	if fell && !replica.Serving && replica.Number > 0 && replica.Flapped == "" {
 		replica.Flapped = cmp.Or(next.HealthReason, next.StatusReason, "it was "+string(next.Health))

@@ -1,6 +1,9 @@
 package projects
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
@@ -9,7 +12,7 @@ import (
 // Unmet is a dependency whose condition does not hold.
 type Unmet struct {
 	model.Dependency
-	// Failed reports that the latest release of the app has failed.
+	// Failed reports that the latest release of the app has failed, or has not become healthy as required.
 	Failed bool
 	// Advances reports that the app is being deployed, so that its own deadline applies.
 	Advances bool
@@ -40,6 +43,7 @@ func UnmetDependencies(v View, a *model.App) (unmet []Unmet) {
 		}
 		failed := v.UnresolvedFailure(other) != nil
 		met, served := observeDependency(v, other, d.Condition)
+		failed = failed || !met && d.Condition == model.DependencyHealthy && wasNeverHealthy(other)
 		if failed || !met {
 			unmet = append(unmet, Unmet{
 				Dependency: d,
@@ -50,6 +54,12 @@ func UnmetDependencies(v View, a *model.App) (unmet []Unmet) {
 		}
 	}
 	return unmet
+}
+
+// wasNeverHealthy reports whether the rollout of an app has ended with a check that has never passed.
+func wasNeverHealthy(a *model.App) bool {
+	return a.Status == model.AppDegraded && a.Member != nil &&
+		slices.Contains(slices.Collect(maps.Values(a.Member.Checks)), false)
 }
 
 // observeDependency reports whether an app meets a condition, and whether one of its replicas has been ready.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -134,6 +135,9 @@ func (c *change) restartMember(v View, w *Writes, m *member, out *model.PlannedA
 		if s.Status == model.ServiceFailed && s.Desired == model.WantRunning && !a.RollsOut() {
 			reason = s.Name + " has failed"
 		}
+	}
+	if !a.RollsOut() && !c.isOneShot(a.Name) && apps.HasEndedServer(v, a) {
+		reason = "its server has ended"
 	}
 	for _, d := range m.DependsOn {
 		if d.Restart && c.rolled[d.App] {

@@ -1,0 +1,37 @@
+package apps
+
+import (
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
+)
+
+const serverEnded = "it has ended with status 0, but its host, published port or check shows that it is a server"
+
+// isEndedServer reports whether a replica of a project's app has ended with status 0, although clients expect it to
+// run. Many servers end so at SIGTERM.
+func isEndedServer(v View, s *model.Service) bool {
+	a := v.App(s.Replica.AppID)
+	if !succeeded(s) || s.Replica.Number == 0 || a == nil || a.Member == nil || a.Member.OneShot || a.HasCompleted() {
+		return false
+	}
+	passed := slices.ContainsFunc(s.Checks, func(c model.Check) bool { return hasPassed(s, c.Name) })
+	return passed || s.Replica.Passed || len(s.Ports()) > 0 || servesHost(v, a)
+}
+
+func servesHost(v View, a *model.App) bool {
+	release := v.Release(a.ID, a.TargetRelease)
+	return release != nil && len(hosts.PortsOf(v, release)) > 0
+}
+
+// HasEndedServer reports whether an app of a project lacks a server that has ended with status 0. Earlier versions of
+// muster have recorded such an app as completed.
+func HasEndedServer(v View, a *model.App) bool {
+	for s := range v.ReplicasOf(a.ID) {
+		if isEndedServer(v, s) {
+			return true
+		}
+	}
+	return a.HasCompleted() && servesHost(v, a)
+}

@@ -1,0 +1,148 @@
+package apps
+
+import (
+	"cmp"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
+	"github.com/muster-cloud/muster/registry/internal/rollout"
+)
+
+// addHostChecks gives a new replica of a project's app a check of each port to which a host leads. These are no part
+// of its release, because hosts change without one.
+func addHostChecks(v View, a *model.App, release *model.Release, s *model.Service) {
+	if a.Member == nil || a.Member.OneShot || s.Replica.Number == 0 {
+		return
+	}
+	for _, port := range hosts.PortsOf(v, release) {
+		check := model.Check{
+			Name:     "host-port-" + strconv.Itoa(port),
+			Kind:     model.TCPCheck,
+			Port:     port,
+			Interval: 5 * time.Second,
+			Tries:    2,
+		}
+		covers := func(c model.Check) bool {
+			connects := c.Kind == model.TCPCheck || c.Kind == model.HTTPCheck
+			return c.Name == check.Name || connects && cmp.Or(c.Port, s.Port) == port
+		}
+		if wantsHostCheck(a, release, check.Name) && !slices.ContainsFunc(s.Checks, covers) &&
+			len(s.Checks) < model.MaxChecks {
+			s.Checks = append(s.Checks, check.WithDefaults())
+		}
+	}
+}
+
+// wantsHostCheck adds no check that a running release has never had, because its replicas might not pass it.
+func wantsHostCheck(a *model.App, release *model.Release, name string) bool {
+	_, had := a.Member.Checks[name]
+	return had || release.Number != a.CurrentRelease
+}
+
+func hasPassed(s *model.Service, name string) bool {
+	return slices.ContainsFunc(s.CheckResults, func(r model.CheckResult) bool {
+		return r.Name == name && r.Status == model.CheckOK
+	})
+}
+
+// failingChecks returns the checks of a running service that are not OK.
+func failingChecks(s *model.Service) (failing []model.Check) {
+	for _, c := range s.Checks {
+		if s.Status == model.ServiceRunning && !hasPassed(s, c.Name) {
+			failing = append(failing, c)
+		}
+	}
+	return failing
+}
+
+// checkNamed returns a check of a release; nil for one that addHostChecks has made.
+func checkNamed(release *model.Release, name string) *model.Check {
+	if k := slices.IndexFunc(release.Spec.Checks, func(c model.Check) bool { return c.Name == name }); k >= 0 {
+		return &release.Spec.Checks[k]
+	}
+	return nil
+}
+
+// failsObsoleteCheck reports whether a replica fails the check of a port to which no host leads any more. Only a
+// replacement gets rid of that check.
+func failsObsoleteCheck(v View, s *model.Service) bool {
+	release := v.Release(s.Replica.AppID, s.Replica.Release)
+	return release != nil && s.Health == model.HealthBad && slices.ContainsFunc(failingChecks(s), func(c model.Check) bool {
+		return checkNamed(release, c.Name) == nil && !slices.Contains(hosts.PortsOf(v, release), c.Port)
+	})
+}
+
+// tolerateChecks keeps the replicas of a project's app reachable, as Docker does, while they fail only checks that
+// have never passed. They count as ready for the rollout; in the first one not before its deadline, because they may
+// still be starting.
+func (o *observedApp) tolerateChecks(v View, l *core.Laps) {
+	for k := range o.state.Have {
+		r := &o.state.Have[k]
+		s := o.services[r.ID]
+		runs := r.Number > 0 && !r.Ending && !r.Dead && !r.Unreachable && s.Desired == model.WantRunning &&
+			v.AnyInstance(s.InstanceID).Status == model.Running
+		undecided := s.Health == model.HealthUnknown && !r.Serving && !o.state.Overdue
+		if !runs || o.app.Member.OneShot || !o.failsOnlyUnproven(v, s) {
+			continue
+		}
+		span := s.StableFor
+		if s.Restarts > 0 { // it may be between two crashes
+			span = max(span, warmUp)
+		}
+		if l.Elapsed("run of "+r.ID, *cmp.Or(s.StartedAt, &s.CreatedAt), span) && !undecided {
+			o.tolerated[r.ID] = true
+			r.Stable = true
+			r.Ready = r.Serving && (o.app.CurrentRelease > 0 || o.state.Overdue)
+		}
+	}
+}
+
+// failsOnlyUnproven reports whether a replica fails checks, and the current release has never passed the same ones.
+func (o *observedApp) failsOnlyUnproven(v View, s *model.Service) bool {
+	current, own := v.Release(o.app.ID, o.app.CurrentRelease), v.Release(o.app.ID, s.Replica.Release)
+	counts := func(c model.Check) bool {
+		passed, known := o.app.Member.Checks[c.Name]
+		return passed || !known || !reflect.DeepEqual(checkNamed(current, c.Name), checkNamed(own, c.Name))
+	}
+	failing := failingChecks(s)
+	return len(failing) > 0 && own != nil && (current == nil || !slices.ContainsFunc(failing, counts))
+}
+
+// recordChecks sets Member.Checks in a copy of an app whose rollout completes.
+func (o *observedApp) recordChecks(a *model.App) {
+	if a.Member == nil {
+		return
+	}
+	checks := map[string]bool{}
+	for _, r := range o.state.Have {
+		if s := o.services[r.ID]; r.Ready && r.Release == a.TargetRelease {
+			for _, c := range s.Checks {
+				checks[c.Name] = checks[c.Name] || hasPassed(s, c.Name)
+			}
+		}
+	}
+	a.EditMember().Checks = checks
+}
+
+// recordPasses updates Member.Checks in a copy of an app when a check passes for the first time.
+func (o *observedApp) recordPasses(a *model.App) {
+	if a.Member == nil {
+		return
+	}
+	for name, passed := range a.Member.Checks {
+		passes := func(r rollout.Replica) bool {
+			return r.Release == a.CurrentRelease && hasPassed(o.services[r.ID], name)
+		}
+		if !passed && slices.ContainsFunc(o.state.Have, passes) {
+			checks := maps.Clone(a.Member.Checks)
+			checks[name] = true
+			a.EditMember().Checks = checks
+		}
+	}
+}

@@ -21,6 +21,9 @@ skip_validation: true
 skip_mod_tidy: true
 omit_gqlgen_version_in_file_notice: true
 struct_fields_always_pointers: true
+directives:
+  backLink:
+    skip_runtime: true
 models:
   ID:
     model:
@@ -96,6 +99,7 @@ models:
       kind: {fieldName: ObjectKind}
   Why:
     fields:
+      notices: {resolver: true}
       cause: {resolver: true}
       changes: {resolver: true}
       problems: {resolver: true}
@@ -243,3 +247,21 @@ models:
     fields:
       node: {resolver: true}
       instances: {resolver: true}
+  Project:
+    fields:
+      id: {fieldName: ObjectID}
+  Job:
+    fields:
+      id: {fieldName: ObjectID}
+  JobRun:
+    fields:
+      id: {fieldName: ObjectID}
+  Host:
+    fields:
+      id: {fieldName: ObjectID}
+  Secret:
+    fields:
+      id: {fieldName: ObjectID}
+  Image:
+    fields:
+      id: {fieldName: ObjectID}

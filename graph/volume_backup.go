@@ -16,7 +16,7 @@ func valueOf[T any](field *T) (value T) {
 }
 
 func (r *appResolver) BackupPolicy(_ context.Context, a *model.App) (*model.BackupPolicy, error) {
-	return a.Backup.Policy(), nil
+	return r.registry.BackupPolicyOf(a), nil
 }
 
 func (r *appResolver) VolumeRecords(ctx context.Context, a *model.App) ([]*model.VolumeRecord, error) {
@@ -28,8 +28,11 @@ func (r *queryResolver) VolumeRecord(ctx context.Context, name string) (*model.V
 }
 
 func (r *queryResolver) VolumeRecords(
-	ctx context.Context, first *int, after *string,
+	ctx context.Context, first *int, after *string, filter *model.ProjectFilter,
 ) (*model.VolumeRecordConnection, error) {
+	if filter.Selects() {
+		return r.registry.Seen(ctx).LinkedVolumeRecords(filter.Source(), pageOf(first, after))
+	}
 	return r.registry.Seen(ctx).VolumeRecords(model.PageInput{First: first, After: after})
 }
 
@@ -38,8 +41,11 @@ func (r *queryResolver) VolumeJob(ctx context.Context, id string) (*model.Volume
 }
 
 func (r *queryResolver) VolumeJobs(
-	ctx context.Context, first *int, after *string,
+	ctx context.Context, first *int, after *string, filter *model.ProjectFilter,
 ) (*model.VolumeJobConnection, error) {
+	if filter.Selects() {
+		return r.registry.Seen(ctx).LinkedVolumeJobs(filter.Source(), pageOf(first, after))
+	}
 	return r.registry.Seen(ctx).VolumeJobs(model.PageInput{First: first, After: after})
 }
 
@@ -66,7 +72,7 @@ func (r *mutationResolver) VerifyVolumeBackup(
 func (r *mutationResolver) ScanVolumeBackups(
 	ctx context.Context, input generated.ScanVolumeBackupsInput,
 ) (*generated.ScanVolumeBackupsPayload, error) {
-	j, revision, err := r.registry.ScanVolumeBackups(ctx, input.Name)
+	j, revision, err := r.registry.ScanBackupLine(ctx, input.Name, valueOf(input.Line))
 	if err != nil {
 		return nil, err
 	}

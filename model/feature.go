@@ -38,7 +38,7 @@ const MaxFeatures = 256
 // Features lists the features of the agents of this version, sorted.
 func Features() []string {
 	features := append(runtimeFeatures(),
-		architectureFeature+runtime.GOARCH, FeatureAppSessions, FeatureCheckHost,
+		architectureFeature+runtime.GOARCH, FeatureAppSessions, FeatureCheckHost, FeatureIsolation,
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
 	)

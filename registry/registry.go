@@ -15,12 +15,14 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/disaster"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/insight"
 	"github.com/muster-cloud/muster/registry/internal/jobs"
+	"github.com/muster-cloud/muster/registry/internal/links"
 	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/nodesync"
 	"github.com/muster-cloud/muster/registry/internal/projects"
@@ -44,10 +46,12 @@ type Registry struct {
 	discovery  *discovery.Area
 	apps       *apps.Area
 	backups    *backups.Area
+	disaster   *disaster.Area
 	alerts     *alerts.Area
 	insight    *insight.Area
 	projects   *projects.Area
 	traffic    *traffic.Area
+	links      *links.Area
 	hosts      *hosts.Area
 	jobs       *jobs.Area
 	versions   *versions.Area
@@ -71,6 +75,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 	})
 	r.discovery = discovery.New(c, r.heartbeats, r.fleet)
 	r.projects = projects.New(c)
+	r.links = links.New(c, r.catalog, r.hosts)
 	r.traffic = traffic.New(c, r.network, r.agentcalls)
 	r.apps = apps.New(c, apps.Areas{
 		Network:    r.network,
@@ -80,6 +85,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Fleet:      r.fleet,
 	})
 	r.backups = backups.New(c, r.heartbeats, r.fleet, r.apps, r.volumes)
+	r.disaster = disaster.New(c, r.fleet, r.backups)
 	r.jobs = jobs.New(c, jobs.Areas{
 		Heartbeats: r.heartbeats,
 		Catalog:    r.catalog,
@@ -111,6 +117,8 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Fleet:      r.fleet,
 		Discovery:  r.discovery,
 		Alerts:     r.alerts,
+		Disaster:   r.disaster,
+		Backups:    r.backups,
 		Hosts:      r.hosts,
 	})
 }
@@ -194,9 +202,10 @@ func (r *Registry) newestAt(ctx context.Context, s *model.State) (time.Time, err
 // Run commits mutations and does all background work until ctx ends. It then completes the commit in progress and
 // stores when nodes and keys were last seen.
 func (r *Registry) Run(ctx context.Context) error {
+	recordHosts := func(ctx context.Context) error { return hosts.RecordStatuses(ctx, r.hosts) }
 	err := core.RunAll(ctx, r.core.Commits.Run, r.core.WriteRefusals, r.collectGarbage, r.heartbeats.Run, r.catalog.Run,
-		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.jobs.Run, r.versions.Run,
-		r.backups.Run, r.insight.Run, r.traffic.Run, r.hosts.Run)
+		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.jobs.Run, r.versions.Run, recordHosts,
+		r.backups.Run, r.disaster.Run, r.insight.Run, r.traffic.Run, r.hosts.Run)
 	flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 	r.core.FlushLastRefusals(flush)

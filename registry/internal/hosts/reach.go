@@ -43,6 +43,9 @@ func (r *Area) Reach(ctx context.Context, address string) (*model.Reach, error) 
 	out.Links = t.links
 	if !out.Reachable {
 		out.Summary = u.Redacted() + " is not served"
+		if len(t.cutOff) > 0 {
+			out.Summary += ", unless a node that lacks changes still serves it"
+		}
 	} else if t.links[0].Status == model.LinkUnknown {
 		out.Summary += ", if its name leads to this cluster"
 	} else if slices.ContainsFunc(t.links, func(l *model.Link) bool { return l.Status == model.LinkUnknown }) {
@@ -99,7 +102,8 @@ func (t *trace) examineDNS(ctx context.Context) bool {
 	switch {
 	case strings.HasSuffix("."+t.name, ".localhost"):
 		return t.addOK(model.LinkDNS, "browsers and curl resolve "+t.name+" to their own machine, which must be a node")
-	case t.core.ACME == nil || routing.IsInternal(site) || site != t.name || !valid && t.refusal(site) != "":
+	case t.core.ACME == nil || routing.IsInternal(site) || site != t.name || !valid && t.refusal(site) != "",
+		core.IsDrill(t.stock.view):
 		return t.addLink(model.LinkDNS, model.LinkUnknown, "the server has not resolved "+t.name, advice)
 	}
 	probe := t.core.ACME.Probe(ctx, t.name, thumbprint(t.stock.view), cmp.Or(c, &certificate{}).Serial)

@@ -25,13 +25,15 @@ func New(c *core.Core) *Area { return &Area{c} }
 
 const edgePrefix = "project:"
 
-// SettingsOf returns the stored settings of a project, or those of an open one.
+// SettingsOf returns the stored settings of a project, or those of an open one. In a drill, it is isolated.
 func SettingsOf(v View, name string) *model.Project {
 	name = strings.ToLower(name)
-	if p := core.Projects.Get(v, name); p != nil {
-		return p
+	p := cmp.Or(core.Projects.Get(v, name), &model.Project{Name: name, Allowed: []string{}})
+	if core.IsDrill(v) {
+		p = new(*p)
+		p.Isolated = true
 	}
-	return &model.Project{Name: name, Allowed: []string{}}
+	return p
 }
 
 // AppsOf returns the apps of a project, oldest first.
@@ -40,7 +42,7 @@ func AppsOf(v View, project string) []*model.App {
 	return slices.AppendSeq([]*model.App{}, state.Where(v.Apps(), within))
 }
 
-// projectNames returns the names of the default project and of those with apps or settings, sorted.
+// projectNames returns the names of the default project and of those with apps, jobs or settings, sorted.
 func projectNames(v View) []string {
 	if !v.Scope.All() {
 		return nil
@@ -49,13 +51,16 @@ func projectNames(v View) []string {
 	for a := range v.Apps() {
 		names = append(names, a.Project)
 	}
+	for _, j := range state.Jobs.From(v, "") {
+		names = append(names, j.Project)
+	}
 	for name := range core.Projects.From(v, "") {
 		names = append(names, name)
 	}
 	return normalized(names)
 }
 
-// Get returns a project, or nil if it has neither apps nor settings.
+// Get returns a project, or nil if it has no apps, jobs or settings.
 func (r *Area) Get(ctx context.Context, name string) *model.Project {
 	v := r.core.ViewFor(ctx)
 	if !slices.Contains(projectNames(v), strings.ToLower(name)) {
@@ -109,6 +114,9 @@ func (r *Area) Networks(p *model.Project) []*model.ProjectNetwork {
 // Exceptions describes the ways into a project that the filter leaves open.
 func (r *Area) Exceptions(p *model.Project) []string {
 	v := r.core.View()
+	if core.IsIsolated(v, p.Name) {
+		return []string{}
+	}
 	var found []string
 	for _, i := range instancesOf(v, p.Name) {
 		for _, s := range v.ServicesOf(i.ID) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 )
 
 // failChecks lets each command fail the checks whose names it contains, unless it is cured.
@@ -243,7 +244,7 @@ func TestServed_AnOutageIsASymptom(t *testing.T) {
 		report := func(outages ...model.HostOutageInput) (text string) {
 			_, err := f.Hosts().Report(ctx, model.ReportIngressInput{UID: f.nodes[0].UID, Incarnation: 1, Outages: outages})
 			wantCode(t, err, "")
-			for _, s := range f.Hosts().Symptoms(f.View()) {
+			for _, s := range hosts.Symptoms(f.Hosts(), f.View()) {
 				text += fmt.Sprintf("%s %s %s: %s", s.Kind, s.App, s.Severity, s.Summary)
 			}
 			return text

@@ -142,11 +142,16 @@ func TestLines_ARestoredServerInheritsUpToTheFork(t *testing.T) {
 		late, _ := json.Marshal(backupFile{model.VolumeBackup{ID: "0000abcd", At: time.Now()}, "of the original"})
 		wantCode(t, os.WriteFile(root+"/rows/snapshots/0000abcd", late, 0o600), "")
 		before := filesIn(root + "/rows")
-		same(t, "what is missing", 0, len(f.recoverAll(t)))
+		out, err := f.Backups().RecoverProject(ctx, model.RecoverProjectInput{Name: "shop"})
+		wantCode(t, err, "")
+		if text := fmt.Sprint(out.Warnings); !strings.Contains(text, "list-backups rows --line first") {
+			t.Errorf("the warnings are %s", text)
+		}
+		f.pass(15 * time.Second)
 		same(t, "the rows", "saved", f.disks.volumes[f.nodes[1].UID]["rows"])
 
 		f.disks.volumes[f.nodes[1].UID]["rows"] = "second"
-		_, _, err := f.BackUpVolume(ctx, "rows")
+		_, _, err = f.BackUpVolume(ctx, "rows")
 		wantCode(t, err, "")
 		f.pass(5 * time.Second)
 		same(t, "the ancestor", before, filesIn(root+"/rows"))
@@ -256,8 +261,7 @@ func TestRecoverAll_FromThreeMachinesOntoOne(t *testing.T) {
 		if reason := s.View().AppAt("blog/web").StatusReason; !strings.Contains(reason, "waits for db") {
 			t.Errorf("during the restore of its database, web says %q", reason)
 		}
-		s.stop()
-		s.world = open(t, setup{dir: s.dir})
+		s.reopenServer(t, setup{})
 		s.usePlace(t, root)
 		s.disks.stalled = ""
 		same(t, "what is missing", 0, len(s.recoverAll(t)))

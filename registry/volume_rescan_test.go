@@ -15,8 +15,15 @@ import (
 func (f *farm) restoreServer(t *testing.T) {
 	f.stop()
 	wantCode(t, store.BeginEpoch(ctx, f.dir, "restored"), "")
+	f.reopenServer(t, setup{})
+}
+
+// reopenServer restarts the server with its database.
+func (f *farm) reopenServer(t *testing.T, s setup) {
+	f.stop()
 	time.Sleep(time.Millisecond) // starts are ordered by their times, and virtual time stands still
-	f.world = open(t, setup{dir: f.dir})
+	s.dir = f.dir
+	f.world = open(t, s)
 	f.sequence++
 	for _, n := range f.nodes {
 		if !f.silent[n.UID] { // only a node that has reported gets assignments

@@ -82,8 +82,7 @@ func TestBackups_WaitForThatOfTheServer(t *testing.T) {
 	t.Parallel()
 	withShopData(t, nil, func(t *testing.T, f *farm) {
 		var stored atomic.Bool
-		f.stop()
-		f.world = open(t, setup{dir: f.dir, opened: func(r *registry.Registry) {
+		f.reopenServer(t, setup{opened: func(r *registry.Registry) {
 			backups.SetGate(r.Backups(), func() bool { return !stored.Load() })
 		}})
 		f.pass(time.Second)
@@ -142,8 +141,7 @@ func TestRestoreVolume_StopsAndStartsTheApps(t *testing.T) {
 				same(t, "the replicas", 0, len(f.places()))
 				switch end {
 				case "restart":
-					f.stop()
-					f.world = open(t, setup{dir: f.dir})
+					f.reopenServer(t, setup{})
 				case "failure":
 					f.disks.failure = "damaged"
 				case "cancel":

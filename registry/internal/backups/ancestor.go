@@ -97,6 +97,38 @@ func (r *Area) adoptPlace(ctx context.Context, p placeView) ([]state.Symptom, er
 	}}, nil
 }
 
+// warnPassedOver is the code of the warning that a recovery leaves out backups that may be newer.
+const warnPassedOver = "BACKUPS_PASSED_OVER"
+
+// passedOverWarnings names the volumes that get inherited data although another server of this cluster has further
+// backups. Only the operator knows whether that server was a rehearsal.
+func (r *Area) passedOverWarnings(ctx context.Context, jobs []*model.VolumeJob) []model.Warning {
+	if len(jobs) == 0 || len(r.View().Meta().Lineage.Former) == 0 {
+		return nil
+	}
+	find := func(ctx context.Context, p placeView) (warnings []model.Warning, _ error) {
+		for _, j := range jobs {
+			for _, o := range j.Volumes {
+				sources, _ := p.sources(ctx, o.Name)
+				k := slices.IndexFunc(sources, func(s place.Source) bool { return s.Foreign && !p.isOfOtherCluster(s) })
+				if k < 0 || o.Backup != "" || sources[0].Line == p.own.ID {
+					continue
+				}
+				warnings = append(warnings, model.Warning{
+					Code:    warnPassedOver,
+					Message: "another server of this cluster has made backups of " + o.Name + " that may be newer",
+					Avoid: fmt.Sprintf("see muster volume list-backups %s --line %s, and restore one with --backup",
+						o.Name, sources[k].Line),
+					Acknowledge: "do nothing",
+				})
+			}
+		}
+		return warnings, nil
+	}
+	warnings, _ := askPlace(ctx, r.Core, placeTimeout/4, find) // the jobs report a place that cannot be read
+	return warnings
+}
+
 func sizeText(bytes int64) string {
 	if bytes >= 1<<30 {
 		return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))

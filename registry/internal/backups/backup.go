@@ -130,7 +130,7 @@ func noteResult(v View, w *Writes, j *model.VolumeJob, result *model.VolumeTaskR
 					o.Backup, o.DataAt = b.ID, &b.At
 				}
 			}
-			if j.Kind == model.ScanJob && len(record.Backups) == 0 && record.Failure == "" && followsDaily(v, o.Name) {
+			if j.Kind == model.ScanJob && len(record.Backups) == 0 && record.Failure == "" && Daily(v) {
 				record.AttemptedAt = nil // a new place needs its first backup now
 			}
 			if test := record.Verification; test != nil && test.Restorable && !hasBackup(record, test.Backup) {

@@ -27,6 +27,7 @@ func (r *Area) RecoverProject(ctx context.Context, in model.RecoverProjectInput)
 		return nil, err
 	}
 	out.Revision = revision
+	out.Warnings = append(out.Warnings, r.passedOverWarnings(ctx, out.Jobs)...)
 	return out, nil
 }
 

@@ -52,6 +52,7 @@ func (r *Area) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recov
 	if err != nil {
 		return nil, err
 	}
+	out.Warnings = append(out.Warnings, r.passedOverWarnings(ctx, out.Jobs)...)
 	return out, nil
 }
 

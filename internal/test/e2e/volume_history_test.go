@@ -27,3 +27,19 @@ func TestBackups_OfAFormerVolume(t *testing.T) {
 		t.Errorf("%s of the restored volume should have expired, and not %s of the other one:\n%s", former, empty, list)
 	}
 }
+
+// TestBackups_AreReadWithoutRoom verifies a backup on a disk that is too small for a copy.
+func TestBackups_AreReadWithoutRoom(t *testing.T) {
+	s := newBackupSite(t, 1)
+	volumes := s.light[0].state + "/volumes"
+	command(t, "mkdir", "-p", volumes)
+	command(t, "mount", "-t", "tmpfs", "-o", "size=200m", "none", volumes)
+	defer command(t, "umount", "--lazy", volumes)
+	s.deployNotes()
+	s.createKey()
+	s.backUp("notes")
+	s.prints("the files were only read", "volume", "verify", "notes")
+	command(t, "find", s.target, "-size", "+400k", "-exec",
+		"dd", "if=/dev/zero", "of={}", "seek=400", "count=1", "conv=notrunc", ";")
+	s.fails("cannot be restored", "volume", "verify", "notes")
+}

@@ -244,7 +244,7 @@ func (t *volumeTask) retain(ctx context.Context, c *volumeCopy) error {
 			valid = append(valid, b)
 		}
 	}
-	for _, b := range valid[min(len(valid), model.MaxListedBackups):] { // the server cannot protect what it was not told
+	for _, b := range valid[min(len(valid), model.MaxListedBackups):] { // the server does not know these
 		if b.VolumeID != valid[0].VolumeID {
 			always = append(slices.Clip(always), b.ID)
 		}

@@ -33,7 +33,7 @@ type backupFile struct {
 func (f *farm) usePlace(t *testing.T, root string) {
 	files, err := backup.OpenRepositories(root)
 	wantCode(t, err, "")
-	f.VolumeTarget.(*anyPlace).files.Store(place.New(files))
+	f.VolumeTarget.(*anyPlace).files.Store(place.New(files.(backup.Tree)))
 	f.disks.repository = func(task *model.VolumeTask, o model.JobVolume, here map[string]string) (model.VolumeResult, error) {
 		dir, visible, err := f.LocateRepository(ctx, task.Job, o.Name)
 		if err != nil {

@@ -40,7 +40,7 @@ func (v *volumeTarget) load(ctx context.Context, s *Server) error {
 	v.server = s
 	if files := s.repositories; files != nil {
 		described := model.VolumeBackupTarget{Place: files.String(), ByFlag: true}
-		v.current.Store(&openedTarget{described, files, place.New(files)})
+		v.current.Store(&openedTarget{described, files, place.New(files.(backup.Tree))})
 		return nil
 	}
 	v.current.Store(&openedTarget{})
@@ -72,7 +72,7 @@ func openVolumeTarget(in model.SetVolumeBackupTargetInput) (opened *openedTarget
 		opened.files, err = backup.OpenRepositories(in.Place)
 	}
 	if opened.files != nil {
-		opened.lines = place.New(opened.files)
+		opened.lines = place.New(opened.files.(backup.Tree))
 	}
 	return opened, err
 }

@@ -13,6 +13,8 @@ type Tree interface {
 	Repositories
 	// Folders returns the names of the directories in dir; "" is the place itself. A missing directory has none.
 	Folders(ctx context.Context, dir string) ([]string, error)
+	// Sizes is Walk that returns the bytes of each file by its name.
+	Sizes(ctx context.Context, dir string) (map[string]int64, error)
 }
 
 var (
@@ -39,4 +41,20 @@ func (b *bucket) Folders(ctx context.Context, dir string) (names []string, err e
 		}
 	}
 	return names, err
+}
+
+func (d directory) Sizes(ctx context.Context, dir string) (map[string]int64, error) {
+	return sizesByName(d.Walk(ctx, dir))
+}
+
+func (b *bucket) Sizes(ctx context.Context, dir string) (map[string]int64, error) {
+	return sizesByName(b.Walk(ctx, dir))
+}
+
+func sizesByName(files []Stored, err error) (map[string]int64, error) {
+	sizes := map[string]int64{}
+	for _, f := range files {
+		sizes[f.Name] += f.Size
+	}
+	return sizes, err
 }

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -48,6 +47,15 @@ func Dir(line string) string {
 	return path.Join(linesDir, line)
 }
 
+// Files stores the files of a place. backup.Tree implements it, and documents the methods.
+type Files interface {
+	String() string
+	Folders(ctx context.Context, dir string) ([]string, error)
+	Sizes(ctx context.Context, dir string) (map[string]int64, error)
+	Put(ctx context.Context, name string, size int64, content io.Reader) error
+	Get(ctx context.Context, name string) (io.ReadSeekCloser, error)
+}
+
 // Holder has a place that can change.
 type Holder interface {
 	// Place returns the present place, or nil.
@@ -56,14 +64,14 @@ type Holder interface {
 
 // Place is a directory or a bucket with lines. Its methods are safe for concurrent use.
 type Place struct {
-	backup.Tree
+	Files
 
 	mu     sync.Mutex
 	forked *Line // a line with ancestors that is not stored yet
 }
 
-// New returns the place that package backup has opened. It reads nothing.
-func New(files backup.Repositories) *Place { return &Place{Tree: files.(backup.Tree)} }
+// New returns a place. It reads nothing.
+func New(files Files) *Place { return &Place{Files: files} }
 
 // Lines returns the lines, oldest first. A line without a readable description has no Cluster.
 func (p *Place) Lines(ctx context.Context) (lines []Line, err error) {

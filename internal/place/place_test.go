@@ -18,7 +18,9 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func open(dir string) *place.Place { return place.New(must(backup.OpenRepositories(dir))) }
+func open(dir string) *place.Place {
+	return place.New(must(backup.OpenRepositories(dir)).(backup.Tree))
+}
 
 func put(t *testing.T, p *place.Place, name, text string) {
 	t.Helper()

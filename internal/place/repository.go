@@ -70,9 +70,9 @@ func (p *Place) Volumes(ctx context.Context, line string) ([]string, error) {
 
 // Size returns the bytes that the repository of a volume takes in a line.
 func (p *Place) Size(ctx context.Context, line, volume string) (size int64, err error) {
-	files, err := p.Walk(ctx, path.Join(Dir(line), volume))
-	for _, f := range files {
-		size += f.Size
+	files, err := p.Sizes(ctx, path.Join(Dir(line), volume))
+	for _, bytes := range files {
+		size += bytes
 	}
 	return size, err
 }
@@ -93,9 +93,9 @@ func (p *Place) backupsOfLine(ctx context.Context, line string) (map[string][]st
 }
 
 func (p *Place) backupsOf(ctx context.Context, line, volume string) (ids []string, err error) {
-	files, err := p.Walk(ctx, path.Join(Dir(line), volume, "snapshots"))
-	for _, f := range files {
-		ids = append(ids, BackupID(f.Name))
+	files, err := p.Sizes(ctx, path.Join(Dir(line), volume, "snapshots"))
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		ids = append(ids, BackupID(name))
 	}
 	return ids, err
 }

@@ -16,7 +16,8 @@ func LacksRoom(dir string, size int64) bool {
 
 // Read reads and verifies all files of a snapshot without storing them.
 func (s *Session) Read(ctx context.Context, volume, id string) error {
-	if err := s.run(ctx, run{volume: volume, args: []string{"dump", "--no-lock", id, "/"}, out: io.Discard}); err != nil {
+	args := []string{"dump", "--no-lock", id, "/"}
+	if err := s.run(ctx, run{volume: volume, args: args, out: io.Discard}); err != nil {
 		return fmt.Errorf("backup %s of %s cannot be restored: %w", id, volume, err)
 	}
 	return nil

@@ -86,7 +86,7 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 	}
 	c.Flags().StringVar(&in.Backup, "backup", "", "`ID` of the backup; if unset, the newest")
 	c.Flags().StringVar(&in.As, "as", "", "`NAME` of the restored volume, to leave the present one as it is")
-	c.Flags().BoolVar(&in.StopApps, "stop-apps", false, "have the server stop the apps that use it, and start them again")
+	c.Flags().BoolVar(&in.StopApps, "stop-apps", false, "stop the apps that use it, and start them again")
 	c.Flags().BoolVar(&in.Alone, "alone", false, "leave out the volumes that were backed up together with it")
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volume, by id or uid; if unset, its present one or any")
 	DeclareDetachFlag(c, &detach)

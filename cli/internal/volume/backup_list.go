@@ -44,7 +44,7 @@ func volumeListBackupsCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&l.scan, "scan", false, "read the repositories first, for backups that this server does not know")
-	c.Flags().StringVar(&l.line, "line", "", "also list the backups that another server has made in the line with this `ID`")
+	c.Flags().StringVar(&l.line, "line", "", "also list another server's backups in the line with this `ID`")
 	return c
 }
 
@@ -144,12 +144,13 @@ func (l *backupListing) printBackups(w io.Writer, backups []model.VolumeBackup) 
 		if b.Size > 0 {
 			size = fmt.Sprintf("%.1f MiB", float64(b.Size)/(1<<20))
 		}
+		isAncestor := func(line model.VolumeBackupLine) bool { return line.Ancestor && line.ID == b.Line }
 		switch {
 		case b.Foreign:
 			note = "by another server, in line " + b.Line
 		case b.Former:
 			note = "of a former volume"
-		case slices.ContainsFunc(l.lines, func(line model.VolumeBackupLine) bool { return line.Ancestor && line.ID == b.Line }):
+		case slices.ContainsFunc(l.lines, isAncestor):
 			note = "inherited from line " + b.Line
 		}
 		t.AddRow(b.ID, output.FormatTime(b.At), phrase.Ago(time.Now(), b.At), size, note)

@@ -51,7 +51,8 @@ func RecoverAll(ctx context.Context, r *Area) (pending, missing []string, err er
 			continue
 		}
 		for names := range slices.Chunk(together[key], model.MaxJobVolumes) {
-			err = cmp.Or(err, r.MutateAsSystem(ctx, func(v View, w *Writes) error { return r.restoreLost(v, w, names) }))
+			restore := func(v View, w *Writes) error { return r.restoreLost(v, w, names) }
+			err = cmp.Or(err, r.MutateAsSystem(ctx, restore))
 		}
 	}
 	return pending, missing, err
@@ -101,7 +102,8 @@ func failedRestores(v View, after int64) map[string][]*model.VolumeJob {
 
 // restoreLost restores volumes in one job. It does not ask whether their apps fit: the data comes first.
 func (r *Area) restoreLost(v View, w *Writes, names []string) error {
-	if slices.ContainsFunc(names, func(name string) bool { return hasNode(v, name) || volumes.RestoreOf(v, name) != nil }) {
+	isBack := func(name string) bool { return hasNode(v, name) || volumes.RestoreOf(v, name) != nil }
+	if slices.ContainsFunc(names, isBack) {
 		return nil // somebody else was faster
 	}
 	n, err := resticNode(v, nil, func(n *model.Node) bool { return len(n.Volumes) > 0 })

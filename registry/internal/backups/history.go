@@ -137,5 +137,6 @@ func checkUnambiguous(v View, name string) error {
 	}
 	return model.Errorf(model.Conflict, "two volumes have had the name %s: choose --backup %s for the former one, as "+
 		"of %s, or --backup %s for the new one, as of %s", name,
-		backups[k].ID, backups[k].At.UTC().Format(time.RFC3339), backups[0].ID, backups[0].At.UTC().Format(time.RFC3339))
+		backups[k].ID, backups[k].At.UTC().Format(time.RFC3339),
+		backups[0].ID, backups[0].At.UTC().Format(time.RFC3339))
 }

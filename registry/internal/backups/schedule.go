@@ -24,7 +24,7 @@ const (
 // Run advances jobs and moves, records where the volumes of apps are, and starts scheduled jobs, until ctx ends.
 func (r *Area) Run(ctx context.Context) error {
 	return core.RunAll(ctx, controller.Loop{Pass: r.reconcileVolumes}.Run, r.runMoves,
-		controller.Loop{Pass: r.rescanBackups}.Run, controller.Loop{Pass: r.surveyPlace}.Run) // these wait for the place
+		controller.Loop{Pass: r.rescanBackups}.Run, controller.Loop{Pass: r.surveyPlace}.Run) // a place may hang
 }
 
 func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {

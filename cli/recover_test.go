@@ -168,13 +168,13 @@ func TestBackupRestore_TakesImagesFromBesideTheBackup(t *testing.T) {
 	whole := newServerMachine(t)
 	whole.expect(0, "web (left out: unused)", "", "backup", "restore", file)
 	whole.start()
-	whole.expect(0, "", "", "app", "rollback", "web", "--plan")
+	whole.expect(0, "", "", "app", "rollback", "web")
 
 	m.check(os.RemoveAll(matches(place + "/files-*")[0]))
 	alone := newServerMachine(t)
 	alone.expect(0, "Import these images again: unused, web", "", "backup", "restore", file)
 	alone.start()
-	alone.expect(4, "no longer in the cluster", "", "app", "rollback", "web", "--plan")
+	alone.expect(4, "no longer in the cluster", "", "app", "rollback", "web")
 }
 
 // burnt is a blank machine with a copy of a place.

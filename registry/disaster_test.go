@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -20,13 +21,18 @@ type slowArchive struct {
 	order   *inventory.Recovery
 	written atomic.Int64
 	broken  atomic.Bool
+	flawed  atomic.Bool // its place is on the disk of the data, and has the backups of another server
 }
 
 func (*slowArchive) Last() *model.Backup             { return nil }
 func (*slowArchive) Late() (string, time.Time)       { return "", time.Time{} }
 func (*slowArchive) CheckPlace(string) error         { return nil }
-func (*slowArchive) Inspect() inventory.Setup        { return inventory.Setup{Every: time.Hour} }
 func (a *slowArchive) Recovery() *inventory.Recovery { return a.order }
+
+func (a *slowArchive) Inspect() inventory.Setup {
+	risks := map[string]string{"/place": "is on the disk of the data"}
+	return inventory.Setup{Every: time.Hour, Risks: when(a.flawed.Load(), risks)}
+}
 
 func (a *slowArchive) Write(context.Context, inventory.Request) (inventory.Receipt, error) {
 	if a.broken.Load() {
@@ -34,16 +40,50 @@ func (a *slowArchive) Write(context.Context, inventory.Request) (inventory.Recei
 	}
 	time.Sleep(20 * time.Second)
 	a.written.Add(1)
-	return inventory.Receipt{}, nil
+	return inventory.Receipt{FormerSize: when(a.flawed.Load(), int64(1))}, nil
+}
+
+func (a *slowArchive) attachTo(r *registry.Registry) {
+	r.Deps.Backups = a
+	_ = r.VolumeTarget.Save(ctx, model.SetVolumeBackupTargetInput{Place: "/place"})
+}
+
+func backupPlants() map[string]plant {
+	archive, root := &slowArchive{}, ""
+	setUp := func(p *troubled, on bool) {
+		archive.flawed.Store(on)
+		p.attach(archive.attachTo)
+		p.must(p.SetUpBackups(ctx, model.SetVolumeBackupTargetInput{Place: "/place"}))
+	}
+	return map[string]plant{
+		"BACKUP_PLACE_UNSAFE":      setUp,
+		"BACKUPS_OF_OTHER_SERVERS": setUp,
+		"SERVER_NOT_BACKED_UP": func(p *troubled, on bool) {
+			p.attach(archive.attachTo)
+			if p.runWithVolumes("data"); !on {
+				setUp(p, false)
+			}
+		},
+		"BACKUPS_INHERITED": func(p *troubled, on bool) {
+			if !on {
+				wantCode(p.t, os.RemoveAll(root+"/data"), "")
+				p.reopen(p.setup)
+				return
+			}
+			root = p.t.TempDir()
+			p.usePlace(p.t, root)
+			p.runWithVolumes("data")
+			files := p.VolumeTarget.(*anyPlace).files.Load()
+			p.restoreServer(p.t)
+			p.attach(func(r *registry.Registry) { r.VolumeTarget.(*anyPlace).files.Store(files) })
+		},
+	}
 }
 
 // restartWithArchive restarts the server with a place for backups.
 func (f *farm) restartWithArchive(a *slowArchive) *slowArchive {
 	f.stop()
-	f.world = open(f.t, setup{dir: f.dir, opened: func(r *registry.Registry) {
-		r.Deps.Backups = a
-		_ = r.VolumeTarget.Save(ctx, model.SetVolumeBackupTargetInput{Place: "/place"})
-	}})
+	f.world = open(f.t, setup{dir: f.dir, opened: a.attachTo})
 	f.pass(5 * time.Second)
 	return a
 }

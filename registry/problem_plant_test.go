@@ -19,7 +19,7 @@ import (
 type plant func(p *troubled, on bool)
 
 func plants() map[string]plant {
-	all := map[string]plant{}
+	all := backupPlants()
 	for _, group := range []map[string]plant{objectPlants(), serverPlants(), nodePlants(), dataPlants(), hostPlants()} {
 		maps.Copy(all, group)
 	}

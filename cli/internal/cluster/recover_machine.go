@@ -27,6 +27,8 @@ import (
 
 const (
 	serverSettings = "/etc/default/muster-server"
+	// privateDataDir is where systemd keeps the data of the unit. It cannot move them there from another disk.
+	privateDataDir = "/var/lib/private/muster-server"
 	clearMachine   = "use a blank machine; apt-get purge muster deletes the cluster on this one, with its volumes"
 	// spareRoom is the bytes that a disk needs besides the restored data: for reserves, logs and restic's cache.
 	spareRoom = 512 << 20
@@ -46,6 +48,9 @@ func (m *blankMachine) findUnits(ctx context.Context) (err error) {
 		return exit.UsageError("only root can create %s and start the units: use sudo", m.dataDir)
 	}
 	m.hasUnits = runScript(ctx, "test -d /run/systemd/system; systemctl cat muster-server muster-agent") == nil
+	if _, err := os.Stat(m.dataDir); m.hasUnits && errors.Is(err, fs.ErrNotExist) {
+		m.dataDir = privateDataDir
+	}
 	return nil
 }
 
@@ -160,5 +165,10 @@ func (m *blankMachine) startUnit(ctx context.Context, unit string) error {
 	if !m.hasUnits {
 		return nil
 	}
-	return runScript(ctx, "systemctl enable --now "+unit)
+	err := runScript(ctx, "systemctl enable --quiet --now "+unit)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	log, _ := exec.CommandContext(ctx, "journalctl", "-q", "-o", "cat", "-n", "6", "-u", unit).Output()
+	return fmt.Errorf("%w; its log ends with: %s", err, bytes.TrimSpace(log))
 }

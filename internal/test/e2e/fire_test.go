@@ -115,7 +115,7 @@ install -m 644 /var/tmp/pebble.pem /etc
 printf 'MUSTER_CPUS=8\nMUSTER_MEMORY=8G\n' >/etc/default/muster-agent`)
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Log(m.Try(context.Background(), "sh", "-c", "hostname; muster why; journalctl -q -o cat -n 40 _COMM=muster"))
+			t.Log(m.Try(context.Background(), "sh", "-c", "hostname; muster why; journalctl -q -o cat -n 15 -u muster-server -u muster-agent"))
 		}
 	})
 	return m

@@ -36,7 +36,7 @@ export function PresentOnly({ title, children }: { title: string; children: Reac
   if (!useConsole().at) return children;
   return (
     <Page title={title}>
-      <Empty icon={History} title={`${title} are not part of the past`}>
+      <Empty icon={History} title={`${title} are shown only for the present`}>
         Return to the present to see them.
       </Empty>
     </Page>

@@ -14,6 +14,7 @@ func TestBackups_OfAFormerVolume(t *testing.T) {
 	former := s.backUp("notes")
 	s.mustCLI("app", "stop", "notes", "--wait")
 	s.mustCLI("volume", "remove", "notes", "--force")
+	until(t, "the volume is gone", func() bool { return !strings.Contains(s.mustCLI("volume", "list"), "removing") })
 	s.mustCLI("app", "start", "notes", "--wait")
 	empty := s.backUp("notes")
 	s.fails("--backup "+former+" for the former one", "volume", "restore", "notes", "--stop-apps")

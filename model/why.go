@@ -39,6 +39,8 @@ type Why struct {
 	// Only the cluster has problems.
 	Problems     []*Why // the worst MaxPage
 	ProblemCount int
+	Notices      []*Why // the first MaxPage
+	Code         string // of the problem or notice that it explains in these lists
 
 	LogID   string // the id of the object in the change log
 	CauseID string // the same for the object that is to blame
@@ -77,6 +79,7 @@ type Summary struct {
 	AppID      AppID
 	Image      string
 	Address    string
+	Audience   string // who reaches Address, if that is a published port
 	Release    int
 	Ready      int
 	Count      int

@@ -24,12 +24,15 @@ type layer struct {
 var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{".", []string{"model"}, "only aliases, for programs outside"},
 	{"model", []string{"internal/units", "internal/imageref"}, "the vocabulary needs only parsers, so that everything can stand on it"},
+	{"internal/diskreserve", []string{"model"}, "server, agent and backups agree on when a disk is full"},
+	{"internal/drill", []string{"model"}, "the mark is written before a registry exists"},
+	{"internal/test/smalldisk", nil, "tests of every layer use it"},
 	{"archive", nil, "what an image is on its way: all who read one check the same"},
 	{"keyfile", []string{"model", "internal/replace", "internal/textfile"}, "secrets in files: all who keep one keep it the same way"},
 	{"local", []string{"model"}, "how programs find the server of their machine: the commands write it and read it, and neither needs the other's code"},
 	{"registry/images", []string{"model", "archive", "internal/replace", "internal/oci", "internal/scrub"}, "a leaf like the others, on the format that it keeps"},
 	{"registry/internal/state", []string{"model"}, "the state in memory knows no rules: package registry decides what is written"},
-	{"registry/internal/explain", []string{"internal/schedule", "model", "registry/internal/state", "internal/naming", "internal/phrase", "internal/imageref"}, "it reads a view and the facts that it is given, and changes nothing"},
+	{"registry/internal/explain", []string{"internal/routing", "internal/schedule", "model", "registry/internal/state", "internal/naming", "internal/phrase", "internal/imageref"}, "it reads a view and the facts that it is given, and changes nothing"},
 	{"registry/auth", []string{"model"}, "what both ends of a connection spell the same: the client and the agent use it too"},
 	{"registry/store", []string{"model", "keyfile"}, "a leaf like the others, with its key in a file"},
 	{"registry/...", []string{"model"}, "leaves never import each other: what two of them need is vocabulary, or the registry's to connect"},
@@ -46,7 +49,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
 	{"server/internal/zone", []string{"model", "internal/directory", "internal/nameserver"}, "it answers from what it is given"},
-	{"server", []string{"model", "internal/notify/sender", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
+	{"server", []string{"internal/drill", "model", "internal/notify/sender", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/inventory", "internal/placedir", "internal/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
 	{"client/internal/replay", nil, "it knows streams, and nothing of the API"},
 	{"client", []string{"model", "client/internal/replay", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
@@ -62,7 +65,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/network/internal/ruleset", []string{"agent/network/internal/dump"}, "it writes tables, and knows no rule"},
 	{"agent/network/internal/traffic", []string{"agent/network/internal/ruleset", "internal/directory"}, "it turns the directory into rules"},
 	{"agent/nspawn", []string{"model", "agent/internal/tunnel", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/directory", "internal/nameserver", "internal/applog", "agent/internal/ingress", "internal/volumedir"}, "a driver is put together from parts that know neither it nor each other"},
-	{"agent/deploy", []string{"model", "agent/driver", "agent/proc", "agent/check", "agent/artifact"}, "a service is put together from parts that know neither it nor each other"},
+	{"agent/deploy", []string{"model", "agent/driver", "agent/proc", "agent/check", "agent/artifact", "internal/redact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{"model", "internal/replace"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/thread"}, "it runs a program, and knows neither jobs nor instances"},
 	{"agent/internal/netd", []string{"model", "internal/directory", "internal/nameserver", "internal/textfile", "internal/thread", "agent/internal/companion"}, "it outlives the agent, and knows instances only as network namespaces"},
@@ -76,7 +79,8 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/internal/pid1/init", []string{"agent/internal/pid1", "agent/internal/smallheap", "internal/thread"}, "it is in every instance: small, static, and without decisions"},
 	{"agent/internal/mountcache", []string{"model", "internal/upload", "internal/replace"}, "a cache of files, which knows no instance"},
 	{"agent/internal/ingress", []string{"model", "agent/internal/companion", "agent/internal/proxy", "internal/applog", "internal/directory", "internal/replace", "internal/routing", "registry/auth"}, "it outlives the agent, and knows no instance"},
-	{"agent/internal/proxy", []string{"internal/directory", "internal/routing"}, "it forwards requests by the tables that it is given"},
+	{"agent/internal/outage", []string{"internal/routing"}, "it judges one route, and opens no connection itself"},
+	{"agent/internal/proxy", []string{"agent/internal/outage", "internal/directory", "internal/routing"}, "it forwards requests by the tables that it is given"},
 	{"agent/...", []string{"model", "agent/driver"}, "leaves never import each other: the agent connects them"},
 	{"agent", []string{"model", "internal/mesh", "internal/directory", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog", "internal/mailbox", "internal/routing", "internal/volumefill", "internal/volumetar"}, "a node needs the API and its driver, nothing of the control plane"},
 	{"cli/render", []string{"model", "client", "internal/replace", "internal/textfile", "cli/internal/yamlfile"}, "an output that reads the API"},
@@ -95,6 +99,9 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/replace", nil, "a few lines above the file system, for whoever keeps records"},
 	{"internal/thread", nil, "a few lines above the runtime, for whoever enters a namespace"},
 	{"internal/thread/threadtest", nil, "only a test"},
+	{"internal/inventory", []string{"model"}, "only records"},
+	{"internal/placedir", []string{"model"}, "it knows a directory and the server's unit"},
+	{"internal/restore", []string{"model", "internal/backup", "internal/drill", "internal/inventory", "internal/replace", "internal/upload", "registry/images", "registry/store"}, "it writes a data directory, and runs no server"},
 	{"internal/backup/targettest", nil, "only a test"},
 	{"internal/backup", []string{"model", "internal/replace"}, "a format and where it is written to: what is in a backup is the server's business"},
 	{"server/internal/quorum", []string{"model", "internal/replace", "internal/scrub"}, "it carries entries and files, and knows neither the database nor the registry"},
@@ -111,6 +118,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/nameserver", []string{"internal/directory"}, "nodes and servers give the same answers"},
 	{"internal/naming", []string{"model"}, "client and registry resolve names by the same rules"},
 	{"internal/phrase", []string{"model"}, "commands and explanations word the same things alike"},
+	{"internal/redact", []string{"model"}, "server and agents hide values in the same way"},
 	{"internal/upload", []string{"model", "archive", "internal/replace"}, "commands, server and nodes share it, so it imports none of them"},
 	{"internal/oci", []string{"model", "internal/imageref"}, "it reads images from registries and layouts, and stores nothing"},
 	{"internal/applog", []string{"model", "internal/applog/logfile", "internal/replace"}, "supervisors write it, agents read it and the server parses its records"},
@@ -131,14 +139,14 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 // areaLayers returns the rows of the registry's areas: each may import only the areas before it.
 func areaLayers() (rows []layer) {
 	below := []string{
-		"internal/mesh", "internal/volumefill",
+		"internal/mesh", "internal/volumefill", "internal/drill",
 		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
-		"internal/notify", "internal/hostcert", "internal/mailbox", "internal/routing",
+		"internal/notify", "internal/hostcert", "internal/inventory", "internal/mailbox", "internal/routing", "internal/redact",
 		"registry/watch", "registry/scheduler", "registry/liveness", "internal/schedule", "internal/phrase", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 	}
 	for area := range strings.FieldsSeq(`controller core network volumes heartbeats access catalog agentcalls hosts fleet
-		discovery projects traffic apps backups jobs versions nodesync alerts insight`) {
+		discovery projects traffic apps backups disaster jobs versions nodesync problems alerts insight`) {
 		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})
 		below = append(below, "registry/internal/"+area)
 	}
@@ -159,7 +167,8 @@ func commandLayers() (rows []layer) {
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help projectdir spec access image discovery volume host inspect
 		session instance service app job project secret stack alert node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
-			below = append(below, "server", "agent", "internal/heaptrim")
+			below = append(below, "server", "agent", "internal/heaptrim",
+				"internal/inventory", "internal/placedir", "internal/restore", "internal/replace")
 		}
 		rows = append(rows, layer{"cli/internal/" + name, slices.Clone(below), "commands use only the packages before them"})
 		below = append(below, "cli/internal/"+name)
@@ -168,7 +177,7 @@ func commandLayers() (rows []layer) {
 }
 
 // anywhere lists the packages of a few lines that every other may import.
-var anywhere = []string{"internal/takeover", "internal/delay", "internal/lazy", "internal/loopback", "internal/cors", "internal/tcplimit", "agent/internal/workers"}
+var anywhere = []string{"internal/diskreserve", "internal/takeover", "internal/delay", "internal/lazy", "internal/loopback", "internal/cors", "internal/tcplimit", "agent/internal/workers"}
 
 // ban forbids what a package reaches, however many imports away.
 type ban struct {

@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -92,16 +93,18 @@ func (r *Area) prepareRollback(ctx context.Context, in model.RollbackAppInput) r
 			return nil, model.Errorf(model.Conflict,
 				"the uploaded files of release %d are no longer on the server: deploy them again", number)
 		}
-		if err := cmp.Or(imageGone(v, release), projects.CheckNames(v, a, release)); err != nil {
+		if err := cmp.Or(r.imageGone(v, release), projects.CheckNames(v, a, release)); err != nil {
 			return nil, err
 		}
 		if copied, err := r.restoreWithPresentSecrets(ctx, v, w, a, release); copied != nil || err != nil {
+			hosts.FollowRelease(v, w, a, release)
 			return copied, err
 		}
 		release = release.Clone()
 		r.setTargetRelease(v, w, a, release, fmt.Sprintf("a rollback to release %d was requested", number))
 		a.Desired = model.WantRunning
 		r.WriteChangedApp(w, a, fmt.Sprintf("rolling back to release %d", number))
+		hosts.FollowRelease(v, w, a, nil)
 		return release, nil
 	}
 }
@@ -114,9 +117,10 @@ func rollbackTarget(a *model.App, requested int) int {
 }
 
 // imageGone returns an error if the cluster no longer has the image of a release.
-func imageGone(v View, release *model.Release) error {
+func (r *Area) imageGone(v View, release *model.Release) error {
 	name, digest := release.Spec.Image, release.ImageDigest
-	if digest == "" && catalog.IsLocalImage(v, name) || catalog.DigestsInUse(v)[digest] {
+	if digest == "" && catalog.IsLocalImage(v, name) ||
+		catalog.DigestsInUse(v)[digest] && !catalog.LacksFiles(r.catalog, digest) {
 		return nil
 	}
 	remedy := "import it again"

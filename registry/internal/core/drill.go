@@ -10,6 +10,8 @@ import (
 
 const drillSetting = state.Kind[drill.Mark](model.KindSetting)
 
+const drillCode = "DRILL"
+
 func drillMark(v View) *drill.Mark {
 	v.Scope = state.Scope{}
 	return drillSetting.Get(v, drill.Key)
@@ -22,4 +24,27 @@ func IsDrill(v View) bool { return drillMark(v) != nil }
 func IsFormerNode(v View, uid model.NodeUID) bool {
 	mark := drillMark(v)
 	return mark != nil && slices.Contains(mark.FormerNodes, uid)
+}
+
+// DrillSymptoms returns the notice that the cluster is a drill, or nothing.
+func DrillSymptoms(v View) []state.Symptom {
+	if !IsDrill(v) {
+		return nil
+	}
+	return []state.Symptom{{
+		Code:     drillCode,
+		Kind:     model.KindCluster,
+		Severity: model.SeverityWarning,
+		Notice:   true,
+		Summary:  "this cluster is a drill, and serves no visitors",
+		Because: []string{
+			"it was recovered with --drill, so all of its projects are isolated",
+			"it sends no alerts, runs no scheduled jobs, orders no certificates and writes no backups",
+		},
+		Remedies: []model.Remedy{{
+			Title:   "Look at an app",
+			Text:    "look at an app, and delete the machine afterwards: %s",
+			Command: "muster forward PROJECT/APP PORT",
+		}},
+	}}
 }

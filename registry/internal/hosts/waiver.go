@@ -1,7 +1,6 @@
 package hosts
 
 import (
-	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -89,8 +88,8 @@ func without(names, others []string) []string {
 	return slices.Compact(rest)
 }
 
-// needsNoRoute reports whether a host is withheld, and no other route has its name. It is then only listed, and takes
-// neither its name, nor ports, nor a certificate.
+// needsNoRoute reports whether a host is withheld, and no other route has its name. It then only reserves that name
+// for its project, and takes neither ports nor a certificate.
 func needsNoRoute(v View, h *model.Host) bool {
 	if len(h.Withheld) == 0 || h.Path != "" || h.Pinned {
 		return false
@@ -146,8 +145,10 @@ func WaiverWarnings(v View, app *model.App, in *model.DeployAppInput, before []*
 			continue
 		}
 		names := given.Untranslated.Names
-		h := cmp.Or(listedHost(v, given.Host),
-			&model.Host{Name: given.Host, AppName: app.Name, Withheld: without(names, given.Waive)})
+		h := listedHost(v, given.Host)
+		if h == nil || h.AppID != app.ID { // it has yielded its name
+			h = &model.Host{Name: given.Host, AppName: app.Name, Withheld: without(names, given.Waive)}
+		}
 		waived := h.Waived
 		if k := slices.IndexFunc(before, func(old *model.Host) bool { return keyOf(old) == given.Host }); k >= 0 {
 			waived = without(waived, before[k].Waived)
@@ -160,7 +161,7 @@ func WaiverWarnings(v View, app *model.App, in *model.DeployAppInput, before []*
 				Avoid:       "change its labels, or " + adviseWaiver(h, names),
 				Acknowledge: "remove its router, or set traefik.enable=false",
 			})
-		case len(waived) > 0 && h.AppID == app.ID:
+		case len(waived) > 0:
 			all = append(all, model.Warning{
 				Code:        model.WarnProtectionWaived,
 				Message:     given.Host + " is served although " + describeUntranslated(waived),

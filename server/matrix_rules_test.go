@@ -107,6 +107,7 @@ func queries() map[string]rule {
 		"planDrain":           operating(plain(`planDrain(id: "a1") { action }`), plain(`planDrain(id: "b1") { action }`)),
 		"volumeRecord":        none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`volumeRecord(name: "none") { name }`)),
 		"backupStatus":        only(admin+operator+viewer, plain(`backupStatus { place }`)),
+		"volumeBackupPlace":   only(admin+operator+viewer, plain(`volumeBackupPlace { lines { id } }`)),
 		"volumeBackupTarget":  only(admin+operator+viewer, plain(`volumeBackupTarget { place }`)),
 		"volumeRecords":       reading(plain(`volumeRecords { totalCount }`), nil, ""),
 		"volumeJob":           none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`volumeJob(id: "none") { id }`)),

@@ -49,7 +49,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
 	{"server/internal/zone", []string{"model", "internal/directory", "internal/nameserver"}, "it answers from what it is given"},
-	{"server", []string{"internal/drill", "model", "internal/notify/sender", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/inventory", "internal/placedir", "internal/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
+	{"server", []string{"internal/drill", "model", "internal/notify/sender", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/place", "internal/inventory", "internal/placedir", "internal/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
 	{"client/internal/replay", nil, "it knows streams, and nothing of the API"},
 	{"client", []string{"model", "client/internal/replay", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
@@ -102,6 +102,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/inventory", []string{"model"}, "only records"},
 	{"internal/placedir", []string{"model"}, "it knows a directory and the server's unit"},
 	{"internal/restore", []string{"model", "internal/backup", "internal/drill", "internal/inventory", "internal/replace", "internal/upload", "registry/images", "registry/store"}, "it writes a data directory, and runs no server"},
+	{"internal/place", []string{"model"}, "who owns what at a place of backups"},
 	{"internal/backup/targettest", nil, "only a test"},
 	{"internal/backup", []string{"model", "internal/replace"}, "a format and where it is written to: what is in a backup is the server's business"},
 	{"server/internal/quorum", []string{"model", "internal/replace", "internal/scrub"}, "it carries entries and files, and knows neither the database nor the registry"},
@@ -139,7 +140,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 // areaLayers returns the rows of the registry's areas: each may import only the areas before it.
 func areaLayers() (rows []layer) {
 	below := []string{
-		"internal/mesh", "internal/volumefill", "internal/drill",
+		"internal/place", "internal/mesh", "internal/volumefill", "internal/drill",
 		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
 		"internal/notify", "internal/hostcert", "internal/inventory", "internal/mailbox", "internal/routing", "internal/redact",
 		"registry/watch", "registry/scheduler", "registry/liveness", "internal/schedule", "internal/phrase", "registry/auth",

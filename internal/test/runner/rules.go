@@ -50,6 +50,7 @@ func rules() []rule {
 		newRule(all, "the cost of probes among 250 peers", `agent/network\.TestProbes_.*`, root),
 		newRule(all, "moves with kills, and recovery of projects", e2e+`\.TestProjectData_.*`, root),
 		newRule(all, "an isolated project on two nodes", e2e+`\.TestIsolation_.*`, root),
+		newRule(all, "former volumes, and tests without room", e2e+`\.TestBackups_(OfAFormer|AreRead).*`, root),
 		newRule(all, "the memory of 50 apps", e2e+`\.TestFootprint`, root),
 		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, root),
 		newRule(ci, "the recovery of a cluster", e2e+`\.TestFire_OneMachine`, root, "buildah"),

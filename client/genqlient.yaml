@@ -341,3 +341,5 @@ bindings:
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalJobInput
   JobRun:
     type: github.com/muster-cloud/muster/model.JobRun
+  VolumeBackupPlace:
+    type: github.com/muster-cloud/muster/model.VolumeBackupPlace

@@ -1,2 +1,0 @@
-  VolumeBackupPlace:
-    type: github.com/muster-cloud/muster/model.VolumeBackupPlace

@@ -106,7 +106,7 @@ func (w answer) room(a *model.App) {
 func (w answer) recover(a *model.App) {
 	affects := w.Name + " starts on another node"
 	for _, o := range w.Facts.VolumeRecordsOf(a) {
-		if len(o.Backups) > 0 {
+		if len(o.Backups) > 0 && !o.Backups[0].Foreign {
 			affects += fmt.Sprintf("; volume %s loses what was written after %s",
 				o.Name, o.Backups[0].At.UTC().Format(time.RFC3339))
 		}

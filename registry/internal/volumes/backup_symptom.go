@@ -16,6 +16,9 @@ const lateAfter = 10 * time.Minute
 // BackupSymptoms returns what is wrong with the scheduled backups of each volume. hasKey reports whether the key of
 // backups exists.
 func BackupSymptoms(v View, now time.Time, hasKey bool) (found []state.Symptom) {
+	if core.IsDrill(v) { // which makes no backups
+		return nil
+	}
 	for o := range v.VolumeRecords() {
 		if since, reason := whyLate(o, now); reason != "" {
 			s := symptomOf(v, o, model.VolumeBackupLate, since, reason)
@@ -58,7 +61,7 @@ func whyLate(o *model.VolumeRecord, now time.Time) (since time.Time, reason stri
 	case o.Every == 0:
 	case o.Failure != "":
 		return *cmp.Or(o.AttemptedAt, &now), o.Failure
-	case len(o.Backups) > 0 && now.Sub(o.Backups[0].At) > 2*o.Every+lateAfter:
+	case len(o.Backups) > 0 && !o.Backups[0].Foreign && now.Sub(o.Backups[0].At) > 2*o.Every+lateAfter:
 		at := o.Backups[0].At
 		return at.Add(o.Every), "its newest backup is from " + at.Format(time.RFC3339)
 	}

@@ -54,6 +54,8 @@ func nodeConditionKey(n *model.Node, code, object string) string {
 
 // judgeNodeCondition makes the instance, service or volume of a condition the subject of its problem.
 func (e Explainer) judgeNodeCondition(n *model.Node, c model.NodeCondition) *Finding {
+	// Visitors of this node are not served. The condition is a notice only to keep the exit code of cluster health.
+	c.Notice = c.Notice && c.Code != model.IngressFailed
 	f := nodeFinding(n, c.Code, model.SeverityWarning)
 	f.Explain = func() *model.Why { return e.nodeCondition(n, c) }
 	i := e.View.Instance(model.InstanceID(c.Object))

@@ -76,6 +76,9 @@ func (t tracer) traceNodeCondition(f *Finding, n *model.Node, c model.NodeCondit
 	}
 	f.Covered = f.Cause != ""
 	f.Expected = isSilent(n)         // what it reported last is no news
+	if c.Code == model.IngressFailed {
+		t.setCause(f, ConditionSubject(model.NoIngress))
+	}
 	if c.Code == model.PathMissing { // both ends report it
 		t.setCause(f, t.lacksPath)
 	}

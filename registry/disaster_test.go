@@ -2,6 +2,7 @@ package registry_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -9,9 +10,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/inventory"
+	"github.com/muster-cloud/muster/internal/place"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
@@ -29,9 +32,9 @@ func (*slowArchive) Late() (string, time.Time)       { return "", time.Time{} }
 func (*slowArchive) CheckPlace(string) error         { return nil }
 func (a *slowArchive) Recovery() *inventory.Recovery { return a.order }
 
-func (a *slowArchive) Inspect() inventory.Setup {
+func (a *slowArchive) Inspect(context.Context, bool) inventory.Setup {
 	risks := map[string]string{"/place": "is on the disk of the data"}
-	return inventory.Setup{Every: time.Hour, Risks: when(a.flawed.Load(), risks)}
+	return inventory.Setup{Every: time.Hour, Risks: when(a.flawed.Load(), risks), OthersSize: when(a.flawed.Load(), int64(1))}
 }
 
 func (a *slowArchive) Write(context.Context, inventory.Request) (inventory.Receipt, error) {
@@ -40,11 +43,12 @@ func (a *slowArchive) Write(context.Context, inventory.Request) (inventory.Recei
 	}
 	time.Sleep(20 * time.Second)
 	a.written.Add(1)
-	return inventory.Receipt{FormerSize: when(a.flawed.Load(), int64(1))}, nil
+	return inventory.Receipt{}, nil
 }
 
 func (a *slowArchive) attachTo(r *registry.Registry) {
 	r.Deps.Backups = a
+	_ = registry.BeginRecovery(ctx, r)
 	_ = r.VolumeTarget.Save(ctx, model.SetVolumeBackupTargetInput{Place: "/place"})
 }
 
@@ -59,8 +63,10 @@ func backupPlants() map[string]plant {
 		"BACKUP_PLACE_UNSAFE":      setUp,
 		"BACKUPS_OF_OTHER_SERVERS": setUp,
 		"SERVER_NOT_BACKED_UP": func(p *troubled, on bool) {
+			p.runWithVolumes("data")
 			p.attach(archive.attachTo)
-			if p.runWithVolumes("data"); !on {
+			p.alter = nil // it does not know the services of a restarted server
+			if !on {
 				setUp(p, false)
 			}
 		},
@@ -72,9 +78,14 @@ func backupPlants() map[string]plant {
 			}
 			root = p.t.TempDir()
 			p.usePlace(p.t, root)
-			p.runWithVolumes("data")
-			files := p.VolumeTarget.(*anyPlace).files.Load()
-			p.restoreServer(p.t)
+			files, info := p.VolumeTarget.(*anyPlace).files.Load(), p.ServerInfo()
+			// A real restore would end the watch that the test follows.
+			fork := place.Fork{Line: place.First, Backups: map[string][]string{"data": {"0000abcd"}}}
+			line, _ := json.Marshal(place.Line{ID: info.Epoch, Cluster: info.ClusterUID, Epoch: info.Epoch, Ancestors: []place.Fork{fork}})
+			wantCode(p.t, os.CopyFS(root, fstest.MapFS{
+				"data/snapshots/0000abcd":             {Data: []byte("x")},
+				place.Dir(info.Epoch) + "/_line.json": {Data: line},
+			}), "")
 			p.attach(func(r *registry.Registry) { r.VolumeTarget.(*anyPlace).files.Store(files) })
 		},
 	}
@@ -84,6 +95,11 @@ func backupPlants() map[string]plant {
 func (f *farm) restartWithArchive(a *slowArchive) *slowArchive {
 	f.stop()
 	f.world = open(f.t, setup{dir: f.dir, opened: a.attachTo})
+	for _, n := range f.nodes {
+		if !f.silent[n.UID] {
+			f.returns(f.t.(*testing.T), n)
+		}
+	}
 	f.pass(5 * time.Second)
 	return a
 }
@@ -137,6 +153,9 @@ func TestRecovery_NamesWhatIsMissingAndRetries(t *testing.T) {
 		if _, _, err := f.LabelNode(ctx, model.LabelInput{ID: "n2", Set: model.Map{"disk": "ssd"}}); err != nil {
 			t.Fatal(err)
 		}
+		f.disks.stalled = model.BackupTask
+		_, _, err := f.BackUpVolume(ctx, "data")
+		wantCode(t, err, "")
 		archive := &slowArchive{order: &inventory.Recovery{BeganAt: time.Now()}}
 		for _, n := range f.nodes {
 			archive.order.Nodes = append(archive.order.Nodes, n.UID)
@@ -158,6 +177,7 @@ func TestRecovery_NamesWhatIsMissingAndRetries(t *testing.T) {
 		f.pass(time.Minute)
 		same(t, "the recovery", "&{DONE [] []}", fmt.Sprint(f.backupStatus().Recovery))
 		same(t, "the data", "saved", f.disks.volumes[f.nodes[3].UID]["data"])
+		same(t, "the failure of the interrupted backup", "", f.View().VolumeRecord("data").Failure)
 		same(t, "the label", "ssd", f.Seen(ctx).Node("n4").Labels["disk"])
 	})
 }

@@ -162,6 +162,9 @@ func Open(ctx context.Context, deps Deps, opts Options) (*Registry, error) {
 		return nil, fmt.Errorf("load the key of volume backups: %w", err)
 	}
 	r.heartbeats.LoadNodes()
+	if err := r.disaster.BeginRecovery(ctx); err != nil {
+		return nil, fmt.Errorf("begin the recovery: %w", err)
+	}
 	r.core.Commits.Accept()
 	return r, nil
 }

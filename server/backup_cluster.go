@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -16,7 +17,7 @@ var (
 	_ interface {
 		CheckPlace(place string) error
 		Write(ctx context.Context, request inventory.Request) (inventory.Receipt, error)
-		Inspect() inventory.Setup
+		Inspect(ctx context.Context, setUp bool) inventory.Setup
 		Recovery() *inventory.Recovery
 	} = (*backups)(nil)
 	_ interface{ LacksImage(digest string) bool } = (*lostFiles)(nil)
@@ -45,27 +46,27 @@ func (b *backups) Write(ctx context.Context, request inventory.Request) (receipt
 	if err := place.MakeDir(ctx, backup.ServerFolder); err != nil {
 		return receipt, err
 	}
+	o := backupOrder{Request: request, series: b.seriesAt(place), extent: allBeside}
+	o.settings = b.s.options.Backup.Settings
+	if o.cipher, err = backup.CipherForKey(request.Key, o.series.Cluster); err != nil {
+		return receipt, err
+	}
+	return b.extendSeries(ctx, o)
+}
+
+func (b *backups) seriesAt(place fmt.Stringer) backup.Series {
 	info := b.s.registry.ServerInfo()
-	o := backupOrder{Request: request, extent: allBeside, settings: b.s.options.Backup.Settings}
-	o.series = backup.Series{
+	return backup.Series{
 		Target:     backup.Below(place, backup.ServerFolder),
 		Cluster:    info.ClusterUID,
 		Epoch:      info.Epoch,
 		KeepDays:   model.DefaultBackupKeepDays,
 		KeepOthers: true,
 	}
-	if o.cipher, err = backup.CipherForKey(request.Key, info.ClusterUID); err != nil {
-		return receipt, err
-	}
-	if receipt, err = b.extendSeries(ctx, o); err != nil {
-		return receipt, err
-	}
-	receipt.FormerSize, _ = o.series.OthersSize(ctx) // only for a notice
-	return receipt, nil
 }
 
-// Inspect examines the directories that backups are written to.
-func (b *backups) Inspect() inventory.Setup {
+// Inspect examines the places of backups. setUp says that the server is backed up to that of the volumes.
+func (b *backups) Inspect(ctx context.Context, setUp bool) inventory.Setup {
 	setup := inventory.Setup{Every: b.s.options.Backup.Every, Scheduled: b.target != nil, Risks: map[string]string{}}
 	places := []string{b.s.volumeTarget.Describe().Place}
 	if b.target != nil {
@@ -81,6 +82,11 @@ func (b *backups) Inspect() inventory.Setup {
 		if disk, err := placedir.DiskOf(dir); err == nil && k == 0 {
 			setup.Room = &disk.Free
 		}
+	}
+	if place := b.s.volumeTarget.files(); place != nil && setUp {
+		ctx, cancel := context.WithTimeout(ctx, targetTestTime)
+		defer cancel()
+		setup.OthersSize, _ = b.seriesAt(place).OthersSize(ctx) // the next backup reports a fault of the place
 	}
 	return setup
 }

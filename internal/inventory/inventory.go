@@ -59,15 +59,15 @@ type Receipt struct {
 	Backup               *model.Backup
 	FilesSize, FilesSent int64
 	LeftOut              []string // images and uploads of which the server has no intact copy
-	FormerSize           int64    // bytes that other servers have at the place
 }
 
 // Setup describes the server's settings and places for backups.
 type Setup struct {
-	Every     time.Duration
-	Scheduled bool              // by --backup-to
-	Room      *int64            // free bytes of the place of the whole cluster; nil: unknown
-	Risks     map[string]string // by directory: how it would be lost, as in "is on the disk of the data"
+	Every      time.Duration
+	Scheduled  bool              // by --backup-to
+	OthersSize int64             // bytes that the backups of other servers take at the place of the whole cluster
+	Room       *int64            // free bytes of the place of the whole cluster; nil: unknown
+	Risks      map[string]string // by directory: how it would be lost, as in "is on the disk of the data"
 }
 
 // Recovery is the order that a recovered data directory has for its server.

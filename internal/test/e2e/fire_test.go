@@ -256,8 +256,8 @@ muster exec blog/web -- sh -c 'cat /pages/page'`)
 
 func (f *fire) runDrill() {
 	m := f.bootSpare("drill", 4)
-	listPlace := func() string { return command(f.t, "ls", "-lAR", "--full-time", m.Dir+"/var-tmp/backups") }
-	before, orders := listPlace(), f.authority.orders.Load()
+	listPlace := func() string { return command(f.t, "find", m.Dir+"/var-tmp/backups", "-printf", `%P %C@\n`) }
+	before := listPlace()
 	says(f.t, f.shell(m, f.withKey(f.commands("Recover", 0)+" || echo exit $?")), "add --drill", "exit 4")
 	said := f.shell(m, f.withKey(f.commands("Practise", 0)))
 	f.t.Log(said)
@@ -272,8 +272,11 @@ muster exec shop/web -- sh -ec 'echo drill >/uploads/photo; rm -f /tmp/tried; un
 			f.t.Errorf("the drill has called %s", path)
 		}
 	}
-	if after := listPlace(); after != before || f.authority.orders.Load() != orders {
-		f.t.Errorf("the drill has ordered a certificate, or changed the place from\n%s\nto\n%s", before, after)
+	if _, called := f.authority.callers.Load(addressOf(m.number)); called {
+		f.t.Error("the drill has called the authority")
+	}
+	if listPlace() != before {
+		f.t.Error("the drill has changed the place")
 	}
 	f.destroy(m)
 }
@@ -309,7 +312,7 @@ func (f *fire) recoverOn(m *machine) {
 	if !bytes.Equal(f.visitShop(m), f.certificate) {
 		f.t.Error("the certificate is another one")
 	}
-	f.shell(m, "muster project backup blog")
+	says(f.t, f.shell(m, "muster project backup blog; muster why || true"), "nothing is wrong")
 	until(f.t, "payments are reached", func() bool { return f.hasCalled(m, "/payments") })
 }
 

@@ -28,11 +28,12 @@ const pebbleAddress = "10.77.0.100"
 
 // pebble is an ACME authority, with the only DNS server that it and muster use.
 type pebble struct {
-	store  *db.MemoryStore
-	root   string   // of the certificates that it issues
-	flags  []string // for servers
-	names  sync.Map // addresses by name
-	orders atomic.Int64
+	store   *db.MemoryStore
+	root    string   // of the certificates that it issues
+	flags   []string // for servers
+	names   sync.Map // addresses by name
+	orders  atomic.Int64
+	callers sync.Map // by address
 }
 
 func startPebble(t *testing.T) *pebble {
@@ -60,6 +61,8 @@ func startPebble(t *testing.T) *pebble {
 		[]string{"pebble.internal"}, false, false, 0, 0)
 	api := front.Handler()
 	server := &http.Server{ErrorLog: quiet, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		caller, _, _ := net.SplitHostPort(r.RemoteAddr)
+		p.callers.Store(caller, true)
 		if r.URL.Path == "/order-plz" {
 			p.orders.Add(1)
 		}

@@ -28,7 +28,7 @@ type (
 type server interface {
 	CheckPlace(place string) error
 	Write(ctx context.Context, request inventory.Request) (inventory.Receipt, error)
-	Inspect() inventory.Setup
+	Inspect(ctx context.Context, setUp bool) inventory.Setup
 	Recovery() *inventory.Recovery
 }
 
@@ -59,14 +59,22 @@ func (r *Area) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	return controller.Loop{Pass: r.runPass, Wake: r.wake}.Run(ctx)
+	runBackups := controller.Loop{Pass: r.runBackupPass, Wake: r.wake}.Run
+	if r.server().Recovery() == nil {
+		return runBackups(ctx)
+	}
+	return core.RunAll(ctx, runBackups, controller.Loop{Pass: r.runRecoveryPass}.Run)
 }
 
-func (r *Area) runPass(ctx context.Context) time.Duration {
+func (r *Area) runRecoveryPass(ctx context.Context) time.Duration {
 	if err := r.advanceRecovery(ctx); err != nil && ctx.Err() == nil {
 		r.core.Logger.Warn("a step of the recovery failed; retrying", "err", err)
 	}
-	r.inspectPlaces()
+	return delay.Aligned(r.core.Opts.SweepInterval)
+}
+
+func (r *Area) runBackupPass(ctx context.Context) time.Duration {
+	r.inspectPlaces(ctx)
 	r.backUpIfDue(ctx)
 	return delay.Aligned(r.core.Opts.SweepInterval)
 }

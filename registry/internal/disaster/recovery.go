@@ -78,7 +78,7 @@ func phaseOf(v View, order *inventory.Recovery, o outcome) (phase model.Recovery
 		return model.RecoveryDone, nil
 	case o.HasVolumes:
 		return model.RecoveryApps, nil
-	case o.BeganAt.IsZero() || len(formerNodes(v, order)) > 0:
+	case len(formerNodes(v, order)) > 0:
 		return model.RecoveryStarting, nil
 	}
 	for n := range v.LiveNodes() {
@@ -101,9 +101,6 @@ func formerNodes(v View, order *inventory.Recovery) (nodes []*model.Node) {
 
 func (r *Area) advanceRecovery(ctx context.Context) error {
 	order := r.server().Recovery()
-	if order == nil {
-		return nil
-	}
 	ctx = model.WithPrincipal(ctx, model.Principal{Name: "muster backup recover", Role: model.Admin})
 	v := r.core.View()
 	switch phase, node := phaseOf(v, order, r.outcomeOf(v)); phase {
@@ -117,16 +114,26 @@ func (r *Area) advanceRecovery(ctx context.Context) error {
 	return nil
 }
 
+// BeginRecovery stores the first step of a recovery that the server has an order for. Call it before any loop runs:
+// the jobs that were open at the time of the backup would fail, and be reported as faults of their volumes.
+func (r *Area) BeginRecovery(ctx context.Context) error {
+	if r.server() == nil || r.server().Recovery() == nil || !r.outcomeOf(r.core.View()).BeganAt.IsZero() {
+		return nil
+	}
+	const reason = "the recovery of the cluster has begun"
+	return r.core.Commits.CommitNow(ctx, core.SystemActor, func(v View, w *Writes) error {
+		for j := range v.OpenVolumeJobs() {
+			if j.Kind != model.SetAsideJob {
+				w.ForgetVolumeJob(j, reason)
+			}
+		}
+		o := &outcome{BeganAt: r.server().Recovery().BeganAt, Labels: labelsOf(v), Instances: plainInstances(v)}
+		return outcomes.Put(w, outcomeKey, o, nil, reason)
+	})
+}
+
 // giveUpNodes frees the names of the former nodes, and revokes their keys.
 func (r *Area) giveUpNodes(ctx context.Context, v View, order *inventory.Recovery) error {
-	if r.outcomeOf(v).BeganAt.IsZero() {
-		err := r.changeOutcome(ctx, "the recovery of the cluster has begun", func(o *outcome) {
-			*o = outcome{BeganAt: order.BeganAt, Labels: labelsOf(v), Instances: plainInstances(v)}
-		})
-		if err != nil {
-			return err
-		}
-	}
 	for _, n := range formerNodes(v, order) {
 		if n.Live() {
 			if _, _, err := r.fleet.RemoveNode(ctx, string(n.UID)); err != nil {
@@ -159,7 +166,7 @@ func labelsOf(v View) model.Map {
 
 func plainInstances(v View) (names []string) {
 	for i := range v.Instances() {
-		if i.Status != model.Terminated && i.AppPath == "" && volumes.AppOf(v, i) == nil {
+		if i.Status != model.Terminated && i.AppPath == "" && !i.Isolated && volumes.AppOf(v, i) == nil {
 			names = append(names, cmp.Or(i.Name, string(i.ID)))
 		}
 	}

@@ -120,7 +120,7 @@ func (r *Area) backUpIfDue(ctx context.Context) {
 	if err != nil && ctx.Err() == nil {
 		r.core.Logger.Warn("the backup of the server failed", "err", err)
 	}
-	setup := r.server().Inspect()
+	setup := r.server().Inspect(ctx, true)
 	r.changeSchedule(func(s *schedule) {
 		r.setup = setup
 		s.activity, s.to, s.outline, s.began = "", to, o, began

@@ -1,6 +1,7 @@
 package disaster
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,19 +15,19 @@ import (
 )
 
 const (
-	// inspectEvery is the interval at which the directories of backups are examined.
+	// inspectEvery is the interval at which the places of backups are examined.
 	inspectEvery = 10 * time.Minute
 	// manualBackupLasts is how long a backup from muster backup create counts as the server's.
 	manualBackupLasts = 8 * 24 * time.Hour
 )
 
-func (r *Area) inspectPlaces() {
+func (r *Area) inspectPlaces(ctx context.Context) {
 	s, to := r.readSchedule(r.core.View())
 	now := r.core.Opts.Now()
 	if s.inspected == to && now.Sub(s.inspectedAt) < inspectEvery {
 		return
 	}
-	setup := r.server().Inspect()
+	setup := r.server().Inspect(ctx, r.isScheduled(r.core.View()))
 	r.changeSchedule(func(s *schedule) { r.setup, s.inspected, s.inspectedAt = setup, to, now })
 }
 
@@ -47,7 +48,7 @@ func (r *Area) Symptoms() (found []state.Symptom) {
 	if !setup.Scheduled && r.backsUpOnlyVolumes(v) {
 		found = append(found, newNotice(model.ServerNotBackedUp,
 			"volumes are backed up, but not the server, which has the apps, secrets, hosts and built images",
-			"Back up everything to the same place: %s", "muster backup setup '"+r.place()+"'"))
+			"back up everything to the same place: %s", "muster backup setup '"+r.place()+"'"))
 	}
 	var risks []string
 	for _, dir := range slices.Sorted(maps.Keys(setup.Risks)) {
@@ -55,12 +56,13 @@ func (r *Area) Symptoms() (found []state.Symptom) {
 	}
 	if len(risks) > 0 {
 		found = append(found, newNotice(model.BackupPlaceUnsafe, strings.Join(risks, "; "),
-			"Use a bucket, or a directory on another machine or disk: %s", "muster backup setup PLACE"))
+			"use a bucket, or a directory on another machine or disk: %s", "muster backup setup PLACE"))
 	}
-	if size := s.receipt.FormerSize; size > 0 && r.isSetUp(v) {
+	if size := setup.OthersSize; size > 0 {
 		notice := newNotice(model.BackupsOfOtherServers,
 			"the place of backups also has those of another or a former server, which nothing deletes",
-			"When they are no longer needed, delete what lacks "+v.Meta().Epoch+" in its name from the folder _server: %s",
+			"once nobody needs them, delete the entries of the folder _server without "+v.Meta().Epoch+
+				" in their names; see %s",
 			"muster backup list '"+r.place()+"'")
 		notice.Because = []string{fmt.Sprintf("they take %d MiB", size>>20+1)}
 		found = append(found, notice)

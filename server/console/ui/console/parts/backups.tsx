@@ -52,7 +52,17 @@ export function BackupTarget(): ReactNode {
         {onlyVolumes ? (
           <Opens label="Back up everything" look="small" {...admin} dialog={dialog} />
         ) : (
-          <Opens label="Contents" look="small" role="VIEWER" whole dialog={() => <Ask title="Contents of the backups" leave="Close"><BackupReport /></Ask>} />
+          <Opens
+            label="Contents"
+            look="small"
+            role="VIEWER"
+            whole
+            dialog={() => (
+              <Ask title="Contents of the backups" leave="Close">
+                <BackupReport />
+              </Ask>
+            )}
+          />
         )}
         <Opens label="Find backups" look="small" whole dialog={() => <ScanDialog />} />
         <Opens label="Show key" look="small" {...admin} dialog={() => <RevealDialog />} />
@@ -141,8 +151,8 @@ function TargetDialog({ target }: { target: Target }): ReactNode {
   return (
     <Ask title="Set up backups" submit="Save" onSubmit={submit}>
       <p>
-        Backs up the server with its images and files after each change, and all volumes daily. Apps pause briefly
-        for that. Each machine needs restic.
+        Backs up the server with its images and files after each change, and all volumes daily. Apps pause briefly for
+        that. Each machine needs restic.
         {target.place && target.hasKey && ' Existing backups are not copied to a new place.'}
       </p>
       {!target.byFlag && <PlaceFields {...target} />}

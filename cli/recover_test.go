@@ -146,6 +146,9 @@ func TestBackupSetup_SendsEachImageOnce(t *testing.T) {
 		}
 	}
 	m.expect(0, "_server/muster-", "", "backup", "list", place)
+	next := t.TempDir()
+	m.expect(0, place+" gets no more backups", "", "backup", "setup", next)
+	burnt{newServerMachine(t), place, first.Key}.refuses(4, "newer backups at "+next, "--yes")
 	m.check(os.RemoveAll(place + "/_server"))
 	m.check(os.WriteFile(place+"/_server", nil, 0o600))
 	m.expect(1, "not backed up: the server", "", "backup", "setup", place)
@@ -154,9 +157,9 @@ func TestBackupSetup_SendsEachImageOnce(t *testing.T) {
 func TestBackupRestore_TakesImagesFromBesideTheBackup(t *testing.T) {
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start()
-	m.importImage("web", 1)
+	m.importImage("v1", 1)
 	m.importImage("unused", 2)
-	m.expect(0, "", "", "deploy", "web", "--image", "web", "--replicas", "0", "--wait")
+	m.expect(0, "", "", "deploy", "web", "--image", "v1", "--replicas", "0", "--wait")
 	m.importImage("web", 3)
 	m.expect(0, "", "", "deploy", "web", "--image", "web", "--wait")
 	stop()
@@ -168,13 +171,13 @@ func TestBackupRestore_TakesImagesFromBesideTheBackup(t *testing.T) {
 	whole := newServerMachine(t)
 	whole.expect(0, "web (left out: unused)", "", "backup", "restore", file)
 	whole.start()
-	whole.expect(0, "", "", "app", "rollback", "web")
+	whole.expect(0, "", "", "app", "rollback", "web", "1")
 
 	m.check(os.RemoveAll(matches(place + "/files-*")[0]))
 	alone := newServerMachine(t)
-	alone.expect(0, "Import these images again: unused, web", "", "backup", "restore", file)
+	alone.expect(0, "Import these images again: unused, v1, web", "", "backup", "restore", file)
 	alone.start()
-	alone.expect(4, "no longer in the cluster", "", "app", "rollback", "web")
+	alone.expect(4, "no longer in the cluster", "", "app", "rollback", "web", "1")
 }
 
 // burnt is a blank machine with a copy of a place.
@@ -303,7 +306,15 @@ func recoverChoices() map[string]func(burnt) {
 			b.refuses(4, "the newest backup cannot be used: to use the backup above, add --from", "--yes")
 			b.recover(0, "The server is restored", "--yes", "--from", older)
 		},
-		"two lines": func(b burnt) { b.refuses(4, "--from "+b.addOlder("0123456789abcdef"), "--yes") },
+		"two lines side by side": func(b burnt) {
+			b.addOlder("")
+			b.refuses(4, "--from "+b.addOlder("0123456789abcdef"), "--yes")
+		},
+		"a line after another": func(b burnt) { b.recover(0, "--from "+b.addOlder("0123456789abcdef"), "--yes") },
+		"setup instead of recover": func(b burnt) {
+			b.start()
+			b.expect(0, "another cluster: keep its key", "", "backup", "setup", b.place)
+		},
 		"a missing image": func(b burnt) {
 			b.check(os.Remove(poolObjects(b.place + "/_server")[0]))
 			b.refuses(4, "the image web has no intact copy")

@@ -181,3 +181,23 @@ func TestRecovery_NamesWhatIsMissingAndRetries(t *testing.T) {
 		same(t, "the label", "ssd", f.Seen(ctx).Node("n4").Labels["disk"])
 	})
 }
+
+func TestRecovery_NamesOlderData(t *testing.T) {
+	t.Parallel()
+	withData(t, func(t *testing.T, f *farm) {
+		_, _, err := f.BackUpVolume(ctx, "data")
+		wantCode(t, err, "")
+		f.pass(10 * time.Second)
+		f.disks.backups["data"] = f.disks.backups["data"][1:]
+		order := &inventory.Recovery{BeganAt: time.Now(), Nodes: []model.NodeUID{f.nodes[0].UID}}
+		f.silent[f.nodes[0].UID] = true
+		_, _, err = f.StopApp(ctx, "web")
+		wantCode(t, err, "")
+		f.restoreServer(t)
+		f.restartWithArchive(&slowArchive{order: order})
+		f.pass(time.Minute)
+		if got := fmt.Sprint(f.backupStatus().Recovery); !strings.Contains(got, "data has older data") {
+			t.Errorf("the recovery is %s", got)
+		}
+	})
+}

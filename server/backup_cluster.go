@@ -2,9 +2,11 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/inventory"
@@ -51,7 +53,28 @@ func (b *backups) Write(ctx context.Context, request inventory.Request) (receipt
 	if o.cipher, err = backup.CipherForKey(request.Key, o.series.Cluster); err != nil {
 		return receipt, err
 	}
-	return b.extendSeries(ctx, o)
+	if receipt, err = b.extendSeries(ctx, o); err == nil {
+		b.markMove(ctx, o.series, place.String())
+	}
+	return receipt, err
+}
+
+// markMove leaves a note at the former place after the first backup at another one. That place may be gone.
+func (b *backups) markMove(ctx context.Context, present backup.Series, place string) {
+	former := b.written
+	b.written = present
+	if former.Target != nil && former.Target.String() == present.Target.String() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, targetTestTime)
+	defer cancel()
+	var err error
+	if former.Target != nil {
+		err = former.SetSuccessor(ctx, place)
+	}
+	if err := errors.Join(err, present.SetSuccessor(ctx, "")); err != nil {
+		b.s.log.Warn("a place of backups was not marked as the former or the present one", "err", err)
+	}
 }
 
 func (b *backups) seriesAt(place fmt.Stringer) backup.Series {
@@ -87,6 +110,8 @@ func (b *backups) Inspect(ctx context.Context, setUp bool) inventory.Setup {
 		ctx, cancel := context.WithTimeout(ctx, targetTestTime)
 		defer cancel()
 		setup.OthersSize, _ = b.seriesAt(place).OthersSize(ctx) // the next backup reports a fault of the place
+		all, _ := backup.List(ctx, b.seriesAt(place).Target, "")
+		setup.OtherCluster = slices.ContainsFunc(all, func(s backup.Stored) bool { return s.Cluster() != b.s.cluster })
 	}
 	return setup
 }

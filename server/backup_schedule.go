@@ -61,6 +61,7 @@ type backups struct {
 	s        *term
 	target   backup.Target       // nil: no schedule
 	recovery *inventory.Recovery // nil: none has created the data directory
+	written  backup.Series       // by the last call of Write that succeeded
 
 	mu   sync.Mutex
 	last *model.Backup

@@ -2,6 +2,8 @@ package backup
 
 import (
 	"context"
+	"io"
+	"strings"
 	"time"
 )
 
@@ -75,4 +77,24 @@ func (s Series) list(ctx context.Context, now time.Time) (own, others []Stored, 
 		}
 	}
 	return own, others, err
+}
+
+// SetSuccessor records that the cluster's backups continue at another place. An empty place deletes the record.
+func (s Series) SetSuccessor(ctx context.Context, place string) error {
+	files := s.Target.(Repositories)
+	if place == "" {
+		return files.Delete(ctx, "moved-"+s.Cluster)
+	}
+	return files.Put(ctx, "moved-"+s.Cluster, int64(len(place)), strings.NewReader(place))
+}
+
+// Successor returns the place from SetSuccessor, or "" if none can be read.
+func (s Series) Successor(ctx context.Context) string {
+	record, err := s.Target.Open(ctx, "moved-"+s.Cluster)
+	if err != nil {
+		return ""
+	}
+	defer record.Close()
+	place, _ := io.ReadAll(io.LimitReader(record, 1024))
+	return string(place)
 }

@@ -63,11 +63,12 @@ type Receipt struct {
 
 // Setup describes the server's settings and places for backups.
 type Setup struct {
-	Every      time.Duration
-	Scheduled  bool              // by --backup-to
-	OthersSize int64             // bytes that the backups of other servers take at the place of the whole cluster
-	Room       *int64            // free bytes of the place of the whole cluster; nil: unknown
-	Risks      map[string]string // by directory: how it would be lost, as in "is on the disk of the data"
+	Every        time.Duration
+	Scheduled    bool              // by --backup-to
+	OthersSize   int64             // bytes that the backups of other servers take at the place of the whole cluster
+	OtherCluster bool              // some of them are of another cluster
+	Room         *int64            // free bytes of the place of the whole cluster; nil: unknown
+	Risks        map[string]string // by directory: how it would be lost, as in "is on the disk of the data"
 }
 
 // Recovery is the order that a recovered data directory has for its server.

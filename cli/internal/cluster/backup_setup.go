@@ -87,6 +87,10 @@ func setUpBackups(ctx context.Context, cli *kit.CLI, place string) error {
 	if err != nil {
 		return err
 	}
+	before, err := api.BackupStatus(ctx)
+	if err != nil {
+		return err
+	}
 	key, err := api.SetUpBackups(ctx, in)
 	if err != nil {
 		return printCommandsOf(cli, err)
@@ -103,10 +107,14 @@ func setUpBackups(ctx context.Context, cli *kit.CLI, place string) error {
 		cli.Notify("The backup continues on the server. Run this command again for its result and the key.")
 		return err
 	}
+	moved := before.Place != "" && before.Place != status.Place
 	result := setupResult{status, key}
-	result.Place = in.Place // with its endpoint, also if a flag of the server sets it
+	result.Place = cmp.Or(in.Place, status.Place) // with its endpoint, also if a flag of the server sets it
 	if err := cli.PrintResult(result, result.print); err != nil {
 		return err
+	}
+	if moved {
+		cli.Notify("warning: %s gets no more backups: replace it in your notes", before.Place)
 	}
 	return reportGaps(cli, status)
 }

@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/cli/internal/kit"
@@ -21,6 +20,7 @@ import (
 	"github.com/muster-cloud/muster/internal/restore"
 	"github.com/muster-cloud/muster/local"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -107,13 +107,7 @@ func (r *recovery) findServer() (local.Server, bool) {
 func (r *recovery) connect(ctx context.Context) (*client.Client, error) {
 	for {
 		if s, runs := r.findServer(); runs {
-			// Without the flags and variables of this command, which may have the key of another cluster.
-			plain := kit.New(kit.Std{Err: r.cli.Std.Err, LookupEnv: r.lookupWithoutKey})
-			t := &kit.Endpoint{URL: s.URL(), Named: true}
-			if err := plain.FindCredentials(t, nil); err != nil {
-				return nil, err
-			}
-			return client.New(t.ClientOptions(time.Minute))
+			return connectLocally(s)
 		}
 		if !delay.Sleep(ctx, statusPoll) {
 			return nil, ctx.Err()
@@ -121,11 +115,17 @@ func (r *recovery) connect(ctx context.Context) (*client.Client, error) {
 	}
 }
 
-func (r *recovery) lookupWithoutKey(name string) (string, bool) {
-	if strings.HasPrefix(name, kit.VariableOf("key")) {
-		return "", false
+func connectLocally(s local.Server) (*client.Client, error) {
+	t := &kit.Endpoint{URL: s.URL()}
+	if err := t.UseAdminKey(s.KeyFile); err != nil {
+		return nil, err
 	}
-	return r.cli.Std.LookupEnv(name)
+	if bundle, err := os.ReadFile(s.CAFile); err == nil { // a server without TLS has none
+		if t.Roots, err = auth.DecodeBundle(bundle); err != nil {
+			return nil, err
+		}
+	}
+	return client.New(t.ClientOptions(time.Minute))
 }
 
 // ownInterface matches the names of the bridges and tunnels of agents.

@@ -30,6 +30,8 @@ type recoveryPlan struct {
 	choice    *restore.Choice
 	key       string
 	writtenAt time.Time // of the cluster's newest backup in any line
+	successor string    // the place to which the cluster has moved its backups
+	hasRival  bool      // another candidate is not merely a predecessor
 	settings  string
 	omitted   []string // a sentence for each setting that does not fit this machine
 }
@@ -56,6 +58,12 @@ func (r *recovery) makePlan(ctx context.Context) (*recoveryPlan, error) {
 	}
 	p.Candidate = p.choice.Candidates[0]
 	p.writtenAt = all[slices.IndexFunc(all, func(b backup.Stored) bool { return b.Cluster() == p.Cluster() })].At
+	series := backup.Series{Target: backup.Below(r.place, backup.ServerFolder), Cluster: p.Cluster()}
+	p.successor = output.OneLine(series.Successor(ctx))
+	p.hasRival = slices.ContainsFunc(p.choice.Candidates[1:], func(other restore.Candidate) bool {
+		overlaps := func(b backup.Stored) bool { return b.Epoch == p.Epoch && !b.At.After(other.At) }
+		return other.Cluster() != p.Cluster() || slices.ContainsFunc(all, overlaps)
+	})
 	p.settings, p.omitted = adaptSettings(p.Inventory.Settings, r.drill)
 	return p, nil
 }
@@ -125,12 +133,14 @@ func printVolumes(w io.Writer, heading string, volumes []model.VolumeCoverage) {
 	_, _ = fmt.Fprintln(w)
 }
 
-// confirmPlan asks about each doubt. --yes does not choose between backups.
+// confirmPlan asks about each doubt. --yes does not choose between servers that have run side by side.
 func (r *recovery) confirmPlan(ctx context.Context, p *recoveryPlan) error {
 	doubt := ""
 	if len(p.choice.Faults) > 0 {
 		doubt = "the newest backup cannot be used"
-	} else if len(p.choice.Candidates) > 1 {
+	} else if p.successor != "" && r.from == "" {
+		doubt = "the cluster has newer backups at " + p.successor
+	} else if p.hasRival || len(p.choice.Candidates) > 1 && !r.yes && !r.drill {
 		doubt = "several servers have written to this place"
 	}
 	if doubt != "" {

@@ -313,6 +313,10 @@ func (f *fire) recoverOn(m *machine) {
 		f.t.Error("the certificate is another one")
 	}
 	says(f.t, f.shell(m, "muster project backup blog; muster why || true"), "nothing is wrong")
+	until(f.t, "a restored volume is backed up without a request", func() bool {
+		found, _ := filepath.Glob(m.Dir + "/var-tmp/backups/muster/_lines/*/shop.data/snapshots/*")
+		return len(found) > 0 || f.bucket != ""
+	})
 	until(f.t, "payments are reached", func() bool { return f.hasCalled(m, "/payments") })
 }
 

@@ -137,7 +137,7 @@ func (r *Area) reconcileDaily(ctx context.Context) {
 			r.CommitIfChanged(ctx, func(v View, w *Writes) error { return scheduleDaily(v, w, name) })
 		}
 		byProject[key] = append(byProject[key], name)
-		due[key] = due[key] || o == nil || o.Failure != "" || isDue(o.AttemptedAt, day, r.Opts.Now())
+		due[key] = due[key] || o == nil || o.Failure != "" || isReplaced(o) || isDue(o.AttemptedAt, day, r.Opts.Now())
 	}
 	for _, key := range slices.Sorted(maps.Keys(byProject)) {
 		if due[key] {
@@ -215,6 +215,8 @@ func isDailyDue(v View, g group, now time.Time) bool {
 			return isDue(o.AttemptedAt, day, now)
 		case o.Failure != "":
 			return isDue(o.AttemptedAt, backupRetry, now)
+		case isReplaced(o):
+			return isDue(o.AttemptedAt, model.MinBackupEvery, now)
 		default:
 			return isDue(o.AttemptedAt, day, now)
 		}

@@ -57,3 +57,13 @@ func (r *Area) backUpTogether(v View, w *Writes, names []string) {
 		})
 	}
 }
+
+// isReplaced reports whether a volume was restored or created anew since its last backup. A recovery would bring the
+// data back that a person has given up.
+func isReplaced(o *model.VolumeRecord) bool { return LacksCopy(o, o.VolumeID) }
+
+// LacksCopy reports whether all backups in a record are known to be of other volumes than that with an id.
+func LacksCopy(o *model.VolumeRecord, id string) bool {
+	return id != "" && len(o.Backups) > 0 && o.Backups[0].VolumeID != "" &&
+		!slices.ContainsFunc(o.Backups, func(b model.VolumeBackup) bool { return b.VolumeID == id })
+}

@@ -25,13 +25,14 @@ const (
 
 // outcome has the completed steps of a recovery.
 type outcome struct {
-	BeganAt    time.Time `json:"beganAt"`   // identifies the order, because a backup has the outcome of an earlier one
-	Labels     model.Map `json:"labels"`    // of the former nodes
-	Instances  []string  `json:"instances"` // those of no app or job, which nothing starts again
-	HasNode    bool      `json:"hasNode"`
-	HasVolumes bool      `json:"hasVolumes"`
-	Missing    []string  `json:"missing"` // a sentence for each volume that has not come back
-	Done       bool      `json:"done"`
+	BeganAt    time.Time                     `json:"beganAt"`   // identifies the order, because a backup has the outcome of an earlier one
+	Labels     model.Map                     `json:"labels"`    // of the former nodes
+	Instances  []string                      `json:"instances"` // those of no app or job, which nothing starts again
+	Expected   map[string]model.VolumeBackup `json:"expected"`  // by volume: its id, and the time of its newest backup
+	HasNode    bool                          `json:"hasNode"`
+	HasVolumes bool                          `json:"hasVolumes"`
+	Missing    []string                      `json:"missing"` // a sentence for each volume that has not come back
+	Done       bool                          `json:"done"`
 }
 
 // progress is what the present step waits for, and since when.
@@ -128,6 +129,12 @@ func (r *Area) BeginRecovery(ctx context.Context) error {
 			}
 		}
 		o := &outcome{BeganAt: r.server().Recovery().BeganAt, Labels: labelsOf(v), Instances: plainInstances(v)}
+		o.Expected = map[string]model.VolumeBackup{}
+		for _, c := range coverageOf(v) {
+			if c.At != nil {
+				o.Expected[c.Name] = model.VolumeBackup{At: *c.At, VolumeID: v.VolumeRecord(c.Name).VolumeID}
+			}
+		}
 		return outcomes.Put(w, outcomeKey, o, nil, reason)
 	})
 }
@@ -192,9 +199,30 @@ func (r *Area) restoreVolumes(ctx context.Context, o outcome, node *model.Node) 
 		r.notePending(pending, true)
 		return err
 	}
+	missing = append(missing, outdatedVolumes(r.core.View(), o)...)
 	return r.changeOutcome(ctx, "the recovery has restored the volumes", func(o *outcome) {
 		o.HasVolumes, o.Missing = true, missing
 	})
+}
+
+// outdatedVolumes has a sentence for each volume that has come back with other data than the former server knew of.
+func outdatedVolumes(v View, o outcome) (sentences []string) {
+	for _, name := range slices.Sorted(maps.Keys(o.Expected)) {
+		want := o.Expected[name]
+		isRecent := func(b model.VolumeBackup) bool {
+			return b.At.Equal(want.At) || b.At.After(want.At) && b.At.Before(o.BeganAt)
+		}
+		switch record := v.VolumeRecord(name); {
+		case record == nil || volumes.WhereLost(v, name) != "":
+		case !slices.ContainsFunc(record.Backups, isRecent):
+			sentences = append(sentences, "the volume "+name+" has older data, because its backup of "+
+				want.At.UTC().Format(time.RFC3339)+" is missing or damaged")
+		case backups.LacksCopy(record, want.VolumeID):
+			sentences = append(sentences, "the volume "+name+" was restored or created anew after its last backup, "+
+				"and now has the data from before that: see muster volume list-backups "+name)
+		}
+	}
+	return sentences
 }
 
 func (r *Area) awaitApps(ctx context.Context, v View) error {

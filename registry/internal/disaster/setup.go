@@ -37,13 +37,14 @@ func (r *Area) setPlace(ctx context.Context, in model.SetVolumeBackupTargetInput
 	switch {
 	case err != nil:
 		return err
-	case in.Place == "":
-		return model.InvalidField("place", "it is empty: give a directory, or s3://BUCKET/PREFIX")
+	case in.Place == "" && present.Place == "":
+		return model.Errorf(model.Conflict, "there is no place for backups yet: give a directory, or s3://BUCKET/PREFIX")
 	case r.server() == nil:
 		return model.Errorf(model.Conflict, "this server cannot back itself up")
 	case core.IsDrill(r.core.View()):
 		return model.Errorf(model.Conflict, "this cluster is a drill, which writes no backups")
 	}
+	in.Place = cmp.Or(in.Place, present.Place)
 	keepsCredentials := present.HasCredentials && in == model.SetVolumeBackupTargetInput{Place: present.Place}
 	if err := r.server().CheckPlace(in.Place); err != nil || present.ByFlag || keepsCredentials {
 		return err

@@ -64,6 +64,12 @@ func (r *Area) Symptoms() (found []state.Symptom) {
 			"once nobody needs them, delete the entries of the folder _server without "+v.Meta().Epoch+
 				" in their names; see %s",
 			"muster backup list '"+r.place()+"'")
+		if setup.OtherCluster {
+			notice = newNotice(model.BackupsOfOtherServers,
+				"the place of backups also has those of another cluster: keep its key, which muster backup recover needs",
+				"to bring that cluster back, give its key to this command on a blank machine: %s",
+				"muster backup recover '"+r.place()+"'")
+		}
 		notice.Because = []string{fmt.Sprintf("they take %d MiB", size>>20+1)}
 		found = append(found, notice)
 	}

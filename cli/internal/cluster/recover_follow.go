@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/cli/internal/kit"
@@ -46,7 +47,7 @@ func (r *recovery) followServer(ctx context.Context, order *inventory.Recovery) 
 		}
 	}
 	progress := output.StartProgress(ctx, r.cli.Std.Err, "waiting for the server")
-	status, err := r.awaitRecovery(ctx, progress)
+	status, err := r.awaitRecovery(ctx, progress, order.BeganAt)
 	progress.Stop()
 	if err != nil || r.detach {
 		r.cli.Notify("Run this command again to follow the recovery to its end.")
@@ -59,7 +60,9 @@ func (r *recovery) followServer(ctx context.Context, order *inventory.Recovery) 
 	return errors.New("not everything has come back: correct what is named, and run this command again")
 }
 
-func (r *recovery) awaitRecovery(ctx context.Context, progress *output.Progress) (*model.BackupStatus, error) {
+func (r *recovery) awaitRecovery(
+	ctx context.Context, progress *output.Progress, began time.Time,
+) (*model.BackupStatus, error) {
 	if err := r.machine.startUnit(ctx, "muster-server"); err != nil {
 		return nil, err
 	}
@@ -79,7 +82,7 @@ func (r *recovery) awaitRecovery(ctx context.Context, progress *output.Progress)
 	if err != nil {
 		return nil, err
 	}
-	return followStatus(ctx, api, func(s *model.BackupStatus) bool {
+	status, err := followStatus(ctx, api, func(s *model.BackupStatus) bool {
 		switch pending := s.Recovery.Pending; {
 		case s.Recovery.Phase == model.RecoveryNode:
 			progress.Show("waiting for the agent; if this lasts, run muster doctor")
@@ -91,6 +94,27 @@ func (r *recovery) awaitRecovery(ctx context.Context, progress *output.Progress)
 		}
 		return r.detach || s.Recovery.Phase == model.RecoveryDone
 	})
+	if err != nil {
+		return nil, err
+	}
+	return status, skipNewBackups(ctx, api, status.Volumes, began)
+}
+
+// skipNewBackups dates volumes by the former cluster's backups. This one's would make the data look recent.
+func skipNewBackups(ctx context.Context, api *client.Client, volumes []model.VolumeCoverage, began time.Time) error {
+	for k, o := range volumes {
+		if o.At == nil || o.At.Before(began) {
+			continue
+		}
+		record, err := api.VolumeRecord(ctx, o.Name)
+		if err != nil {
+			return err
+		}
+		if at := slices.IndexFunc(record.Backups, func(b model.VolumeBackup) bool { return b.At.Before(began) }); at >= 0 {
+			volumes[k].At = &record.Backups[at].At
+		}
+	}
+	return nil
 }
 
 // findServer returns the server of the data directory. A login or a variable may lead to the real cluster instead.
@@ -151,7 +175,7 @@ func ownAddresses() []string {
 
 func (r recoveryResult) print(w io.Writer) {
 	say := func(format string, args ...any) { _, _ = fmt.Fprintln(w, output.OneLine(fmt.Sprintf(format, args...))) }
-	printVolumes(w, "NEWEST BACKUP", r.Volumes)
+	printVolumes(w, "LAST BACKUP BEFORE THE RECOVERY", r.Volumes)
 	for _, missing := range r.Missing {
 		say("Not back: %s", missing)
 	}

@@ -239,7 +239,7 @@ func TestDocs_ConditionsAreComplete(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name := range strings.FieldsSeq(`model/cluster model/warning model/host model/path model/ingress model/alert
-		model/checkout registry/internal/explain/finding registry/internal/core/drill`) {
+		model/checkout model/cluster_backup registry/internal/explain/finding registry/internal/core/drill`) {
 		text, err := os.ReadFile(filepath.Join(root, name+".go"))
 		if err != nil {
 			t.Fatal(err)

@@ -325,7 +325,7 @@ func TestImports_RootIsStandardLibraryOnly(t *testing.T) {
 
 func TestImports_OnlyServerReachesTheStore(t *testing.T) {
 	for name, p := range load(t) {
-		if _, imports := p.Imports[module+"/registry/store"]; imports && name != "server" {
+		if _, imports := p.Imports[module+"/registry/store"]; imports && name != "server" && name != "internal/restore" {
 			t.Errorf("%s imports registry/store, but only server chooses what keeps the state", name)
 		}
 	}

@@ -265,3 +265,5 @@ models:
   Image:
     fields:
       id: {fieldName: ObjectID}
+  SetUpBackupsInput:
+    model: github.com/muster-cloud/muster/model.SetVolumeBackupTargetInput

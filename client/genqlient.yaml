@@ -343,3 +343,5 @@ bindings:
     type: github.com/muster-cloud/muster/model.JobRun
   VolumeBackupPlace:
     type: github.com/muster-cloud/muster/model.VolumeBackupPlace
+  ClusterRecovery:
+    type: github.com/muster-cloud/muster/model.ClusterRecovery

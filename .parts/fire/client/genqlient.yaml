@@ -1,2 +1,0 @@
-  ClusterRecovery:
-    type: github.com/muster-cloud/muster/model.ClusterRecovery

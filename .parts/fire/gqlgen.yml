@@ -1,2 +1,0 @@
-  SetUpBackupsInput:
-    model: github.com/muster-cloud/muster/model.SetVolumeBackupTargetInput

@@ -297,7 +297,7 @@ func (a *Agent) begin(ctx context.Context, file *identityFile) error {
 func toRevive(machines []driver.Status, before []string, restarted bool) []string {
 	var revive []string
 	for _, m := range machines {
-		cut := restarted && m.Reason == reasonRestarted || slices.Contains(before, m.Spec.Machine)
+		cut := restarted && endCode(m) == model.BecauseNodeRestarted || slices.Contains(before, m.Spec.Machine)
 		if m.State == driver.Exited && cut {
 			revive = append(revive, m.Spec.Machine)
 		}

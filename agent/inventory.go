@@ -14,11 +14,10 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// Reasons that drivers give for machines that did not end by themselves.
-const (
-	reasonStopped   = "stopped"
-	reasonRestarted = "the host was restarted"
-)
+// endCode returns why a machine has ended, also if an older supervisor has recorded that.
+func endCode(m driver.Status) model.ReasonCode {
+	return model.ProcessReasonCode(m.ReasonCode, m.Reason)
+}
 
 // view is the state that a report is made from, in addition to the machines.
 type view struct {
@@ -127,11 +126,12 @@ func (v *view) report(p *place, m driver.Status, doing step) model.InstanceRepor
 		r.Status = model.Provisioning
 	default:
 		r.Status, r.Reason, r.ExitCode, r.Output = model.Failed, m.Reason, m.ExitCode, m.Output
+		r.ReasonCode = m.ReasonCode
 		asked := mine && p.wanted.Desired != model.WantRunning
 		switch {
 		case v.failed[s.Machine] != "":
-			r.Reason = v.failed[s.Machine]
-		case asked || m.Reason == reasonStopped || m.ExitCode != nil && *m.ExitCode == 0:
+			r.Reason, r.ReasonCode = v.failed[s.Machine], ""
+		case asked || endCode(m) == model.BecauseStopped || m.ExitCode != nil && *m.ExitCode == 0:
 			r.Status = model.Stopped
 		}
 	}

@@ -104,7 +104,7 @@ type marks struct {
 // shutDown reports whether the host's shutdown has ended a machine. The agent may see that when systemd stops it later
 // than the machine. The next agent starts the machine again.
 func (k marks) shutDown(m driver.Status) bool {
-	return m.State == driver.Exited && m.Reason == reasonRestarted && !k.past[m.Spec.Machine]
+	return m.State == driver.Exited && endCode(m) == model.BecauseNodeRestarted && !k.past[m.Spec.Machine]
 }
 
 // abortedShutdown reports whether a machine has to be started again because the host did not shut down after all.

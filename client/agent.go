@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/Khan/genqlient/graphql"
 
@@ -21,6 +20,10 @@ type Registration = operations.Registration
 func (c *Client) RegisterNode(ctx context.Context, input model.RegisterNodeInput) (*Registration, error) {
 	c.advertising(input.Features)
 	registration, err := c.registerNode(ctx, input)
+	if lacksField(err) && hasReasonCodes(input.Instances) {
+		input.Instances = withoutReasonCodes(input.Instances)
+		registration, err = c.registerNode(ctx, input)
+	}
 	if input.VolumeDirectories != nil && lacksField(err) {
 		input.VolumeDirectories = nil
 		registration, err = c.registerNode(ctx, input)
@@ -55,6 +58,10 @@ func (c *Client) Heartbeat(ctx context.Context, input model.HeartbeatInput) (*mo
 		}
 	}
 	beat, err := c.heartbeat(ctx, input)
+	if lacksField(err) && hasConditionReasons(input.Conditions) {
+		input.Conditions = withoutConditionReasons(*input.Conditions)
+		beat, err = c.heartbeat(ctx, input)
+	}
 	if input.Usage != nil && lacksField(err) {
 		input.Usage = usageForOlderServers(*input.Usage)
 		beat, err = c.heartbeat(ctx, input)
@@ -86,7 +93,7 @@ func (c *Client) advertising(features []string) {
 
 // lacksField reports whether an older server refused an input because of an unknown field.
 func lacksField(err error) bool {
-	return model.CodeOf(err) == model.Invalid && strings.Contains(err.Error(), "unknown field")
+	return model.CodeOf(err) == model.Invalid && model.ServerLacksInput(err.Error())
 }
 
 // withoutNewFields returns reports without the fields that older servers refuse: names, capabilities, and records of
@@ -160,7 +167,7 @@ func (c *Client) PeerChanges(ctx context.Context, uid model.NodeUID, incarnation
 		}
 		return answer.PeerChanges, nil
 	})
-	if model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), `"peerChanges"`) {
+	if !model.ServerLacks(err, "peerChanges") {
 		return changes, err
 	}
 	all, err := c.Peers(ctx, uid, incarnation)
@@ -178,6 +185,10 @@ func (c *Client) ReportInstances(ctx context.Context, input model.ReportInstance
 	}
 	c.advertising(input.Features)
 	remove, err = c.reportInstances(ctx, input)
+	if lacksField(err) && hasReasonCodes(input.Instances) {
+		input.Instances = withoutReasonCodes(input.Instances)
+		remove, err = c.reportInstances(ctx, input)
+	}
 	if len(input.VolumeDirectories)+len(input.VolumeTasks) > 0 && lacksField(err) {
 		input.VolumeDirectories = nil
 		input.VolumeTasks = withoutVolumeIDs(input.VolumeTasks)

@@ -13,6 +13,8 @@ import (
 	"github.com/vektah/gqlparser/v2/formatter"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 	"github.com/vektah/gqlparser/v2/parser"
+
+	"github.com/muster-cloud/muster/model"
 )
 
 // reductionTTL is the time for which a reduced document is used. Then the full one is tried again, because the server
@@ -69,7 +71,7 @@ func (d *documents) reduce(whole, sent string, answer gqlerror.List) bool {
 func withoutUnknown(text string, answer gqlerror.List) (string, bool) {
 	unknown := map[gqlerror.Location]bool{}
 	for _, e := range answer {
-		if e != nil && strings.HasPrefix(e.Message, "Cannot query field ") && len(e.Locations) > 0 {
+		if e != nil && model.ServerLacksSelection(e.Message) && len(e.Locations) > 0 {
 			unknown[e.Locations[0]] = true
 		}
 	}
@@ -172,7 +174,7 @@ func (a adapting) MakeRequest(ctx context.Context, req *graphql.Request, resp *g
 // nameUnknownInputs completes the message with which an older server refuses a newer field of an input.
 func nameUnknownInputs(answer gqlerror.List) {
 	for _, e := range answer {
-		if e != nil && e.Message == "unknown field" && text(e.Extensions["field"]) != "" {
+		if e != nil && model.IsUnknownInput(e.Message) && text(e.Extensions["field"]) != "" {
 			e.Message += " " + text(e.Extensions["field"]) + ": the server is older than this client; upgrade the " +
 				"server, or omit the setting"
 		}

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"strings"
 
 	"github.com/Khan/genqlient/graphql"
 
@@ -52,7 +51,7 @@ func (c *Client) FillState(ctx context.Context, volume string, question []byte) 
 		answer, err := operations.ReadFillState(ctx, api, volume, &question)
 		return orZero(answer).FillState, err
 	})
-	if err == nil || !strings.Contains(err.Error(), `Cannot query field "fillState"`) {
+	if !model.ServerLacks(err, "fillState") {
 		return state, err
 	}
 	state = &model.FillState{Outdated: true}

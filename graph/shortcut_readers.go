@@ -162,6 +162,10 @@ func readCondition(r *plainjson.Reader) (in model.NodeConditionInput) {
 			in.Object = value(nullable(r, (*plainjson.Reader).Text))
 		case "notice":
 			in.Notice = !r.Null() && r.Bool()
+		case "reasonCode":
+			in.ReasonCode = model.ReasonCode(value(nullable(r, (*plainjson.Reader).Text)))
+		case "reasonSubject":
+			in.ReasonSubject = value(nullable(r, (*plainjson.Reader).Text))
 		default:
 			r.Fail()
 		}

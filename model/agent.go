@@ -211,6 +211,8 @@ type InstanceReportInput struct {
 	CapabilityMask string `json:"capabilityMask,omitempty"`
 	// AddedCapabilities lists the capabilities that its launch requested.
 	AddedCapabilities []string `json:"addedCapabilities,omitempty"`
+	// ReasonCode is the code of Reason.
+	ReasonCode ReasonCode `json:"reasonCode,omitempty"`
 }
 
 func checkReports(reports []InstanceReportInput) error {
@@ -244,6 +246,7 @@ func checkReports(reports []InstanceReportInput) error {
 			m.Name = "" // an invalid name must not invalidate the whole report
 		}
 		m.Reason = Printable(m.Reason, MaxReasonBytes)
+		m.ReasonCode = reportedCode(m.ReasonCode, m.Reason)
 		m.Output = Storable(m.Output, MaxOutputBytes)
 	}
 	return nil

@@ -85,6 +85,8 @@ type App struct {
 	CreatedAt       time.Time `gorm:"column:created_at;autoCreateTime:false" json:"createdAt"`
 	// Revision is the revision of the last change.
 	Revision int64 `gorm:"column:revision" json:"revision"`
+	// StoredCode is read with ReasonCode.
+	StoredCode *StoredCode `gorm:"column:stored_code;serializer:json" json:"storedCode,omitempty"`
 }
 
 // TableName returns the name of the database table.

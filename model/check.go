@@ -115,7 +115,7 @@ func (c *Check) validateKind(prefix string, servicePort int) error {
 	switch c.Kind {
 	case ExecCheck, HealthCheck:
 		if len(c.Command) == 0 {
-			return InvalidField(prefix+".command", "it is empty; give the command of the check %s", c.Name)
+			return invalidValue(prefix+".command", "it is empty; give the command of the check %s", c.Name)
 		}
 		return checkWords(prefix+".command", c.Command)
 	case HTTPCheck, TCPCheck:
@@ -123,7 +123,7 @@ func (c *Check) validateKind(prefix string, servicePort int) error {
 		case c.Port < 0 || c.Port > 65535:
 			return InvalidField(prefix+".port", "%d is not between 1 and 65535", c.Port)
 		case c.Port == 0 && servicePort == 0:
-			return InvalidField(prefix+".port",
+			return invalidValue(prefix+".port",
 				"neither the check %s nor its service has a port; give one of them one", c.Name)
 		case c.Path != "" && (!strings.HasPrefix(c.Path, "/") || len(c.Path) > MaxCheckPath ||
 			strings.ContainsAny(c.Path, " \r\n\x00") || !utf8.ValidString(c.Path)):

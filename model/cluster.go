@@ -185,6 +185,9 @@ type NodeCondition struct {
 	Notice bool `json:"notice,omitempty"`
 	// Since is the time at which the server first received the condition.
 	Since time.Time `json:"since"`
+	// ReasonCode and ReasonSubject are read with Reason.
+	ReasonCode    ReasonCode `json:"reasonCode,omitempty"`
+	ReasonSubject string     `json:"reasonSubject,omitempty"`
 }
 
 // The codes of conditions that agents report.
@@ -253,6 +256,9 @@ type NodeConditionInput struct {
 	Fix     string `json:"fix,omitempty"`
 	Object  string `json:"object,omitempty"`
 	Notice  bool   `json:"notice,omitempty"`
+	// ReasonCode and ReasonSubject are set if Message says more than Code.
+	ReasonCode    ReasonCode `json:"reasonCode,omitempty"`
+	ReasonSubject string     `json:"reasonSubject,omitempty"`
 }
 
 // HasCondition reports whether a condition is active for an object; the empty object is the node itself.

@@ -103,7 +103,7 @@ func (r Runtime) checkMountFiles(volumes []VolumeMount) error {
 			return err
 		}
 		if taken[m.Path] {
-			return InvalidField(at+".path", "two mounts have the path %s; use different paths", m.Path)
+			return invalidValue(at+".path", "two mounts have the path %s; use different paths", m.Path)
 		}
 		taken[m.Path] = true
 	}

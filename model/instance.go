@@ -92,6 +92,8 @@ type Instance struct {
 	Env Map `gorm:"column:env;serializer:json" json:"-"`
 	// Output is the end of the console output, after the instance has ended; not in the change log.
 	Output string `gorm:"column:output" json:"-"`
+	// StoredCode is read with ReasonCode.
+	StoredCode *StoredCode `gorm:"column:stored_code;serializer:json" json:"storedCode,omitempty"`
 }
 
 // LeaseExpired is the reason of an instance that was stopped because its lease was not renewed.

@@ -320,6 +320,9 @@ type Refusal struct {
 	// core. They are nil for other reasons.
 	Need *int `json:"need,omitempty"`
 	Have *int `json:"have,omitempty"`
+	// ReasonCode and ReasonSubject are the code of Reason and its argument.
+	ReasonCode    ReasonCode `json:"reasonCode,omitempty"`
+	ReasonSubject string     `json:"reasonSubject,omitempty"`
 }
 
 // NodeEdge is a node with its cursor.
@@ -346,6 +349,8 @@ type Move struct {
 	Action   MoveAction `json:"action"`
 	Node     NodeID     `json:"node"`   // of the replacement; empty if the instance stays
 	Reason   string     `json:"reason"` // why it stays
+	// ReasonCode is the code of Reason.
+	ReasonCode ReasonCode `json:"reasonCode,omitempty"`
 }
 
 // MoveAction is the effect of a drain on an instance.

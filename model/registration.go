@@ -250,12 +250,15 @@ func (f EntryFacts) FillIn(field, text string) (string, error) {
 	}
 	out := bounded{left: MaxAnnotationBytes}
 	if err := t.Execute(&out, f); err != nil {
-		return "", InvalidField(field, "the template failed: %v", err)
+		return "", InvalidField(field, "the template failed: %v", err).
+			orWithoutValues("the template failed" + templateExample)
 	}
 	return out.text.String(), nil
 }
 
 func isTemplate(text string) bool { return strings.Contains(text, "{{") }
+
+const templateExample = "; write for example {{ .Node.Addr }}"
 
 // checkTemplate refuses an invalid template.
 func checkTemplate(field, text string) error {
@@ -271,7 +274,8 @@ func checkTemplate(field, text string) error {
 func parseTemplate(field, text string) (*template.Template, error) {
 	t, err := template.New("template").Option("missingkey=error").Parse(text)
 	if err != nil {
-		return nil, InvalidField(field, "it is not a valid template: %v", err)
+		return nil, InvalidField(field, "it is not a valid template: %v", err).
+			orWithoutValues("it is not a valid template" + templateExample)
 	}
 	for _, part := range t.Templates() {
 		if part != t {
@@ -282,9 +286,10 @@ func parseTemplate(field, text string) (*template.Template, error) {
 		return t, nil // only a comment
 	}
 	if odd := oddIn(t.Root); odd != "" {
-		return nil, InvalidField(field,
-			"%.80q is not allowed; use fields such as {{ .Node.Addr }}, if, with and else, and the functions %s",
-			odd, strings.Join(templateFunctions(), ", "))
+		problem := " is not allowed; use fields such as {{ .Node.Addr }}, if, with and else, and the functions " +
+			strings.Join(templateFunctions(), ", ")
+		return nil, InvalidField(field, "%.80q%s", odd, problem).
+			orWithoutValues("a part of the template" + problem)
 	}
 	return t, nil
 }

@@ -29,7 +29,7 @@ func runtimeFeatures() (features []string) {
 func (r Runtime) checkExistingInstance(id InstanceID) error {
 	for field, value := range reflect.ValueOf(r).Fields() {
 		if isSet(value) && field.Tag.Get("of") == "instance" {
-			return InvalidField("runtime."+settingName(field), "it is for a new instance; omit it to deploy into %s",
+			return invalidValue("runtime."+settingName(field), "it is for a new instance; omit it to deploy into %s",
 				id)
 		}
 	}

@@ -141,7 +141,7 @@ func (r Runtime) checkNamedSecrets(taken map[string]bool) error {
 			return err
 		}
 		if taken[m.Path] {
-			return InvalidField(at+".path", "two mounts have the path %s; use different paths", m.Path)
+			return invalidValue(at+".path", "two mounts have the path %s; use different paths", m.Path)
 		}
 		taken[m.Path] = true
 	}

@@ -53,7 +53,7 @@ func (r Runtime) checkSecrets(taken map[string]bool) error {
 		case err != nil:
 			return err
 		case taken[m.Path]:
-			return InvalidField(at+".path", "two mounts have the path %s; use different paths", m.Path)
+			return invalidValue(at+".path", "two mounts have the path %s; use different paths", m.Path)
 		case len(m.Value) > MaxSecretBytes:
 			return InvalidField(at+".value", "it has more than %d MiB; mount it as a file", MaxSecretBytes>>20)
 		case m.ID != "" && (len(m.Value) > 0 || m.Source != ""):

@@ -13,6 +13,8 @@ type Server struct {
 	LastContact *time.Time   `json:"lastContact"` // nil: it has not answered this leader
 	Problems    []string     `json:"problems"`
 	UpgradeNext bool         `json:"upgradeNext"`
+	// LacksBackups reports that it does not share the leader's place for backups. It is not in the API.
+	LacksBackups bool `json:"-"`
 }
 
 // ServerRole is the part that a server plays.

@@ -83,6 +83,8 @@ type Service struct {
 	Replica *Replica `gorm:"column:replica;serializer:json" json:"replica,omitempty"`
 	// Env can contain secrets. It is sent only to the node and is not in the change log.
 	Env Map `gorm:"column:env;serializer:json" json:"-"`
+	// StoredCode is read with ReasonCode.
+	StoredCode *StoredCode `gorm:"column:stored_code;serializer:json" json:"storedCode,omitempty"`
 }
 
 // TableName returns the name of the database table.
@@ -282,6 +284,8 @@ type ServiceReportInput struct {
 	Checks       []CheckResult `json:"checks,omitempty"`    // including output, which is not in the change log
 	Record       string        `json:"record,omitempty"`    // from the latest assignment
 	Forwarded    bool          `json:"forwarded,omitempty"` // the shared port of its app leads to it
+	// ReasonCode is the code of Reason, or of HealthReason if Reason is empty.
+	ReasonCode ReasonCode `json:"reasonCode,omitempty"`
 }
 
 // ServiceIDOf returns the id of the n-th service.

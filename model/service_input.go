@@ -136,12 +136,12 @@ func (in *DeployServiceInput) validatePlace() error {
 	case in.InstanceID == nil && in.Type == nil && !sized:
 		return InvalidField("instanceId", "neither an instance nor a type is set; set instanceId, or type to launch a new instance")
 	case in.InstanceID != nil && launches:
-		return InvalidField("instanceId", "type, image, nodeId, nodeSelector and queue are for a new instance; omit them to deploy into %s", *in.InstanceID)
+		return invalidValue("instanceId", "type, image, nodeId, nodeSelector and queue are for a new instance; omit them to deploy into %s", *in.InstanceID)
 	case in.InstanceID != nil && (sized || in.DiskLimitMB != 0 || len(in.Volumes) > 0 || len(in.Labels) > 0):
-		return InvalidField("instanceId", "limits of CPU, memory and disk, volumes and labels are for a new instance; "+
+		return invalidValue("instanceId", "limits of CPU, memory and disk, volumes and labels are for a new instance; "+
 			"omit them to deploy into %s", *in.InstanceID)
 	case in.InstanceID != nil && len(in.Capabilities) > 0:
-		return InvalidField("capabilities", "they are for a new instance; omit them to deploy into %s", *in.InstanceID)
+		return invalidValue("capabilities", "they are for a new instance; omit them to deploy into %s", *in.InstanceID)
 	case in.InstanceID != nil:
 		return first(CheckID("instanceId", string(*in.InstanceID)), in.Runtime.checkExistingInstance(*in.InstanceID))
 	}
@@ -254,7 +254,7 @@ func (x exposure) validateChecks() error {
 			return err
 		}
 		if names[x.checks[i].Name] {
-			return InvalidField("checks.name", "two checks are called %s; give each its own name", x.checks[i].Name)
+			return invalidValue("checks.name", "two checks are called %s; give each its own name", x.checks[i].Name)
 		}
 		names[x.checks[i].Name] = true
 	}
@@ -350,6 +350,7 @@ func checkServiceReports(reports []ServiceReportInput) error {
 			return err
 		}
 		m.Reason, m.HealthReason = Printable(m.Reason, MaxReasonBytes), Printable(m.HealthReason, MaxReasonBytes)
+		m.ReasonCode = reportedCode(m.ReasonCode, cmp.Or(m.Reason, m.HealthReason))
 		for k := range m.Checks {
 			c := &m.Checks[k]
 			if err := CheckName("instances.services.checks.name", c.Name); err != nil {

@@ -1,7 +1,6 @@
 package model
 
 import (
-	"strings"
 	"time"
 )
 
@@ -14,4 +13,8 @@ func KilledAfterGrace(grace time.Duration) string {
 }
 
 // IsKilledAfterGrace reports whether a reason is from KilledAfterGrace.
-func IsKilledAfterGrace(reason string) bool { return strings.HasPrefix(reason, killedAfterGrace) }
+//
+// Deprecated: Compare Service.ReasonCode with BecauseKilledAfterGrace.
+func IsKilledAfterGrace(reason string) bool {
+	return parseProcessReason(reason).Code == BecauseKilledAfterGrace
+}

@@ -58,7 +58,9 @@ func CheckName(field, s string) error {
 		alnum := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
 		edge := i == 0 || i == len(s)-1
 		if !alnum && (edge || c != '.' && c != '-' && c != '_') {
-			return InvalidField(field, "%q cannot have %q there; use letters, digits, dots, hyphens and underscores, with a letter or digit at both ends", s, c)
+			const advice = "; use letters, digits, dots, hyphens and underscores, with a letter or digit at both ends"
+			return InvalidField(field, "%q cannot have %q there"+advice, s, c).
+				orWithoutValues("the value has a character that is not allowed" + advice)
 		}
 	}
 	return nil
@@ -106,8 +108,8 @@ func checkEnv(env Map) error {
 	for k, v := range env {
 		size += len(k) + len(v)
 		if !variable.MatchString(k) {
-			return InvalidField("env",
-				"%q cannot be the name of a variable; use letters, digits and underscores, with no digit first", k)
+			const problem = " cannot be the name of a variable; use letters, digits and underscores, with no digit first"
+			return InvalidField("env", "%q"+problem, k).orWithoutValues("a key" + problem)
 		}
 		if len(k)+len(v) > MaxVariableBytes {
 			return InvalidField("env."+Printable(k, MaxMapKeyBytes),

@@ -115,7 +115,8 @@ func CheckPath(field, p string) error {
 		return InvalidField(field, "%q is not absolute; begin it with a slash", p)
 	}
 	if clean := path.Clean(p); clean != p {
-		return InvalidField(field, "%q is not in its shortest form; use %q", p, clean)
+		return InvalidField(field, "%q is not in its shortest form; use %q", p, clean).orWithoutValues(
+			"the value is not in its shortest form; write it without a final slash, // or .., such as /data")
 	}
 	return nil
 }
@@ -132,7 +133,7 @@ func CheckVolumeMounts(field string, mounts []VolumeMount) error {
 		}
 		for _, m := range mounts[:i] {
 			if m.Path == mounts[i].Path {
-				return InvalidField(at+".path", "two volumes have the path %s; use different paths", m.Path)
+				return invalidValue(at+".path", "two volumes have the path %s; use different paths", m.Path)
 			}
 		}
 	}

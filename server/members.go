@@ -33,6 +33,7 @@ type members struct {
 	leadership atomic.Pointer[quorum.Leadership] // nil: the server is the only one
 	seen       atomic.Pointer[membersSeen]       // nil: the same
 	mover      atomic.Pointer[feedcluster.Mover] // nil: the same, or the built-in NATS server has no port
+	unshared   atomic.Pointer[[]string]          // the servers that cannot read the leader's backups
 }
 
 // membersSeen is the last look at the servers.
@@ -46,7 +47,11 @@ type membersSeen struct {
 
 func (m *members) List() []*model.Server {
 	if r := m.leadership.Load(); r != nil {
-		return r.Servers()
+		servers, unshared := r.Servers(), m.unshared.Load()
+		for _, s := range servers {
+			s.LacksBackups = unshared != nil && slices.Contains(*unshared, s.Name)
+		}
+		return servers
 	}
 	o := m.t.options
 	return []*model.Server{{

@@ -105,6 +105,9 @@ func (t *term) watchTargets(ctx context.Context) error {
 		case <-ctx.Done():
 		case problems := <-result:
 			t.members.leadership.Load().SetProblems(problems)
+			// The leader's own problem is that it cannot use the place at all.
+			isSelf := func(name string) bool { return name == t.group.Load().Self().ID.Name() }
+			t.members.unshared.Store(new(slices.DeleteFunc(slices.Collect(maps.Keys(problems)), isSelf)))
 			tested = running
 			testedPlaces = places
 			due = time.Now().Add(targetsEvery)

@@ -198,6 +198,7 @@ func (u *unit) tellRunning(w wanted, p proc.Status) time.Duration {
 	r.Forwarded = reason == "" && u.m.publisher.serves(u.id)
 	if reason != "" {
 		r.Health, r.HealthReason = model.HealthBad, "its node port is not available: "+reason
+		r.ReasonCode = model.BecauseNoNodePort
 	}
 	u.tell(w, r)
 	return 0

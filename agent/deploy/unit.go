@@ -274,7 +274,7 @@ func (u *unit) halt(w wanted) time.Duration {
 		r.Status = model.ServiceStopped
 	}
 	if status.Overdue {
-		r.Reason = status.Reason
+		r.Reason, r.ReasonCode = status.Reason, status.ReasonCode
 	}
 	u.tell(w, r)
 	return 0
@@ -356,10 +356,11 @@ func (u *unit) keep(ctx context.Context, w wanted) time.Duration {
 // ofProcess returns the report of a service whose process does not run.
 func ofProcess(p proc.Status) model.ServiceReportInput {
 	r := model.ServiceReportInput{
-		Reason:   p.Reason,
-		Restarts: p.Restarts,
-		ExitCode: p.ExitCode,
-		Health:   model.HealthUnknown,
+		Reason:     p.Reason,
+		ReasonCode: p.ReasonCode,
+		Restarts:   p.Restarts,
+		ExitCode:   p.ExitCode,
+		Health:     model.HealthUnknown,
 	}
 	switch p.State {
 	case proc.Waiting:
@@ -437,8 +438,9 @@ func (u *unit) report(machine string) (model.ServiceReportInput, bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if s := u.want.service; s != nil && s.Desired == model.WantTerminated && !u.gone && u.want.machine == machine {
-		reason := u.killed
-		if reason != "" {
+		var reason model.Reason
+		if u.killed != "" {
+			reason = model.Reason{Code: model.BecauseKilledAfterGrace, Text: u.killed}
 			u.killed = ""
 			u.nudge()
 		}
@@ -447,7 +449,8 @@ func (u *unit) report(machine string) (model.ServiceReportInput, bool) {
 			Generation: s.Generation,
 			Status:     model.ServiceRemoving,
 			Health:     model.HealthUnknown,
-			Reason:     reason,
+			Reason:     reason.Text,
+			ReasonCode: reason.Code,
 		}, true
 	}
 	if !u.known || u.machine != machine {

@@ -85,6 +85,8 @@ type Status struct {
 	Capabilities model.CapabilitySet `json:"capabilities,omitempty"`
 	// Graceful reports that the machine should be stopped before it is removed, as containers expect.
 	Graceful bool `json:"graceful,omitempty"`
+	// ReasonCode is the code of Reason. A driver that leaves it empty has to use the sentences of package nspawn.
+	ReasonCode model.ReasonCode `json:"reasonCode,omitempty"`
 }
 
 // OutputLimit is the maximum size of the Output of a Status or ProcessStatus, in bytes. Of longer output, only the end

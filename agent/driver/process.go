@@ -145,6 +145,8 @@ type ProcessStatus struct {
 	Ended    time.Time   `json:"ended"`
 	// Overdue reports that StopProcess killed it, or one of its children, after the grace period.
 	Overdue bool `json:"overdue,omitempty"`
+	// ReasonCode is the code of Reason. A driver that leaves it empty has to use the sentences of package nspawn.
+	ReasonCode model.ReasonCode `json:"reasonCode,omitempty"`
 }
 
 // Cause says what ended a process.

@@ -2,9 +2,9 @@ package nspawn
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -18,11 +18,23 @@ import (
 // maxCuts is the number of interrupted attempts in a row after which a launch is not retried.
 const maxCuts = 3
 
-// Reasons, or their beginnings.
-const (
-	couldNotStart = "could not start: "
-	hostRestarted = "the host was restarted" // the agent restarts machines with this reason
-)
+// setReason records why a machine or a process has ended. detail completes the sentence of the code. Older servers
+// read these sentences, so they must not change.
+func (e *ending) setReason(code model.ReasonCode, detail string) {
+	e.ReasonCode = code
+	e.Reason = map[model.ReasonCode]string{
+		model.BecauseExited:          "exited with status ",
+		model.BecauseStopped:         "stopped",
+		model.BecauseStartFailed:     "could not start: ",
+		model.BecauseOutOfMemory:     model.ReasonOutOfMemory,
+		model.BecauseNodeOutOfMemory: model.ReasonNodeOutOfMemory,
+		model.BecauseNodeRestarted:   "the host was restarted",
+		model.BecauseLeaseExpired:    model.LeaseExpired,
+	}[code] + detail
+	if code == model.BecauseStartFailed {
+		e.Code = nil
+	}
+}
 
 // result collects what a supervisor knows when systemd-nspawn has ended.
 type result struct {
@@ -31,7 +43,8 @@ type result struct {
 	running bool                // the payload was seen running
 	ready   bool                // systemd-nspawn has set up the machine
 	failure string              // why it could not start; empty: see the output of systemd-nspawn
-	reason  string              // why it ended; empty: see the status
+	code    model.ReasonCode    // why it ended; empty: see reason
+	reason  string              // the same without a code; empty: see the status
 	cut     bool                // the launch was interrupted
 }
 
@@ -40,9 +53,9 @@ func (res result) with(o shim.Outcome, r record) result {
 	res.status = o.Status
 	res.vague = o.OfNspawn && !r.Boot && o.Status.ExitStatus() == 255
 	if o.Expired {
-		res.reason = model.LeaseExpired
+		res.code = model.BecauseLeaseExpired
 	} else if o.Terminated && hostStops() {
-		res.reason = hostRestarted
+		res.code = model.BecauseNodeRestarted
 	}
 	return res
 }
@@ -57,27 +70,29 @@ func (m machine) judge(res result, oom bool) ending {
 	output, _ := m.output() // on an error, the reason lacks details
 	switch {
 	case res.failure != "":
-		e.Code, e.Reason = nil, couldNotStart+res.failure
+		e.setReason(model.BecauseStartFailed, res.failure)
+	case res.code != "":
+		e.setReason(res.code, "")
 	case res.reason != "":
 		e.Reason = res.reason
 	case m.stopping():
-		e.Reason = "stopped"
+		e.setReason(model.BecauseStopped, "")
 	case oom && (e.Code == nil || *e.Code != 0):
-		e.Reason = "out of memory"
+		e.setReason(model.BecauseOutOfMemory, "")
 	case res.status == nil:
 		e.Reason = "ended while its supervisor was gone: exit status unknown"
 	case res.status.Signaled():
 		e.Reason = driver.Exit{Signal: int(res.status.Signal())}.String()
 	case !res.ready:
-		e.Code, e.Reason = nil, couldNotStart+lastLine(output)
+		e.setReason(model.BecauseStartFailed, lastLine(output))
 	case !res.running && *e.Code != 0 && execFailure.MatchString(lastLine(output)):
-		e.Code, e.Reason = nil, couldNotStart+execFailure.FindString(lastLine(output))
+		e.setReason(model.BecauseStartFailed, execFailure.FindString(lastLine(output)))
 	case *e.Code == 1 && leaderSignal(output) != 0:
 		e.Code, e.Reason = nil, driver.Exit{Signal: int(leaderSignal(output))}.String()
 	case res.vague:
 		e.Reason = "killed by a signal, or exited with 255: this kernel does not report which"
 	default:
-		e.Reason = fmt.Sprintf("exited with status %d", *e.Code)
+		e.setReason(model.BecauseExited, strconv.Itoa(*e.Code))
 	}
 	return e
 }

@@ -75,7 +75,7 @@ func (d *Driver) recoverDamaged(ctx context.Context, m machine) error {
 	}
 	res := result{ready: true, running: p.Running, reason: "ended, and its record is damaged: " + damage.Error()}
 	if before, err := m.launchedBeforeBoot(); err == nil && before {
-		res.reason = hostRestarted
+		res.code = model.BecauseNodeRestarted
 	}
 	d.opts.Logger.Warn("an instance whose record is damaged has ended", "machine", m.name, "err", damage)
 	return m.finish(r, res)

@@ -95,12 +95,16 @@ func (s *diskSpace) problems(dir string, fs *unix.Statfs_t) (found []model.NodeC
 			Code: model.DiskFull,
 			Message: fmt.Sprintf("the disk of %s is full: less than %s of %s are free; "+advice,
 				dir, inUnits(least), inUnits(size), dir),
+			ReasonCode:    model.BecauseNoSpace,
+			ReasonSubject: dir,
 		})
 	} else if least := min(fs.Files/inodePart, leastInodes); s.below("inodes "+dir, fs.Ffree, least) {
 		found = append(found, model.NodeConditionInput{
 			Code: model.DiskFull,
 			Message: fmt.Sprintf("the disk of %s has no room for more files: less than %d of %d inodes are free; delete files there; "+
 				"du -x --inodes -d3 %s | sort -n shows where they are", dir, least, fs.Files, dir),
+			ReasonCode:    model.BecauseNoInodes,
+			ReasonSubject: dir,
 		})
 	}
 	return found

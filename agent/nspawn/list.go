@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // List returns all machines, sorted by name. If a machine has lost its supervisor, it gets a new one while its payload
@@ -120,6 +121,7 @@ func observe(m machine) (s driver.Status, lost bool, err error) {
 	}
 	s.State, s.PID, s.ExitCode = driver.Exited, 0, e.Code
 	s.Reason, s.OOM, s.Cut, s.Ended = e.Reason, e.OOM, e.Cut, e.Ended
+	s.ReasonCode = e.ReasonCode
 	s.Output, err = m.output()
 	return s, !m.released() || m.unsaved(), err
 }
@@ -158,7 +160,7 @@ func (d *Driver) recover(ctx context.Context, m machine) error {
 	outcome, seen := m.files().Outcome(p.Nspawn)
 	switch {
 	case boot != r.HostBoot:
-		res.reason = hostRestarted
+		res.code = model.BecauseNodeRestarted
 	case !p.Running:
 		res.cut, res.failure = true, errInterrupted.Error()
 		if log, _ := os.ReadFile(m.path("supervisor.log")); len(log) > 0 { // errors of the supervisor

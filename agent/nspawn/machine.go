@@ -87,6 +87,8 @@ type ending struct {
 	OOM    bool      `json:"oom"`
 	Cut    bool      `json:"cut"` // the launch was interrupted and can be retried
 	Ended  time.Time `json:"ended"`
+	// ReasonCode is missing in the records of older supervisors.
+	ReasonCode model.ReasonCode `json:"reasonCode,omitempty"`
 }
 
 func (m machine) record() (r record, err error) { return r, m.read("machine.json", &r) }

@@ -3,7 +3,6 @@ package nspawn
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -83,8 +82,13 @@ func (d *Driver) memoryProblems(ctx context.Context) (found []model.NodeConditio
 			if !ofService {
 				object = r.Spec.Instance
 			}
-			found = append(found,
-				model.NodeConditionInput{Code: model.OutOfMemory, Object: object, Message: killMessage(r)})
+			reason := killReason(r)
+			found = append(found, model.NodeConditionInput{
+				Code:       model.OutOfMemory,
+				Object:     object,
+				Message:    reason.Text,
+				ReasonCode: reason.Code,
+			})
 		}
 	}
 	d.kills.retain(observed)
@@ -93,13 +97,15 @@ func (d *Driver) memoryProblems(ctx context.Context) (found []model.NodeConditio
 
 func isProcessGroup(name string) bool { return strings.HasPrefix(name, processGroup) }
 
-// killMessage says whether the instance or the whole node had no memory left.
-func killMessage(r record) string {
+// killReason says whether the instance or the whole node had no memory left.
+func killReason(r record) model.Reason {
 	if r.Group.StayedBelowLimit() {
-		return fmt.Sprintf("the kernel killed a process in instance %s because the node ran out of memory, although the instance used less than its limit of %d MiB: "+
+		return model.Reasonf(model.BecauseNodeOutOfMemory, "the kernel killed a process in instance %s because the "+
+			"node ran out of memory, although the instance used less than its limit of %d MiB: "+
 			"lower the limits of apps, or move apps or other programs to another machine",
 			r.Spec.Instance, r.Spec.MemoryMB)
 	}
-	return fmt.Sprintf("the kernel killed a process in instance %s, which needed more memory than its limit of %d MiB: "+
-		"reduce its memory use (run fewer workers), or raise its --memory", r.Spec.Instance, r.Spec.MemoryMB)
+	return model.Reasonf(model.BecauseOutOfMemory,
+		"the kernel killed a process in instance %s, which needed more memory than its limit of %d MiB: "+
+			"reduce its memory use (run fewer workers), or raise its --memory", r.Spec.Instance, r.Spec.MemoryMB)
 }

@@ -109,6 +109,7 @@ func observeService(at machine) (s driver.ProcessStatus, lost bool, err error) {
 	}
 	s.State, s.PID, s.ExitCode = driver.Exited, 0, e.Code
 	s.Reason, s.OOM, s.Cause, s.Ended = e.Reason, e.OOM, e.Cause, e.Ended
+	s.ReasonCode = e.ReasonCode
 	s.Overdue = e.Cause == driver.Stopped && at.has(overdueFile)
 	s.Output, err = at.output()
 	return s, mend || at.unsaved(), err

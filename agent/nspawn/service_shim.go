@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -231,24 +232,27 @@ func (m machine) judgeService(r serviceRecord, end serviceEnd) serviceEnding {
 	}
 	switch {
 	case end.restarted:
-		e.Reason, e.Cause = hostRestarted, driver.Machine
+		e.setReason(model.BecauseNodeRestarted, "")
+		e.Cause = driver.Machine
 	case m.stopping():
-		e.Reason, e.Cause = "stopped", driver.Stopped
+		e.setReason(model.BecauseStopped, "")
+		e.Cause = driver.Stopped
 	case end.withMachine, errors.Is(end.failure, errMachineEnded), r.machineEnded(end.status):
 		e.Reason, e.Cause = "ended with its instance", driver.Machine
 	case end.failure != nil:
-		e.Code, e.Reason = nil, model.Printable(couldNotStart+end.failure.Error(), model.MaxReasonBytes)
+		e.setReason(model.BecauseStartFailed, end.failure.Error())
+		e.Reason = model.Printable(e.Reason, model.MaxReasonBytes)
 	case e.OOM && (e.Code == nil || *e.Code != 0):
-		e.Reason = model.ReasonOutOfMemory
+		e.setReason(model.BecauseOutOfMemory, "")
 		if r.Group.Machine().StayedBelowLimit() {
-			e.Reason = model.ReasonNodeOutOfMemory
+			e.setReason(model.BecauseNodeOutOfMemory, "")
 		}
 	case end.status == nil:
 		e.Reason = "ended while its supervisor was gone: exit status unknown"
 	case end.status.Signaled():
 		e.Reason = driver.Exit{Signal: int(end.status.Signal())}.String()
 	default:
-		e.Reason = fmt.Sprintf("exited with status %d", *e.Code)
+		e.setReason(model.BecauseExited, strconv.Itoa(*e.Code))
 	}
 	return e
 }

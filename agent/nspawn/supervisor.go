@@ -147,7 +147,7 @@ func (s *supervisor) run() (err error) {
 	stopLease := shim.KeepLease(s.plan())
 	err = s.awaitRunning()
 	if stopLease() {
-		s.result.reason = model.LeaseExpired
+		s.result.code = model.BecauseLeaseExpired
 		return errors.Join(err, s.record.Group.Kill())
 	}
 	return err

@@ -50,6 +50,7 @@ func (k *keeper) endFailed(ctx context.Context, w want, p driver.ProcessStatus) 
 	}
 	if p.Cause == driver.Stopped {
 		p.Cause, p.ExitCode, p.Reason = driver.Itself, nil, f.reason
+		p.ReasonCode = ""
 	}
 	return p, nil
 }

@@ -142,7 +142,7 @@ func (k *keeper) pass(ctx context.Context, w want) (wait time.Duration, done boo
 		if now.Reason != reason { // log it once, because attempts can follow each other quickly
 			k.s.o.Logger.Warn("a process cannot be brought to its desired state", "process", k.ref.String(), "err", err)
 		}
-		now.Reason = reason
+		now.Reason, now.ReasonCode = reason, ""
 		k.tell(now)
 		return k.s.o.Retry, false
 	}
@@ -168,7 +168,7 @@ func (k *keeper) halt(ctx context.Context, w want) error {
 	status := k.describe(p, Stopped, p.Reason)
 	if p.Overdue {
 		status.Overdue = true
-		status.Reason = model.KilledAfterGrace(w.stop.Grace)
+		status.Reason, status.ReasonCode = model.KilledAfterGrace(w.stop.Grace), model.BecauseKilledAfterGrace
 		if !k.current().Overdue {
 			k.s.o.Logger.Warn("a process was killed after its grace period", "process", k.ref.String())
 		}
@@ -192,6 +192,6 @@ func (k *keeper) describe(p driver.ProcessStatus, state State, reason string) St
 	m := memoryOf(&p)
 	return Status{
 		State: state, Generation: m.Generation, PID: p.PID, ExitCode: p.ExitCode, Reason: reason,
-		Restarts: m.Restarts, Started: p.Started, Ended: p.Ended,
+		Restarts: m.Restarts, Started: p.Started, Ended: p.Ended, ReasonCode: p.ReasonCode,
 	}
 }

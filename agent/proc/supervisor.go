@@ -50,8 +50,9 @@ type Status struct {
 	Restarts   int    // by policy, since the last requested start
 	Started    time.Time
 	Ended      time.Time
-	Next       time.Time // while Waiting: the next start
-	Overdue    bool      // while Stopped: it was killed after its grace period, as Reason says
+	Next       time.Time        // while Waiting: the next start
+	Overdue    bool             // while Stopped: it was killed after its grace period, as Reason says
+	ReasonCode model.ReasonCode // of Reason
 }
 
 // Options configures a Supervisor. Driver is required.

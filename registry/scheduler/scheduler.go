@@ -130,7 +130,9 @@ func Refusals(ask Ask, candidates iter.Seq[Candidate], o Options) iter.Seq[model
 
 // refuse returns why a candidate does not fit. The reason is empty when it does.
 func (o Options) refuse(ask Ask, c Candidate) model.Refusal {
-	r := model.Refusal{NodeID: c.Node.ID, Reason: o.unfit(ask, c)}
+	unfit := o.unfit(ask, c)
+	r := model.Refusal{NodeID: c.Node.ID, Reason: unfit.Text}
+	r.ReasonCode, r.ReasonSubject = unfit.Code, unfit.Subject
 	if r.Reason != "" {
 		return r
 	}
@@ -147,34 +149,34 @@ func (o Options) refuse(ask Ask, c Candidate) model.Refusal {
 	return r
 }
 
-// unfit returns the reason against a candidate that does not depend on its free capacity, or "".
-func (o Options) unfit(ask Ask, c Candidate) string {
+// unfit returns the reason against a candidate that does not depend on its free capacity, or the zero Reason.
+func (o Options) unfit(ask Ask, c Candidate) model.Reason {
 	n := c.Node
 	switch {
 	case ask.Pinned != "" && n.UID != ask.Pinned:
-		return "another node was requested"
+		return model.Reason{Text: "another node was requested"}
 	case n.Role != model.Compute:
-		return fmt.Sprintf("its role is %s, not %s", n.Role, model.Compute)
+		return model.Reason{Text: fmt.Sprintf("its role is %s, not %s", n.Role, model.Compute)}
 	case n.Status != model.Healthy:
-		return fmt.Sprintf("it is %s", n.Status)
+		return model.Reason{Text: fmt.Sprintf("it is %s", n.Status)}
 	case !n.Schedulable && !ask.DespiteCordon:
-		return "it is cordoned"
+		return model.Reason{Code: model.BecauseCordoned, Text: "it is cordoned"}
 	case !ask.HasAddress && blocked(n) != "": // the disk of an instance that starts again is already there
-		return blocked(n)
+		return model.Reason{Text: blocked(n)}
 	case !n.Labels.Matches(ask.Selector):
-		return "it lacks the requested labels"
+		return model.Reason{Text: "it lacks the requested labels"}
 	case ask.Digest == "" && !n.HasImage(ask.Image, ""):
-		return fmt.Sprintf("it lacks the image %q", ask.Image)
+		return model.ReasonAbout(model.BecauseImageMissing, "it lacks the image %q", ask.Image)
 	case !ask.HasAddress && c.FreeAddresses <= 0:
-		return "it has no free address"
+		return model.Reason{Text: "it has no free address"}
 	}
 	if reason := ask.Mounts.refuse(n, ask.Pinned != ""); reason != "" {
-		return reason
+		return model.Reason{Text: reason}
 	}
 	if ask.Refuse != nil {
-		return ask.Refuse(n)
+		return model.Reason{Text: ask.Refuse(n)}
 	}
-	return ""
+	return model.Reason{}
 }
 
 // blocked returns the message of a condition that excludes a node from new instances, or "".

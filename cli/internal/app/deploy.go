@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -123,9 +122,6 @@ func deployApp(ctx context.Context, cli *kit.CLI, api *client.Client, d *appFlag
 	return finishOutcome(ctx, cli, api, outcome{Deployment: deployed, Unchanged: unchanged}, d.service.Wait)
 }
 
-// noPreview matches the errors with which an older server refuses to inspect an image.
-var noPreview = regexp.MustCompile(`Unknown (type "PlanImage"|argument "image")`)
-
 // planApp returns the plan of a deployment. With --plan, the server stores no image for it.
 func planApp(ctx context.Context, api *client.Client, d *appFlags, in model.DeployAppInput) (*model.AppPlan, error) {
 	if !d.plan || in.Image == nil {
@@ -137,7 +133,7 @@ func planApp(ctx context.Context, api *client.Client, d *appFlags, in model.Depl
 	}
 	plan, err := api.PreviewApp(ctx, in, source)
 	switch {
-	case err == nil || !noPreview.MatchString(err.Error()):
+	case !model.ServerLacks(err, "PlanImage", "image"):
 		return plan, err
 	case d.pull:
 		return nil, exit.UsageError("this server cannot plan --pull without pulling: upgrade it, "+

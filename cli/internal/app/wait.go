@@ -22,12 +22,12 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// patienceFor returns how long a wait tolerates that an app is DEGRADED for a reason.
-func patienceFor(reason string) time.Duration {
-	switch {
-	case strings.Contains(reason, " is missing on node "): // the disk of the volume may just have been mounted
+// patienceFor returns how long a wait tolerates that an app is DEGRADED.
+func patienceFor(o *client.App) time.Duration {
+	switch model.AppReasonCode(o.ReasonCode, o.StatusReason) {
+	case model.BecauseVolumeMissing: // the disk of the volume may just have been mounted
 		return 15 * time.Second
-	case strings.Contains(reason, ", which is being removed"): // the instance that had the volume, as after muster run
+	case model.BecauseVolumeReleasing: // as after muster run
 		return time.Minute
 	}
 	return 0
@@ -194,7 +194,7 @@ func (w *Wait) judge(ctx context.Context, requested *client.App) (done bool, err
 		return true, &exit.WaitError{Text: fmt.Sprintf("%s is %s because of a later request", name, o.Status)}
 	case w.release != nil && (o.TargetRelease != w.release.Number || settled):
 		return w.judgeRelease(ctx)
-	case o.Status == model.AppDegraded && time.Since(w.began) < patienceFor(o.StatusReason):
+	case o.Status == model.AppDegraded && time.Since(w.began) < patienceFor(o):
 		return false, nil
 	case o.Status == model.AppDegraded && o.WaitingReplicas > 0 && !waitsForRoom(o):
 		return true, &exit.WaitError{Text: name + " is DEGRADED: " + o.StatusReason}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -44,9 +43,6 @@ func AppLogsCommand(cli *kit.CLI) *cobra.Command {
 	return c
 }
 
-// noAppLogs matches the errors with which an older server refuses the subscription.
-var noAppLogs = regexp.MustCompile(`Cannot query field "appLogs"|Unknown type "LogFilterInput"`)
-
 // appLogPrinter prints the log of an app line by line.
 type appLogPrinter struct {
 	*kit.CLI
@@ -83,7 +79,7 @@ func printAppLogs(
 	reading, cancel := context.WithCancel(ctx)
 	defer cancel()
 	err = p.printRecorded(reading, app)
-	if err != nil && !filter.Access && noAppLogs.MatchString(err.Error()) {
+	if !filter.Access && model.ServerLacks(err, "appLogs", "LogFilterInput") {
 		err = p.printFromOlderServer(reading, app)
 	}
 	if err != nil {

@@ -113,7 +113,7 @@ func why(ctx context.Context, api *client.Client, id string) (*answer, error) {
 		w := &answer{ID: id, Because: []string{}, Advice: []string{}, Changes: []client.Change{}}
 		return w, w.gone(ctx, api, neverThere(ctx, api, id))
 	}
-	if err != nil && strings.Contains(err.Error(), `Cannot query field "why"`) {
+	if model.ServerLacks(err, "why") {
 		return nil, fmt.Errorf("the server is older than this program, and explains nothing itself: upgrade it, or " +
 			"use the muster program of its version")
 	}

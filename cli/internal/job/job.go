@@ -63,7 +63,7 @@ func printCall[T any](
 }
 
 func explainOldServer(err error) error {
-	if strings.Contains(err.Error(), "Cannot query field") || strings.Contains(err.Error(), `Unknown type "Job`) {
+	if model.ServerLacks(err) {
 		return model.Errorf(model.Conflict, "the server is too old for jobs: upgrade it")
 	}
 	return err

@@ -113,7 +113,7 @@ func offerProjectMoves(cli *kit.CLI, node string, moves []model.Move) {
 		if !found {
 			project = model.DefaultProject
 		}
-		if (m.Instance == "" || strings.HasPrefix(m.Reason, "its volume ")) && !offered[project] {
+		if m.StaysForVolume() && !offered[project] {
 			offered[project] = true
 			cli.Notify("to move the volumes too, with a short outage, run muster project move %s --from %s --to NODE",
 				output.OneLine(project), output.OneLine(node))
@@ -151,7 +151,7 @@ func nodeRemoveCommand(cli *kit.CLI) *cobra.Command {
 func retireNode(ctx context.Context, cli *kit.CLI, api *client.Client, id string) (*client.Node, error) {
 	moves, _ := api.PlanDrain(ctx, id) // it only adds warnings
 	n, err := api.RetireNode(ctx, id)
-	if model.CodeOf(err) == model.Invalid && strings.Contains(err.Error(), "moveReplicas") { // an older server
+	if model.ServerLacks(err, "moveReplicas") {
 		return api.RemoveNode(ctx, id)
 	}
 	for _, m := range moves {

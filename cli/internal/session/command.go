@@ -80,7 +80,7 @@ func attachCommand(ctx context.Context, cli *kit.CLI, t *target, request model.E
 	}
 	if !request.Terminal {
 		exited, err := t.exec(ctx, request, streams)
-		return execEnded(ctx, cli, request.Command[0], exited, err)
+		return execEnded(ctx, cli, request, exited, err)
 	}
 	// These signals would otherwise end this process and leave the terminal in raw mode.
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGHUP, syscall.SIGQUIT)
@@ -96,11 +96,13 @@ func attachCommand(ctx context.Context, cli *kit.CLI, t *target, request model.E
 	}
 	exited, err := t.exec(ctx, request, streams)
 	s.close() // before messages are printed
-	return execEnded(ctx, cli, request.Command[0], exited, err)
+	return execEnded(ctx, cli, request, exited, err)
 }
 
 // execEnded prints why a command did not run, and returns its exit code as an error.
-func execEnded(ctx context.Context, cli *kit.CLI, command string, exited model.ExecExited, err error) error {
+func execEnded(ctx context.Context, cli *kit.CLI, request model.ExecRequest, exited model.ExecExited, err error) error {
+	const notFound = 127
+	command := request.Command[0]
 	switch {
 	case ctx.Err() != nil:
 		cli.Notify("interrupted; the command was killed")
@@ -109,8 +111,8 @@ func execEnded(ctx context.Context, cli *kit.CLI, command string, exited model.E
 		return err
 	case exited.Failure != "":
 		cli.Notify("%s could not be run: %s", output.OneLine(command), output.OneLine(exited.Failure))
-		missing := strings.Contains(exited.Failure, "there is no program")
-		if missing && !strings.Contains(exited.Failure, "muster-tools") {
+		notInPath := exited.Code == notFound && !strings.Contains(command, "/")
+		if notInPath && !request.Tools {
 			cli.Notify("muster exec --tools brings a shell and common programs")
 		}
 		if exited.Code == exit.OK {

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/cli/internal/yamlfile"
-	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -40,7 +39,7 @@ func (o *InputOrigin) ExplainError(err error) error {
 	}
 	explained := *e
 	if o.File != nil {
-		message = withoutValues(message)
+		message = e.WithoutValues()
 		if key := o.keyOf(e); !o.setByFlag(key, flag) {
 			explained.Message = o.File.Errorf(key, "%s", message).Error()
 			return &explained
@@ -132,28 +131,4 @@ func (o *InputOrigin) setByFlag(key, flag string) bool {
 		return !o.File.Has(key)
 	}
 	return o.Flags.Changed(strings.TrimPrefix(flag, "--"))
-}
-
-// The forms in which the validation of package model repeats a value.
-var (
-	leadingValue   = lazy.Regexp(`^("(\\.|[^"\\])*"|-?\d\S*) `)
-	characterValue = lazy.Regexp(`cannot have '.+' there`)
-	quotedValue    = lazy.Regexp(`"(\\.|[^"\\])*"`)
-	namedValue     = lazy.Regexp(`(the check|are called|the volume|deploy into) [^ ;]+|(the path) .*(;)`)
-	templateDetail = lazy.Regexp(`(?s)(template failed|valid template): .*`)
-)
-
-// withoutValues removes the user's values from a validation message.
-func withoutValues(message string) string {
-	message = leadingValue().ReplaceAllString(message, "the value ")
-	message = strings.NewReplacer(
-		"the value cannot be the name", "a key cannot be the name",
-		"the value is not allowed; use fields", "a part of the template is not allowed; use fields",
-	).Replace(message)
-	message = characterValue().ReplaceAllString(message, "has a character that is not allowed")
-	message = templateDetail().ReplaceAllString(message, "$1; write for example {{ .Node.Addr }}")
-	if problem, _, ok := strings.Cut(message, `shortest form; use "`); ok {
-		return problem + "shortest form; write it without a final slash, // or .., such as /data"
-	}
-	return namedValue().ReplaceAllString(quotedValue().ReplaceAllString(message, "…"), "$1$2 …$3")
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"time"
 
@@ -140,10 +139,8 @@ func (u *up) readBinds(ctx context.Context, project string) (_ []model.Bind, err
 	return applied.Binds, nil
 }
 
-var unknownToServer = regexp.MustCompile(`Cannot query field|Unknown type`)
-
 func explainOlderServer(err error) error {
-	if err != nil && unknownToServer.MatchString(err.Error()) {
+	if model.ServerLacks(err) {
 		return exit.UsageError("this server is too old for Compose projects: upgrade it")
 	}
 	return err

@@ -71,7 +71,7 @@ func idleUsers(v View, n *model.Node) (moves []*model.Move) {
 				continue
 			}
 			listed[u.Name()] = true
-			m := &model.Move{Name: u.Name(), Action: model.MoveStay}
+			m := &model.Move{Name: u.Name(), Action: model.MoveStay, ReasonCode: model.BecauseVolumeOnNode}
 			m.Reason = "its runs need the volume " + name + " on this node"
 			if u.App != nil {
 				m.App = u.Name()
@@ -91,7 +91,7 @@ func (p *Placer) planMove(v View, w *Writes, s *model.Service, out *model.Move) 
 	case s.Replica.Number == 0:
 		out.Reason = "it runs the beforeDeploy of its app, and ends by itself"
 	case release.HasVolumes():
-		out.Reason = "its volume is on this node"
+		out.Reason, out.ReasonCode = "its volume is on this node", model.BecauseVolumeOnNode
 	case release.Tied():
 		out.Reason = "it writes to a directory of this node"
 	case release.Spec.NodeID != nil:
@@ -101,9 +101,13 @@ func (p *Placer) planMove(v View, w *Writes, s *model.Service, out *model.Move) 
 	default:
 		n, refusal := p.start(v, w, v.Release(a.ID, a.TargetRelease), s.Replica.Number)
 		if n == nil {
-			out.Reason = "no other node fits: " + refusal
-			return errors.New(refusal)
+			if !refusal.Code.LacksRoom() {
+				refusal = refusal.Prefixed("not yet: ")
+			}
+			out.Reason, out.ReasonCode = "no other node fits: "+refusal.Text, refusal.Code
+			return errors.New(refusal.Text)
 		}
+		out.ReasonCode = ""
 		if out.Action, out.Node, out.Reason = model.MoveReplica, n.ID, ""; a.Rollout.Surge == 0 {
 			out.Action = model.MoveStopFirst
 		}

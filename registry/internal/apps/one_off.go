@@ -82,7 +82,7 @@ func (r *Area) PlaceCommand(
 	s.Replica = nil // rollouts leave it alone
 	s.Runtime.Aliases = nil
 	s.Command = append([]string{}, release.Spec.Command...)
-	if reason := volumes.WhyAwaited(v, a, i); reason != "" {
+	if reason := volumes.WhyAwaited(v, a, i).Text; reason != "" {
 		return nil, nil, model.Errorf(model.Conflict, "%s cannot run a command: %s", core.AppPath(a), reason)
 	}
 	need := fleet.NeedOf(v, i, s)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
@@ -117,9 +116,9 @@ func (p *Placer) plan(w *Writes, release *model.Release, number int, old []*mode
 	r, replaces, settings := p.r, out.Action == model.ReplaceReplica, p.app.Rollout
 	start := func(v View, w *Writes) error {
 		n, refusal := p.start(v, w, release, number)
-		p.postponed = p.postponed || strings.HasPrefix(refusal, notRoom)
-		if out.Reason = strings.TrimPrefix(refusal, notRoom); n == nil {
-			return errors.New(refusal)
+		p.postponed = p.postponed || n == nil && !refusal.Code.LacksRoom()
+		if out.Reason = refusal.Text; n == nil {
+			return errors.New(refusal.Text)
 		}
 		out.Node = n.ID
 		return nil

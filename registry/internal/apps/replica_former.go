@@ -1,7 +1,6 @@
 package apps
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -11,11 +10,11 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
-// formerReplica returns why a new replica that must not run twice has to wait, or "". After the server was restored
+// formerReplica returns why a new replica that must not run twice has to wait, if so. After the server was restored
 // from a backup, or a node has joined again, its predecessor may run as an instance that belongs to no app.
-func (r *Area) formerReplica(v View, release *model.Release, i *model.Instance) string {
+func (r *Area) formerReplica(v View, release *model.Release, i *model.Instance) model.Reason {
 	if !release.KeepsData() && !release.Exclusive {
-		return ""
+		return model.Reason{}
 	}
 	for other := range v.InstancesNamed(i.Name) {
 		shares := slices.ContainsFunc(other.Volumes, func(m model.VolumeMount) bool {
@@ -23,15 +22,17 @@ func (r *Area) formerReplica(v View, release *model.Release, i *model.Instance) 
 		})
 		conflicts := shares || release.Exclusive && other.Status == model.Unknown
 		if conflicts && other.Reserved && core.ReplicaIn(v, other) == nil {
-			return fmt.Sprintf("instance %s has its name, and may be a former replica. To let the app take over, run "+
-				"muster instance terminate %[1]s", other.ID)
+			return model.ReasonAbout(model.BecauseFormerReplica, "instance %s has its name, and may be a former "+
+				"replica. To let the app take over, run muster instance terminate %[1]s", string(other.ID))
 		}
 	}
 	if !v.Holds(model.Restored) {
-		return ""
+		return model.Reason{}
 	}
 	if i.Lease > 0 && time.Since(r.heartbeats.Leases.Opened) < heartbeats.LeaseWithMargin(i.Lease) {
-		return "the server was restored from a backup, so the leases of former replicas have to expire"
+		return model.Reason{
+			Text: "the server was restored from a backup, so the leases of former replicas have to expire",
+		}
 	}
 	recovered := isRecoveredSinceRestore(v, release.AppID, i)
 	for n := range v.LiveNodes() {
@@ -39,9 +40,9 @@ func (r *Area) formerReplica(v View, release *model.Release, i *model.Instance) 
 			continue
 		}
 		if i.Lease == 0 && r.heartbeats.Beats.OwesReport(n.UID) {
-			return fmt.Sprintf("the server was restored from a backup, and node %s, which has not reported since, may "+
-				"run a former replica. If it is lost for good, run muster node forget %[1]s", n.ID)
+			return model.Reasonf("", "the server was restored from a backup, and node %s, which has not reported "+
+				"since, may run a former replica. If it is lost for good, run muster node forget %[1]s", n.ID)
 		}
 	}
-	return ""
+	return model.Reason{}
 }

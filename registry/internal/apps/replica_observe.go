@@ -23,7 +23,7 @@ type observedApp struct {
 	state          rollout.App
 	services       map[string]*model.Service // by id
 	failures       map[string]string         // why a replica has failed, by id
-	refusals       map[int]string            // why a replica has no room, by number
+	refusals       map[int]model.Reason      // why a replica has no room, by number
 	expired        []*model.Instance         // of removed replicas whose lease has expired
 	placer         *Placer                   // nil until it is needed
 	stopFirstHelps bool                      // a replacement without room would fit after the end of its predecessor
@@ -35,7 +35,7 @@ type observedApp struct {
 func (r *Area) observeApp(v View, a *model.App) *observedApp {
 	o := &observedApp{
 		app: a, target: v.Release(a.ID, a.TargetRelease),
-		services: map[string]*model.Service{}, failures: map[string]string{}, refusals: map[int]string{},
+		services: map[string]*model.Service{}, failures: map[string]string{}, refusals: map[int]model.Reason{},
 		state: rollout.App{
 			Replicas: a.Replicas, Stopped: a.Desired != model.WantRunning, Paused: a.Paused,
 			Target: a.TargetRelease, Current: a.CurrentRelease, Baseline: a.Baseline,
@@ -65,8 +65,8 @@ func (r *Area) observeApp(v View, a *model.App) *observedApp {
 			}
 			if why := ReplicaFailure(s, i); why != "" && !replica.Ending {
 				replica.Failed, o.failures[replica.ID] = true, why
-				if i.StatusReason == model.ReasonOutOfMemory { // its program was process 1
-					advice, _ := v.MemoryAdvice(i, i.StatusReason)
+				if i.ReasonCode().LacksMemory() { // its program was process 1
+					advice, _ := state.AdviseOnMemory(v, i, i.ReasonCode())
 					o.failures[replica.ID] += " (" + advice + ")"
 				}
 			}
@@ -97,7 +97,7 @@ func observeReplica(v View, s *model.Service, i *model.Instance, l *core.Laps) r
 		out.Done, out.Abandoned = succeeded(s), v.Release(s.Replica.AppID, out.Release).Status == model.ReleaseFailed
 	}
 	if since, ended := endOf(s, i); ended {
-		out.Dead = i.StatusReason == model.LeaseExpired || l.Elapsed(string(i.ID), since, restartDelay)
+		out.Dead = i.ReasonCode() == model.BecauseLeaseExpired || l.Elapsed(string(i.ID), since, restartDelay)
 	}
 	if out.Number == 0 || discovery.WhyUnhealthy(v, s) != "" || i.Desired != model.WantRunning {
 		return out
@@ -167,7 +167,7 @@ func ReplicaFailure(s *model.Service, i *model.Instance) string {
 	ended := s.Status == model.ServiceFailed || s.Status == model.ServiceStopped ||
 		s.Status == model.ServiceRestarting
 	switch {
-	case s.Desired != model.WantRunning || i.Desired != model.WantRunning || i.StatusReason == model.LeaseExpired:
+	case s.Desired != model.WantRunning || i.Desired != model.WantRunning || i.ReasonCode() == model.BecauseLeaseExpired:
 		return ""
 	case i.Status == model.Failed:
 		return "its instance has failed: " + i.StatusReason

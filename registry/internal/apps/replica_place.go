@@ -19,9 +19,6 @@ import (
 // namedRefusals limits the number of nodes whose reasons the status of an app names.
 const namedRefusals = 5
 
-// notRoom begins the reason of a replica that waits for something else than room.
-const notRoom = "not yet: "
-
 // Placer starts the replicas of an app within one commit. A replica goes to a node with the fewest replicas of the app,
 // and among those to the node of its predecessor. Nodes that could not start its release come last.
 type Placer struct {
@@ -31,7 +28,7 @@ type Placer struct {
 	on      map[model.NodeUID]int   // how many of these homes each node has
 	numbers map[model.NodeUID][]int // of all replicas on each node, also outgoing ones
 	// refused has the reasons why replicas did not fit, by the node to which they were bound.
-	refused map[model.NodeUID]string
+	refused map[model.NodeUID]model.Reason
 	live    map[int]*model.Instance // of the last replica with each number that should run and can
 	failed  []failedStart           // oldest first
 	// postponed reports that a replica of a plan waits for something else than room.
@@ -42,7 +39,7 @@ type Placer struct {
 func (r *Area) NewPlacer(v View, a *model.App) *Placer {
 	p := &Placer{
 		r: r, app: a, home: map[int]model.NodeUID{}, on: map[model.NodeUID]int{},
-		numbers: map[model.NodeUID][]int{}, refused: map[model.NodeUID]string{},
+		numbers: map[model.NodeUID][]int{}, refused: map[model.NodeUID]model.Reason{},
 		live: map[int]*model.Instance{},
 	}
 	for s := range v.ReplicasOf(a.ID) {
@@ -71,20 +68,21 @@ func (r *Area) NewPlacer(v View, a *model.App) *Placer {
 }
 
 // start creates a replica and returns its node. If it does not fit, start writes nothing and returns the reason.
-func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*model.Node, string) {
+func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*model.Node, model.Reason) {
 	s, i, err := p.r.NewReplica(v, release, number)
 	if err != nil {
-		return nil, err.Error()
+		return nil, model.Reasonf(model.BecauseNoRoom, "%v", err)
 	}
-	if reason := cmp.Or(volumes.WhyAwaited(v, p.app, i), p.r.formerReplica(v, release, i)); reason != "" {
-		return nil, notRoom + reason
+	if reason := cmp.Or(volumes.WhyAwaited(v, p.app, i), p.r.formerReplica(v, release, i)); reason.Text != "" {
+		return nil, reason
 	}
 	if reason := formerWriter(v, p.app, i); reason != "" {
-		return nil, notRoom + reason
+		return nil, model.Reason{Text: reason}
 	}
 	for _, path := range release.OwnVolumes() {
-		if _, err := catalog.ImageVolume(v, state.ReplicaPrefix(p.app, number), path); err != nil && number > 0 {
-			return nil, notRoom + err.Error()
+		reason := catalog.WhyImageVolumeTaken(v, state.ReplicaPrefix(p.app, number), path)
+		if reason.Text != "" && number > 0 {
+			return nil, reason
 		}
 	}
 	need := p.need(v, release, s, i)
@@ -95,21 +93,21 @@ func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*
 	}
 	verdict := p.r.fleet.ApplyVerdict(v, i, p.chooseAfterFailures(v, release, need, s))
 	if verdict.Node == nil {
-		reason := RefusalText(verdict, v.NodeByUID(need.Pinned))
+		reason := refusalOf(verdict, v.NodeByUID(need.Pinned))
 		if cacheable {
 			p.refused[need.Pinned] = reason
 		}
 		return nil, reason
 	}
 	if err := p.r.fleet.AttachService(v, s, i); err != nil {
-		return nil, fmt.Sprintf("%s: %v", verdict.Node.ID, err)
+		return nil, model.Reasonf(model.BecauseNoRoom, "%s: %v", verdict.Node.ID, err)
 	}
 	w.Assign(i, "launched for the app "+p.app.Name)
 	w.AssignService(s, fmt.Sprintf("deployed for release %d of %s", release.Number, p.app.Name))
 	if number > 0 {
 		p.note(number, verdict.Node.UID)
 	}
-	return verdict.Node, ""
+	return verdict.Node, model.Reason{}
 }
 
 // note records that a replica was placed on a node.
@@ -155,11 +153,11 @@ func (p *Placer) need(v View, release *model.Release, s *model.Service, i *model
 	return p.followMove(v, i, ask)
 }
 
-// refuseInstead returns why a replica of a release would not fit after the end of the old one, or "" if it would.
-func (p *Placer) refuseInstead(v View, release *model.Release, old *model.Service) string {
+// refuseInstead returns why a replica of a release would not fit after the end of the old one, or the zero Reason.
+func (p *Placer) refuseInstead(v View, release *model.Release, old *model.Service) model.Reason {
 	s, i, err := p.r.NewReplica(v, release, old.Replica.Number)
 	if err != nil {
-		return err.Error()
+		return model.Reasonf(model.BecauseNoRoom, "%v", err)
 	}
 	need, ended := p.need(v, release, s, i), v.AnyInstance(old.InstanceID)
 	need.MemoryMB = i.Reservation().MemoryMB // as start asks when the old one has ended
@@ -176,9 +174,9 @@ func (p *Placer) refuseInstead(v View, release *model.Release, old *model.Servic
 		}
 	}
 	if verdict := scheduler.Place(need, afterwards, p.r.Opts.Scheduler); verdict.Node == nil {
-		return RefusalText(verdict, v.NodeByUID(need.Pinned))
+		return refusalOf(verdict, v.NodeByUID(need.Pinned))
 	}
-	return ""
+	return model.Reason{}
 }
 
 // keepsPort reports whether a replica must stay on a node because clients use the app's fixed port there.
@@ -291,6 +289,17 @@ func (r *Area) NewReplica(
 		i.Volumes = append(i.Volumes, volumes.OwnMounts(a, release, max(number, 1))...)
 	}
 	return s, i, model.CheckVolumeMounts("volumes", i.Volumes)
+}
+
+// refusalOf returns RefusalText with its code.
+func refusalOf(verdict scheduler.Verdict, pinned *model.Node) model.Reason {
+	reason := model.Reason{Code: model.BecauseNoRoom, Text: RefusalText(verdict, pinned)}
+	for _, r := range verdict.Refusals {
+		if r.ReasonCode == model.BecauseImageMissing {
+			reason.Code, reason.Subject = r.ReasonCode, r.ReasonSubject
+		}
+	}
+	return reason
 }
 
 // RefusalText returns why no node fits. pinned is the only node that may, or nil.

@@ -22,7 +22,7 @@ func cannotStart(s *model.Service, i *model.Instance) bool {
 		return false
 	}
 	if i.Status == model.Failed {
-		return i.StartedAt == nil && i.ExitCode == nil && i.StatusReason != model.LeaseExpired
+		return i.StartedAt == nil && i.ExitCode == nil && i.ReasonCode() != model.BecauseLeaseExpired
 	}
 	// Its files could not be installed. With another restart policy, FAILED can also follow a short run.
 	return s.Status == model.ServiceFailed && s.DeployURL != "" && s.Restart.When != model.RestartNever

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -43,17 +42,20 @@ func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 	}
 	updated := len(fresh)
 	a.ReadyReplicas, a.UpdatedReplicas, a.WaitingReplicas = len(ready), updated, len(o.refusals)
-	a.Status, a.StatusReason = o.status(v, updated)
+	var reason model.Reason
+	a.Status, reason = o.status(v, updated)
 	if a.Status == model.AppRunning {
 		a.Rollout = a.Requested.For(o.target) // failRollout may have changed it
 	}
 	if latest := v.UnresolvedFailure(a); latest != nil && a.Status == model.AppCompleted {
-		a.StatusReason = fmt.Sprintf("release %d has completed, but the later release %d has failed: %s",
+		reason = model.Reasonf(model.BecauseReleaseFailed,
+			"release %d has completed, but the later release %d has failed: %s",
 			a.TargetRelease, latest.Number, latest.StatusReason)
 	} else if latest != nil && a.Status == model.AppRunning && !a.RollsOut() {
-		a.StatusReason = fmt.Sprintf("release %d has failed, and release %d runs", latest.Number, a.TargetRelease)
+		reason = model.Reasonf(model.BecauseReleaseFailed,
+			"release %d has failed, and release %d runs", latest.Number, a.TargetRelease)
 	}
-	a.StatusReason = model.Printable(a.StatusReason, model.MaxReasonBytes)
+	a.SetReason(reason)
 	if !reflect.DeepEqual(a, o.app) {
 		done := "all of its replicas are ready"
 		if a.Status == model.AppStopped || a.Status == model.AppCompleted {
@@ -64,8 +66,8 @@ func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 }
 
 // status returns the status of the app and its reason. updated counts the ready replicas of the target.
-func (o *observedApp) status(v View, updated int) (model.AppStatus, string) {
-	a, awaited := o.app, o.awaited(v)
+func (o *observedApp) status(v View, updated int) (model.AppStatus, model.Reason) {
+	a, awaited := o.app, o.awaited(v, stopFirstAdvice(o.app))
 	moves := slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return o.inTransit(r) })
 	switch {
 	case a.Desired == model.WantTerminated:
@@ -73,17 +75,21 @@ func (o *observedApp) status(v View, updated int) (model.AppStatus, string) {
 	case a.Desired == model.WantStopped && len(o.state.Have) > 0:
 		return model.AppStopping, awaited
 	case a.Desired == model.WantStopped:
-		return model.AppStopped, ""
+		return model.AppStopped, model.Reason{}
 	case a.TargetRelease == 0:
 		latest := v.Release(a.ID, a.LatestRelease)
-		return model.AppFailed, fmt.Sprintf("release %d has failed: %s", latest.Number, latest.StatusReason)
+		reason := a.Reason() // from failRollout
+		reason.Code = cmp.Or(reason.Code, model.BecauseReleaseFailed)
+		reason.Text = fmt.Sprintf("release %d has failed: %s", latest.Number, latest.StatusReason)
+		return model.AppFailed, reason
 	case a.HasCompleted() && !moves:
-		return model.AppCompleted, ""
+		return model.AppCompleted, model.Reason{}
 	case a.Paused:
-		return model.AppPaused, fmt.Sprintf("the rollout of release %d is paused with %d of %d replicas updated",
+		return model.AppPaused, model.Reasonf("", "the rollout of release %d is paused with %d of %d replicas updated",
 			a.TargetRelease, updated, a.Replicas)
 	case a.RollsOut() && a.Replicas == 0 && !moves:
-		return model.AppRunning, fmt.Sprintf("release %d is rolled out when the app has replicas", a.TargetRelease)
+		return model.AppRunning,
+			model.Reasonf("", "release %d is rolled out when the app has replicas", a.TargetRelease)
 	case a.RollsOut(), moves, o.member.awaits != "", volumes.IsRecovering(v, a):
 		return model.AppDeploying, awaited
 	case updated < a.Replicas:
@@ -91,7 +97,7 @@ func (o *observedApp) status(v View, updated int) (model.AppStatus, string) {
 	case o.moves(): // a drain waits for room
 		return model.AppRunning, awaited
 	}
-	return model.AppRunning, ""
+	return model.AppRunning, model.Reason{}
 }
 
 // isSettled reports whether an app runs as requested, or has completed.
@@ -129,17 +135,19 @@ func (o *observedApp) pending() *model.Service {
 	return other
 }
 
-// awaited returns what the app waits for, or "".
-func (o *observedApp) awaited(v View) string {
-	describe := func(s *model.Service, what string) string {
-		return fmt.Sprintf("%s of release %d on %s: %s", s.Name, s.Replica.Release, nodeName(v, s), what)
+// awaited returns what the app waits for, or the zero Reason. stopFirst is the advice for a replacement that would fit
+// after the end of its predecessor.
+func (o *observedApp) awaited(v View, stopFirst string) model.Reason {
+	about := func(s *model.Service, r model.Reason) model.Reason {
+		return r.Prefixed("%s of release %d on %s: ", s.Name, s.Replica.Release, nodeName(v, s))
 	}
+	describe := func(s *model.Service, what string) model.Reason { return about(s, model.Reason{Text: what}) }
 	if o.member.awaits != "" {
-		return o.member.awaits
+		return model.Reason{Text: o.member.awaits}
 	}
 	pending := o.pending()
 	if pending != nil && pending.Replica.Release == o.app.TargetRelease {
-		return describe(pending, WhyNotReady(v, pending))
+		return about(pending, WhyNotReady(v, pending))
 	}
 	ending := slices.IndexFunc(o.state.Have, func(r rollout.Replica) bool { return r.Ending && !r.Unreachable })
 	switch {
@@ -149,16 +157,16 @@ func (o *observedApp) awaited(v View) string {
 	case ending >= 0:
 		return describe(o.services[o.state.Have[ending].ID], "it is being removed")
 	case len(o.refusals) > 0:
-		return o.noRoom()
+		return o.noRoom(stopFirst)
 	case pending != nil:
-		return describe(pending, WhyNotReady(v, pending))
+		return about(pending, WhyNotReady(v, pending))
 	}
 	for _, r := range o.state.Have {
 		if s := o.services[r.ID]; r.Ending && v.AnyInstance(s.InstanceID).Lease > 0 {
 			return describe(s, "its node does not confirm its end, so its lease has to expire")
 		} else if r.Ending && o.state.Exclusive && !r.Fenced {
-			return describe(s,
-				"its node has to confirm the removal; if it is off, run "+volumes.RecoverCommand(o.app))
+			return about(s, model.Reasonf(model.BecauseNodeLost,
+				"its node has to confirm the removal; if it is off, run %s", volumes.RecoverCommand(o.app)))
 		} else if r.Ending && o.app.Member != nil && o.app.Desired == model.WantTerminated {
 			return describe(s, "its node has to confirm the removal; if it will not return, run muster node remove "+
 				string(nodeName(v, s)))
@@ -166,32 +174,38 @@ func (o *observedApp) awaited(v View) string {
 			return describe(s, "its node has to confirm the removal")
 		}
 	}
-	return ""
+	return model.Reason{}
 }
 
 // noRoom returns why replicas cannot be started.
-func (o *observedApp) noRoom() string {
+func (o *observedApp) noRoom(stopFirst string) model.Reason {
 	numbers := slices.Sorted(maps.Keys(o.refusals))
 	subject := model.ReplicaName(o.app.Name, numbers[0]) + " waits"
 	if len(numbers) > 1 {
 		subject = fmt.Sprintf("%d replicas wait", len(numbers))
 	}
-	text := fmt.Sprintf("%s for room: %s", subject, model.Printable(o.refusals[numbers[0]], model.MaxReasonBytes-200))
-	if reason, ok := strings.CutPrefix(o.refusals[numbers[0]], notRoom); ok {
-		text = subject + ": " + reason
+	reason := o.refusals[numbers[0]]
+	if reason.Code.LacksRoom() {
+		subject += " for room"
+		reason.Text = model.Printable(reason.Text, model.MaxReasonBytes-200)
 	}
 	if o.app.Rollout.Unavailable == 0 && o.stopFirstHelps {
-		text += stopFirstAdvice(o.app)
+		reason.Text += stopFirst
 	}
-	return text
+	return reason.Prefixed("%s: ", subject)
 }
 
 // WhyNotReady returns why a replica is not ready.
-func WhyNotReady(v View, s *model.Service) string {
+func WhyNotReady(v View, s *model.Service) model.Reason {
 	i := v.AnyInstance(s.InstanceID)
-	switch h, n := fleet.HealthOf(v, s), v.NodeByUID(i.NodeUID); {
-	case n != nil && n.Status != model.Healthy:
-		return "its node is " + string(n.Status) + afterLoss(v, s)
+	if n := v.NodeByUID(i.NodeUID); n != nil && n.Status != model.Healthy {
+		return afterLoss(v, s).Prefixed("its node is %s", n.Status)
+	}
+	return model.Reason{Text: whyNotReadyOnHealthyNode(v, s, i)}
+}
+
+func whyNotReadyOnHealthyNode(v View, s *model.Service, i *model.Instance) string {
+	switch h := fleet.HealthOf(v, s); {
 	case i.Status == model.Provisioning, s.Status == model.ServiceDeploying && s.StatusReason == "":
 		return "it is starting"
 	case i.Status != model.Running:
@@ -214,20 +228,21 @@ func WhyNotReady(v View, s *model.Service) string {
 func isOneShot(a *model.App) bool { return a != nil && a.Member != nil && a.Member.OneShot }
 
 // afterLoss continues the reason of a replica on a silent node with what happens next.
-func afterLoss(v View, s *model.Service) string {
+func afterLoss(v View, s *model.Service) model.Reason {
 	a, release := v.App(s.Replica.AppID), v.Release(s.Replica.AppID, s.Replica.Release)
 	switch {
 	case s.Replica.Number == 0:
-		return ""
+		return model.Reason{}
 	case release.Spec.NodeID != nil:
-		return fmt.Sprintf(", and the app may run only there. To move it, run muster deploy %s --reset node, and "+
-			"muster app recover %[1]s", core.AppPath(a))
+		return model.Reasonf(model.BecausePinnedNodeLost, ", and the app may run only there. To move it, run "+
+			"muster deploy %s --reset node, and muster app recover %[1]s", core.AppPath(a))
 	case release.Tied():
-		return ", and has its data. Wait for the node, or run " + volumes.RecoverCommand(a)
+		return model.Reasonf(model.BecauseNodeLost,
+			", and has its data. Wait for the node, or run %s", volumes.RecoverCommand(a))
 	case v.Holds(model.Brake):
-		return ", and no replica moves while the brake holds"
+		return model.Reason{Text: ", and no replica moves while the brake holds"}
 	}
-	return "; it is replaced unless the node returns soon"
+	return model.Reason{Text: "; it is replaced unless the node returns soon"}
 }
 
 func firstEntry(v View, s *model.Service) (*model.Registration, error) {

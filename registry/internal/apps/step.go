@@ -75,7 +75,7 @@ func (r *Area) startReplicas(v View, w *Writes, o *observedApp, steps []rollout.
 		if n == nil {
 			o.state.NoRoom[step.Number], o.refusals[step.Number] = true, refusal
 			if old := o.predecessor(step.Number); old != nil && !o.stopFirstHelps {
-				o.stopFirstHelps = placer.refuseInstead(v, o.target, old) == ""
+				o.stopFirstHelps = placer.refuseInstead(v, o.target, old).Text == ""
 			}
 			continue
 		}
@@ -109,7 +109,7 @@ func (r *Area) retireReplicas(v View, w *Writes, o *observedApp, steps []rollout
 			if o.placer == nil {
 				o.placer = r.NewPlacer(v, o.app)
 			}
-			if refusal := o.placer.refuseInstead(v, o.target, s); refusal != "" {
+			if refusal := o.placer.refuseInstead(v, o.target, s); refusal.Text != "" {
 				o.state.NoRoomInstead[step.Number], o.refusals[step.Number] = true, refusal
 				continue
 			}
@@ -196,17 +196,18 @@ func completeRollout(v View, w *Writes, a *model.App, target *model.Release) str
 func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 	a, failed := o.app.Clone(), o.target.Clone()
 	failed.Status, failed.Output = model.ReleaseFailed, output
+	var awaited model.Reason
 	if o.member.failure != "" {
 		failed.StatusReason = o.member.failure
 	} else if s := o.services[culprit]; s == nil {
-		failed.StatusReason = fmt.Sprintf("no progress within the deadline of %s: %s", a.Rollout.Deadline, o.awaited(v))
-		if a.Member == nil {
-			advice := ". To stop the old replica first, repeat the deployment with --unavailable 1"
-			if failed.RestartOf != 0 { // that command has no such flag
-				advice = stopFirstAdvice(a) + ", and restart again"
-			}
-			failed.StatusReason = strings.Replace(failed.StatusReason, stopFirstAdvice(a), advice, 1)
+		advice := stopFirstAdvice(a)
+		if a.Member == nil && failed.RestartOf != 0 { // that command has no such flag
+			advice += ", and restart again"
+		} else if a.Member == nil {
+			advice = ". To stop the old replica first, repeat the deployment with --unavailable 1"
 		}
+		awaited = o.awaited(v, advice)
+		failed.StatusReason = fmt.Sprintf("no progress within the deadline of %s: %s", a.Rollout.Deadline, awaited.Text)
 	} else {
 		failed.StatusReason = fmt.Sprintf("%s on %s: %s", s.Name, nodeName(v, s), o.failures[culprit])
 		if a.CurrentRelease > 0 { // the next deployment starts from that release
@@ -224,6 +225,11 @@ func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 			a.Rollout.Unavailable = max(a.Rollout.Unavailable, 1) // there may be no room for both
 		}
 	}
-	a.Status, a.StatusReason = model.AppDeploying, fmt.Sprintf("release %d has failed", failed.Number)
+	reason := model.Reasonf(model.BecauseReleaseFailed, "release %d has failed", failed.Number)
+	if a.TargetRelease == 0 && awaited.Code != "" { // the app will be FAILED, and its remedy depends on the cause
+		reason.Code, reason.Subject = awaited.Code, awaited.Subject
+	}
+	a.Status = model.AppDeploying
+	a.SetReason(reason)
 	w.App(a, a.StatusReason)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -58,7 +57,7 @@ func (r *Area) CancelVolumeJob(ctx context.Context, id string) (*model.VolumeJob
 			return nil, model.Errorf(model.Conflict, "%s only has to rename volumes, which its node may have done "+
 				"already, so it cannot be cancelled", j.ID)
 		default:
-			return r.endJob(v, w, j.Clone(), cancelledBy+model.PrincipalOf(ctx).Name), nil
+			return r.recordEnd(w, j.Clone(), cancelledBy+model.PrincipalOf(ctx).Name, true), nil
 		}
 	})
 }
@@ -155,7 +154,12 @@ func (r *Area) startJob(v View, w *Writes, j *model.VolumeJob) {
 }
 
 // endJob ends a job, which must be a copy, and records the outcome. failure is empty if it has succeeded.
-func (r *Area) endJob(v View, w *Writes, j *model.VolumeJob, failure string) *model.VolumeJob {
+func (r *Area) endJob(_ View, w *Writes, j *model.VolumeJob, failure string) {
+	r.recordEnd(w, j, failure, false)
+}
+
+// recordEnd is endJob, also for a job that a person has cancelled, which says nothing about its volumes.
+func (r *Area) recordEnd(w *Writes, j *model.VolumeJob, failure string, cancelled bool) *model.VolumeJob {
 	j.Status, j.StatusReason, j.Task, j.EndedAt = model.JobSucceeded, "", "", new(state.Stamp(r.Opts.Now()))
 	reason := "it has succeeded"
 	if failure != "" {
@@ -166,11 +170,11 @@ func (r *Area) endJob(v View, w *Writes, j *model.VolumeJob, failure string) *mo
 	w.Then(func(v View, w *Writes) error { // after the changes of records that the caller has made
 		switch j.Kind {
 		case model.BackupJob:
-			if !strings.HasPrefix(failure, cancelledBy) {
+			if !cancelled {
 				noteBackup(v, w, j)
 			}
 		case model.VerifyJob:
-			r.noteVerification(v, w, j)
+			r.noteVerification(v, w, j, cancelled)
 		}
 		return nil
 	})

@@ -192,7 +192,8 @@ func (r *Area) judgeChecks(ctx context.Context, v View, j *model.VolumeJob) (dec
 	case reason == "" && steady:
 		return true, ""
 	case reason == "" && late:
-		reason = fmt.Sprintf("it was not healthy within %s: %s", a.Rollout.Deadline, apps.WhyNotReady(v, replica))
+		reason = fmt.Sprintf("it was not healthy within %s: %s",
+			a.Rollout.Deadline, apps.WhyNotReady(v, replica).Text)
 		const most = 400
 		if printed := model.Storable(r.apps.LastOutputOf(ctx, s), most); printed != "" {
 			reason += "; it printed: " + strings.ReplaceAll(strings.TrimSpace(printed), "\n", " | ")
@@ -240,12 +241,12 @@ func hasEverPassed(o *model.VolumeRecord) bool {
 }
 
 // noteVerification records how a verification has ended, and removes its replica.
-func (r *Area) noteVerification(v View, w *Writes, j *model.VolumeJob) {
+func (r *Area) noteVerification(v View, w *Writes, j *model.VolumeJob, cancelled bool) {
 	r.apps.Stopwatches.Observe(model.AppID(j.ID), func(*core.Laps) {})
 	if s := v.Service(j.Service); s != nil {
 		r.fleet.BeginRemoval(v, w, s, "the verification has ended")
 	}
-	if strings.HasPrefix(j.StatusReason, cancelledBy) && verifiedBefore(v, j) {
+	if cancelled && verifiedBefore(v, j) {
 		return
 	}
 	for _, o := range j.Volumes {

@@ -178,21 +178,30 @@ func addImageVolumes(v View, i *model.Instance, owner string, paths []string) er
 // ImageVolume returns the volume for a VOLUME of an instance's image. An instance gets the volume of its predecessor of
 // the same name, but only when that is gone: two databases would destroy it.
 func ImageVolume(v View, owner, path string) (string, error) {
+	if reason := WhyImageVolumeTaken(v, owner, path); reason.Text != "" {
+		return "", model.Errorf(model.Conflict, "%s", reason.Text)
+	}
+	return model.ImageVolume(owner, path), nil
+}
+
+// WhyImageVolumeTaken returns why ImageVolume refuses, or the zero Reason.
+func WhyImageVolumeTaken(v View, owner, path string) model.Reason {
 	name := model.ImageVolume(owner, path)
 	for other := range state.InstancesWith(v, name) {
 		switch {
 		case volumes.IsAbandoned(v, other) || volumes.IsSetAside(v, other.NodeUID, name):
 		case isBeforeDeployOf(v, other, owner):
 		case other.Status == model.Terminating || core.EndsWithService(v, other.ID):
-			return "", model.Errorf(model.Conflict, "the volume %s still belongs to instance %s, which is being "+
-				"removed: try again when it is TERMINATED, to continue with its data", name, other.ID)
+			return model.ReasonAbout(model.BecauseVolumeReleasing, "the volume %[2]s still belongs to instance %[1]s, "+
+				"which is being removed: try again when it is TERMINATED, to continue with its data",
+				string(other.ID), name)
 		default:
-			return "", model.Errorf(model.Conflict, "the image keeps %s in the volume %s, which instance %s uses: "+
-				"to continue with its data, remove that first; for a second copy, choose another name",
-				path, name, other.ID)
+			return model.ReasonAbout(model.BecauseVolumeInUse, "the image keeps %[2]s in the volume %[3]s, which "+
+				"instance %[1]s uses: to continue with its data, remove that first; for a second copy, choose "+
+				"another name", string(other.ID), path, name)
 		}
 	}
-	return name, nil
+	return model.Reason{}
 }
 
 // isBeforeDeployOf reports whether an instance runs the beforeDeploy of the app whose first replica is owner.

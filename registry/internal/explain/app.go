@@ -44,7 +44,7 @@ func (e Explainer) App(a *model.App) *model.Why {
 	w.explainMove(a)
 	w.adviseOnFormerReplicas(a)
 	w.room(a)
-	if strings.Contains(a.StatusReason, "muster app recover") {
+	if code := a.ReasonCode(); code == model.BecausePinnedNodeLost || code.AwaitsRecovery() && a.Member == nil {
 		w.recover(a)
 	}
 	w.adviseOnLostNode(a)
@@ -83,11 +83,11 @@ func (w answer) changeApp(a *model.App, title, verb, text, affects string) {
 
 // room advises on replicas that fit on no node.
 func (w answer) room(a *model.App) {
-	if a.WaitingReplicas == 0 || !strings.Contains(a.StatusReason, " for room: ") {
+	if a.WaitingReplicas == 0 || !a.ReasonCode().LacksRoom() {
 		return
 	}
-	if m := lacksImage.FindStringSubmatch(a.StatusReason); m != nil {
-		w.supplyImage(m[1])
+	if reason := a.Reason(); reason.Code == model.BecauseImageMissing {
+		w.supplyImage(reason.Subject)
 	}
 	w.advise(model.Remedy{
 		Title: "Add a machine", Text: "add a node, or free room on one", Command: "muster token create",
@@ -132,9 +132,10 @@ func (w answer) releases(a *model.App, sick bool) {
 		}
 	case a.Desired != model.WantRunning:
 	case failed != nil:
-		if !strings.Contains(a.StatusReason, failed.StatusReason) && strings.Contains(a.StatusReason, "has failed") {
+		told := strings.Contains(a.StatusReason, failed.StatusReason)
+		if !told && (a.Status == model.AppFailed || a.ReasonCode() == model.BecauseReleaseFailed) {
 			w.because("%s", failed.StatusReason)
-		} else if !strings.Contains(a.StatusReason, failed.StatusReason) {
+		} else if !told {
 			w.because("release %d has failed: %s", failed.Number, failed.StatusReason)
 		}
 		w.CauseID = failed.ID

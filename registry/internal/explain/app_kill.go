@@ -12,7 +12,7 @@ func (w answer) explainLastKill(a *model.App) {
 			last = s
 		}
 	}
-	if last != nil && model.IsKilledAfterGrace(last.StatusReason) {
+	if last != nil && last.ReasonCode() == model.BecauseKilledAfterGrace {
 		w.because("when %s (%s) was stopped, %s: handle that signal, or raise --stop-grace",
 			last.Name, last.ID, last.StatusReason)
 	}

@@ -3,7 +3,7 @@ package explain
 import (
 	"fmt"
 	"regexp"
-	"strings"
+	"slices"
 
 	"github.com/muster-cloud/muster/internal/imageref"
 	"github.com/muster-cloud/muster/internal/phrase"
@@ -71,7 +71,7 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 			Title: "List the instances", Text: "adopt or terminate what is UNKNOWN: %s", Command: "muster instance list",
 		})
 	case model.ServersAtRisk:
-		if strings.Contains(c.Reason, "does not share") {
+		if slices.ContainsFunc(w.Facts.ListServers(), func(s *model.Server) bool { return s.LacksBackups }) {
 			w.advise(model.Remedy{
 				Title: "Share the backups",
 				Text:  "move the backups to S3 or to a network file system, and give every server that place",

@@ -2,7 +2,6 @@ package explain
 
 import (
 	"regexp"
-	"strings"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -27,12 +26,14 @@ func (w answer) explainFormerReplica(i *model.Instance) bool {
 	return false
 }
 
-// adviseOnFormerReplicas names the instances for whose end an app waits.
+// adviseOnFormerReplicas names the instance for whose end an app waits.
 func (w answer) adviseOnFormerReplicas(a *model.App) {
-	for i := range w.View.InstancesIn(model.Unknown) {
-		if strings.Contains(a.StatusReason, "instance "+string(i.ID)+" ") {
-			w.terminateFormerReplica(i)
-		}
+	reason := a.Reason()
+	if reason.Code != model.BecauseFormerReplica && reason.Code != model.BecauseVolumeInUse {
+		return
+	}
+	if i := w.View.Instance(model.InstanceID(reason.Subject)); i != nil && i.Status == model.Unknown {
+		w.terminateFormerReplica(i)
 	}
 }
 

@@ -2,9 +2,7 @@ package explain
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/phrase"
@@ -142,9 +140,6 @@ func (w answer) terminate(i *model.Instance, text string) {
 	})
 }
 
-// lacksImage matches the scheduler's reason for a node without an image.
-var lacksImage = regexp.MustCompile(`lacks the image "([^"]+)"`)
-
 // supplyImage advises on an image that neither the server nor a node has.
 func (w answer) supplyImage(name string) {
 	if name == "minimal" {
@@ -164,10 +159,10 @@ func (w answer) waits(i *model.Instance) {
 	refusals := w.Facts.Refusals(i)
 	w.refused(refusals)
 	for _, r := range refusals {
-		if strings.Contains(r.Reason, "lacks the image") {
+		if r.ReasonCode == model.BecauseImageMissing {
 			w.supplyImage(i.BaseImage)
 		}
-		if strings.Contains(r.Reason, "cordoned") && len(w.Remedies) < named {
+		if r.ReasonCode == model.BecauseCordoned && len(w.Remedies) < named {
 			w.uncordon(r.NodeID, "allow new instances on the node: %s")
 		}
 	}
@@ -210,7 +205,7 @@ func (w answer) refused(refusals []*model.Refusal) {
 // ended explains why the instance does not run.
 func (w answer) ended(i *model.Instance) {
 	w.because("%s", orNothing(i.StatusReason))
-	if i.ExitCode != nil && !strings.Contains(i.StatusReason, "status") {
+	if i.ExitCode != nil && i.ReasonCode() != model.BecauseExited {
 		w.because("its process exited with status %d", *i.ExitCode)
 	}
 	if last := lastLines(i.Output); last != "" {

@@ -2,7 +2,6 @@ package explain
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
@@ -145,8 +144,16 @@ func (w answer) instancesOn(n *model.Node, prefix string) string {
 	return prefix + some(names)
 }
 
-// largeDirectories matches the command in the message of a full disk.
-var largeDirectories = regexp.MustCompile(`du .+ \| sort -[a-z]+`)
+// largeDirectories returns the command that shows what fills a disk, or "".
+func largeDirectories(full model.Reason) string {
+	switch full.Code {
+	case model.BecauseNoSpace:
+		return "du -xhd3 " + full.Subject + " | sort -h"
+	case model.BecauseNoInodes:
+		return "du -x --inodes -d3 " + full.Subject + " | sort -n"
+	}
+	return ""
+}
 
 // nodeConditions adds the problems of the whole node and of the given objects. The answer about a node itself also has
 // the services that flap on it.
@@ -176,7 +183,7 @@ func (w answer) nodeConditions(n *model.Node, objects ...string) {
 			Title: "Repair it", Text: "run on " + n.Hostname + ", as root: %s", Command: c.Fix, Host: n.Hostname,
 		}
 		if c.Code == model.DiskFull && c.Fix == "" {
-			onHost.Title, onHost.Command = "Find what fills the disk", largeDirectories.FindString(c.Message)
+			onHost.Title, onHost.Command = "Find what fills the disk", largeDirectories(c.Reason())
 		}
 		if onHost.Command != "" {
 			w.advise(onHost)

@@ -98,11 +98,11 @@ func (w answer) lookAtApp(a *model.App) {
 func (w answer) adviseOnLostNode(apps ...*model.App) {
 	for _, a := range apps {
 		name := strings.ToLower(a.Project)
-		if command := "muster project recover " + name; strings.Contains(a.StatusReason, command) {
+		if a.Member != nil && a.ReasonCode().AwaitsRecovery() {
 			w.advise(model.Remedy{
 				Title:    "Recover " + name,
 				Text:     "if its node or disk will not return: %s",
-				Command:  command,
+				Command:  "muster project recover " + name,
 				Mutation: Mutation("recoverProject", "name", name),
 				Affects: "the lost apps of " + name + " start on another node, without what they wrote after their " +
 					"last backups; keep a lost node off until it can reach the server, or it may run its own copies",

@@ -109,7 +109,7 @@ func (w answer) service(s *model.Service) {
 		w.advise(model.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or deploy it again"})
 	default:
 		w.because("%s", orNothing(s.StatusReason))
-		if s.ExitCode != nil && !strings.Contains(s.StatusReason, "status") {
+		if s.ExitCode != nil && s.ReasonCode() != model.BecauseExited {
 			w.because("its process exited with status %d", *s.ExitCode)
 		}
 		w.looks(s)
@@ -145,16 +145,16 @@ const lowestFree = 1024
 // looks advises where to find the cause of a failure.
 func (w answer) looks(s *model.Service) {
 	w.logs(s)
-	if s.Port > 0 && s.Port < lowestFree && s.User == "" && listened(s.StatusReason) {
+	if s.Port > 0 && s.Port < lowestFree && s.User == "" && listened(s) {
 		w.advise(model.Remedy{Title: "Use another port", Text: fmt.Sprintf(
 			"only root can listen on ports below %d: use a higher port, or deploy it with --user root", lowestFree)})
 	}
 }
 
 // listened reports whether the process started and was then denied something, which may be a port.
-func listened(reason string) bool {
-	return strings.Contains(strings.ToLower(reason), "permission denied") &&
-		!strings.Contains(reason, "could not start")
+func listened(s *model.Service) bool {
+	return strings.Contains(strings.ToLower(s.StatusReason), "permission denied") &&
+		s.ReasonCode() != model.BecauseStartFailed
 }
 
 // logs advises where to read the output. For a registered process, this is the output of its instance.
@@ -179,13 +179,10 @@ func stoppedBecause(s *model.Service) string {
 	return orNothing("")
 }
 
-// noNodePort begins the reason that an agent reports for a service whose node port it cannot forward.
-const noNodePort = "its node port is not available"
-
 // runs explains the health of a running service by its node port and its checks.
 func (w answer) runs(s *model.Service) {
 	health, reason := w.Facts.Health(s)
-	if strings.HasPrefix(reason, noNodePort) {
+	if reason == s.HealthReason && s.ReasonCode() == model.BecauseNoNodePort {
 		w.because("%s", reason)
 		w.advise(model.Remedy{Title: "Repair the node", Text: "correct the cause on its node, which keeps retrying"})
 		w.change(s, "remove", "or remove it, and deploy it with another --publish: %s", "is stopped and deleted")

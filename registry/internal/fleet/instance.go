@@ -228,7 +228,7 @@ func (r *Area) begin(v View, w *Writes, i *model.Instance, reason string) (*mode
 		return nil, model.Errorf(model.Conflict,
 			"instance %s was never placed on a node: terminate it and launch a new one", i.ID)
 	}
-	if i.StatusReason == model.LeaseExpired && i.Lease == 0 { // it was adopted after a restore
+	if i.ReasonCode() == model.BecauseLeaseExpired && i.Lease == 0 { // it was adopted after a restore
 		return nil, model.Errorf(model.Conflict,
 			"instance %s was a replica of an exclusive app, which replaces it: terminate it", i.ID)
 	}

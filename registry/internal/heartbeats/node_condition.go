@@ -25,6 +25,8 @@ func reportedConditions(in *[]model.NodeConditionInput) []model.NodeCondition {
 		out = append(out, model.NodeCondition{
 			Code: c.Code, Message: model.Printable(c.Message, model.MaxReasonBytes),
 			Fix: model.Printable(c.Fix, model.MaxReasonBytes), Object: c.Object, Notice: c.Notice,
+			ReasonCode:    model.ReasonCode(model.Printable(string(c.ReasonCode), model.MaxNameBytes)),
+			ReasonSubject: model.Printable(c.ReasonSubject, model.MaxReasonBytes),
 		})
 	}
 	return out

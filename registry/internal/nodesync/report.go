@@ -183,9 +183,10 @@ func (r *Area) observe(w *Writes, n *model.Node, i *model.Instance, m *model.Ins
 		}
 	case model.Stopped, model.Failed:
 		next.StatusReason, next.PID, next.Reserved, next.DrainUntil = m.Reason, nil, false, nil
-		if (i.Status == model.Stopping || i.Status == model.Stopped) && m.Reason == driverStopped {
+		if (i.Status == model.Stopping || i.Status == model.Stopped) && m.ReasonCode == model.BecauseStopped {
 			next.StatusReason = i.StatusReason // who stopped it, and why, is more useful
 		}
+		next.SetReasonCode(m.ReasonCode)
 		next.ExitCode = m.ExitCode
 		next.Output = model.Storable(core.HideOutput(r.View(), m.Output, i), model.MaxOutputBytes)
 		if i.Status != s {
@@ -234,9 +235,6 @@ func statusOf(i *model.Instance, reported model.InstanceStatus) model.InstanceSt
 	}
 	return ""
 }
-
-// driverStopped is the reason that drivers report for instances that ended because they were stopped.
-const driverStopped = "stopped"
 
 func changeReason(i *model.Instance) string {
 	if i.StatusReason != "" {

@@ -1,21 +1,21 @@
 package nodesync
 
 import (
-	"regexp"
+	"strings"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// memoryKill matches the reason of a process that the kernel has killed, but not the same words in a quoted log line.
-var memoryKill = regexp.MustCompile(
-	`^(gave up after [^:]*: )?(` + model.ReasonOutOfMemory + `|` + model.ReasonNodeOutOfMemory + `)`)
-
 // withMemoryAdvice adds the limit and its remedy to the reason of a service that ran out of memory.
-func withMemoryAdvice(v View, i *model.Instance, reason string) string {
-	kill := memoryKill.FindString(reason)
-	if kill == "" {
+func withMemoryAdvice(v View, i *model.Instance, code model.ReasonCode, reason string) string {
+	if !code.LacksMemory() {
 		return reason
 	}
-	advice, _ := v.MemoryAdvice(i, kill)
-	return kill + " (" + advice + ")" + reason[len(kill):]
+	advice, _ := state.AdviseOnMemory(v, i, code)
+	end := len(reason)
+	if at := strings.Index(reason, model.ReasonOutOfMemory); at >= 0 { // before the quoted log
+		end = at + len(model.ReasonOutOfMemory)
+	}
+	return reason[:end] + " (" + advice + ")" + reason[end:]
 }

@@ -24,7 +24,7 @@ func (f *finder) observe(i *model.Instance, m *model.InstanceReportInput) {
 			continue
 		}
 		if s.Status == model.ServiceRemoving {
-			recordKill(f.w, s, m.Services[k].Reason)
+			recordKill(f.w, s, &m.Services[k])
 			continue
 		}
 		s = f.caughtUp(s, m, &m.Services[k])
@@ -35,10 +35,11 @@ func (f *finder) observe(i *model.Instance, m *model.InstanceReportInput) {
 }
 
 // recordKill stores that a service which is being removed did not stop in time, if the reported reason says so.
-func recordKill(w *Writes, s *model.Service, reason string) {
-	if model.IsKilledAfterGrace(reason) && !model.IsKilledAfterGrace(s.StatusReason) {
+func recordKill(w *Writes, s *model.Service, m *model.ServiceReportInput) {
+	if m.ReasonCode == model.BecauseKilledAfterGrace && s.ReasonCode() != m.ReasonCode {
 		next := s.Clone()
-		next.StatusReason = model.Printable(reason, model.MaxReasonBytes)
+		next.StatusReason = m.Reason
+		next.SetReasonCode(m.ReasonCode)
 		w.Service(next, next.StatusReason)
 	}
 }
@@ -63,7 +64,7 @@ func (r *Area) endServices(v View, w *Writes, i *model.Instance, gone func(*mode
 		}
 		next := s.Clone()
 		reason := "its node confirmed that it is gone"
-		if model.IsKilledAfterGrace(s.StatusReason) {
+		if s.ReasonCode() == model.BecauseKilledAfterGrace {
 			reason = s.StatusReason
 		}
 		r.fleet.MarkRemoved(next, reason)
@@ -90,9 +91,11 @@ func (r *Area) observeService(w *Writes, i *model.Instance, s *model.Service, m 
 	now := state.Stamp(r.Opts.Now())
 	next.Status = m.Status
 	reason := core.HideServiceOutput(r.View(), m.Reason, i, s) // it quotes the log
-	next.StatusReason = model.Printable(withMemoryAdvice(r.View(), i, reason), model.MaxReasonBytes)
+	code := m.ReasonCode
+	next.StatusReason = model.Printable(withMemoryAdvice(r.View(), i, code, reason), model.MaxReasonBytes)
 	if reason == "" && m.Status == model.ServiceRestarting && s.Status == m.Status {
 		next.StatusReason = s.StatusReason // the agent no longer reports the crash while it starts the next process
+		code = s.ReasonCode()
 	}
 	if s.Desired == model.WantStopped && m.Status != model.ServiceStopped && m.Status != model.ServiceFailed {
 		next.Status = model.ServiceStopping
@@ -105,6 +108,7 @@ func (r *Area) observeService(w *Writes, i *model.Instance, s *model.Service, m 
 	}
 	next.CheckResults = turned(s.CheckResults, m.Checks, now)
 	next.Health, next.HealthReason = m.Health, m.HealthReason
+	next.SetReasonCode(code)
 	next.Health = state.HealthOf(next)
 	if next.Status == model.ServiceRunning || next.Status == model.ServiceStopped ||
 		next.Status == model.ServiceFailed {

@@ -2,14 +2,20 @@ package state
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/muster-cloud/muster/model"
 )
 
-// MemoryAdvice returns what to do about an instance in which the kernel has killed a process for lack of memory, and
-// the command in that text, if any. reason is what the agent has reported.
+// MemoryAdvice is AdviseOnMemory for the sentence of an agent.
+//
+// Deprecated: Use AdviseOnMemory.
 func (v View) MemoryAdvice(i *model.Instance, reason string) (text, command string) {
+	return AdviseOnMemory(v, i, model.NodeCondition{Message: reason}.Reason().Code)
+}
+
+// AdviseOnMemory returns what to do about an instance in which the kernel has killed a process for lack of memory, and
+// the command in that text, if any. code is what the agent has reported.
+func AdviseOnMemory(v View, i *model.Instance, code model.ReasonCode) (text, command string) {
 	var a *model.App
 	unlimited := false
 	for _, s := range v.ServicesOf(i.ID) {
@@ -19,7 +25,7 @@ func (v View) MemoryAdvice(i *model.Instance, reason string) (text, command stri
 			unlimited = release != nil && release.Spec.MemLimitMB == model.NoLimit
 		}
 	}
-	if unlimited || strings.Contains(reason, "node ran out of memory") {
+	if unlimited || code == model.BecauseNodeOutOfMemory {
 		command = "muster instance top"
 		return "its node is full; see " + command + ", and add a node or lower the limits of apps", command
 	}

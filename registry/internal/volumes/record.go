@@ -169,20 +169,25 @@ func IsOnNode(v View, n *model.Node, name string) bool {
 		!isSuperseded(v, n, name) && !isSpareDirectory(v, n, name)
 }
 
-// WhyAwaited returns why a new replica cannot have one of its volumes on any node, or "".
-func WhyAwaited(v View, a *model.App, i *model.Instance) string {
+// WhyAwaited returns why a new replica cannot have one of its volumes on any node, or the zero Reason.
+func WhyAwaited(v View, a *model.App, i *model.Instance) model.Reason {
 	if reason := whyHeld(v, a, i); reason != "" {
-		return reason
+		return model.Reason{Text: reason}
 	}
 	for _, name := range NamesOf(i.Volumes) {
 		if j := RestoreOf(v, name); j != nil {
-			return fmt.Sprintf("its volume %s is being restored on %s (%s)", name, j.Node, j.ID)
+			return model.Reason{Text: fmt.Sprintf("its volume %s is being restored on %s (%s)", name, j.Node, j.ID)}
 		}
 		if where := WhereLost(v, name); where != "" {
-			return fmt.Sprintf("its volume %s %s. To continue from a backup, run %s", name, where, RecoverCommand(a))
+			code := model.BecauseVolumeLost
+			if len(trueHolders(v, name)) == 0 && whereMissing(v, name) != "" {
+				code = model.BecauseVolumeMissing
+			}
+			return model.ReasonAbout(code, "its volume %s %s. To continue from a backup, run %s",
+				name, where, RecoverCommand(a))
 		}
 	}
-	return ""
+	return model.Reason{}
 }
 
 // WhereLost says what has happened to a volume that exists or has existed, and is on no HEALTHY node; otherwise "".

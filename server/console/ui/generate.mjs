@@ -29,6 +29,7 @@ const types = await codegen({
       Time: 'string',
       Duration: 'string',
       Cursor: 'string',
+      ReasonCode: 'string',
       Bytes: 'string',
       JSON: 'Record<string, unknown>',
       Int64: 'number',

@@ -49,6 +49,7 @@ export class Refusal extends Error {
     readonly status: number, // of HTTP; 0: there was no answer
     message: string,
     readonly code = '', // of a GraphQL error
+    readonly details: Record<string, unknown> = {}, // its extensions
   ) {
     super(message);
   }
@@ -103,7 +104,7 @@ async function post(path: string, key: string, body: unknown): Promise<unknown> 
 // ask sends a query or a mutation. It throws the first error of the answer.
 export async function ask<T>(key: string, query: string, variables?: unknown): Promise<T> {
   const { data, errors } = (await post('graphql', key, { query, variables })) as Answer<T>;
-  if (errors?.[0]) throw new Refusal(200, errors[0].message, errors[0].extensions?.code);
+  if (errors?.[0]) throw new Refusal(200, errors[0].message, errors[0].extensions?.code, errors[0].extensions);
   return data;
 }
 

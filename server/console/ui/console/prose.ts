@@ -1,4 +1,6 @@
 // The server writes its explanations for a terminal, with ids and constants that can be typed into a command.
+// This file alone adapts their wording to a page. A sentence that it does not know is shown as it is, and no button,
+// colour or link depends on it: those follow from codes.
 
 const states =
   'SIMULATED HEALTHY UNHEALTHY DEGRADED CRITICAL PASSING RUNNING DEPLOYING STARTING RESTARTING STOPPING STOPPED PAUSED ' +
@@ -33,3 +35,11 @@ const repeats = (reason: string, other: string): boolean =>
 // distinct leaves out the reasons that another one says too.
 export const distinct = (reasons: string[]): string[] =>
   [...new Set(reasons)].filter((reason) => !reasons.some((other) => other !== reason && repeats(reason, other)));
+
+// beginsWithWord reports whether a sentence may begin with a capital, which a name may not.
+export const beginsWithWord = (text: string): boolean =>
+  /^(the|its?|an?|all|no|node|exited|release|run|these) /.test(text);
+
+export const hasAge = (text: string): boolean => / ago\b| for \d/.test(text);
+
+export const isConditionOf = (node: string, reason: string): boolean => reason.startsWith(`node ${node}: `);

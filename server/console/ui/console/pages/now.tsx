@@ -12,6 +12,7 @@ import { ClusterProblems, type ExplanationFragment } from '../operations';
 import { FailingRequests, mostlyFail } from '../parts/failing';
 import { Page, Trouble } from '../parts/page';
 import { Notice, Problem } from '../parts/why';
+import { isConditionOf } from '../prose';
 import { href, setParam, useRoute } from '../route';
 import '../styles/home.css';
 
@@ -117,7 +118,7 @@ function Problems(): ReactNode {
   const more = why.problemCount - why.problems.length;
   // The condition of a machine is told in the machine's entry only.
   const told = why.problems.flatMap((p) =>
-    p.kind === 'NODE' ? p.because.filter((r) => r.startsWith(`node ${p.id}: `)) : [],
+    p.kind === 'NODE' ? p.because.filter((r) => isConditionOf(p.id, r)) : [],
   );
   const withoutRepeats = (p: ExplanationFragment): ExplanationFragment =>
     p.kind === 'NODE' ? p : { ...p, because: p.because.filter((reason) => !told.includes(reason)) };

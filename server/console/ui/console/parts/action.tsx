@@ -102,9 +102,8 @@ export async function whilePulling<T>(request: () => Promise<T>, progress: (text
     try {
       return await request();
     } catch (cause) {
-      const pulls = cause instanceof Refusal && /^the server is pulling \S+ \(.*?\)/.exec(cause.message);
-      if (!pulls) throw cause;
-      progress(`${pulls[0]}…`);
+      if (!(cause instanceof Refusal && cause.details.pulling)) throw cause;
+      progress(`${cause.message.split(': ')[0]}…`); // without the next step
     }
   }
 }

@@ -3,7 +3,7 @@ import { type ReactNode, useMemo } from 'react';
 import { useConsole, useMay } from '../context';
 import { sentence } from '../format';
 import type { AccountFragment, ExplanationFragment } from '../operations';
-import { distinct, headline, prose } from '../prose';
+import { beginsWithWord, distinct, hasAge, headline, prose } from '../prose';
 import { href, hrefOf, kindOf } from '../route';
 import { RawAction, WhoCan } from './action';
 import { Code } from './copy';
@@ -14,7 +14,7 @@ type Remedy = ExplanationFragment['remedies'][number];
 function Reason({ text }: { text: string }): ReactNode {
   const [first, ...output] = prose(text).split('\n');
   return (
-    <li className={/^(the|its?|an?|all|no|node|exited|release|run|these) /.test(text) ? 'sentence' : undefined}>
+    <li className={beginsWithWord(text) ? 'sentence' : undefined}>
       <bdi>{first}</bdi>
       {output.length > 0 && <pre>{output.join('\n')}</pre>}
     </li>
@@ -143,7 +143,7 @@ export function Why({ of }: { of: AccountFragment }): ReactNode {
   // Ages in the text count from when it was loaded.
   const { hasAges, loadedAt } = useMemo(
     () => ({
-      hasAges: [of.summary, ...of.because].some((text) => / ago\b| for \d/.test(text)),
+      hasAges: [of.summary, ...of.because].some(hasAge),
       loadedAt: new Date(cluster.now()).toISOString(),
     }),
     [of, cluster],

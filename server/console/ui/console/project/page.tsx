@@ -178,7 +178,7 @@ function Problems({ project }: { project: Project }): ReactNode {
             dialog={() => <RollbackDialog name={name} version={good} />}
           />
         )}
-        {apps.some((app) => app.statusReason.includes(recover)) && (
+        {apps.some((app) => app.member && ['NODE_LOST', 'VOLUME_LOST', 'VOLUME_MISSING'].includes(app.reasonCode)) && (
           <Action
             label="Recover"
             about={name}

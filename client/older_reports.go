@@ -1,0 +1,40 @@
+package client
+
+import (
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+func hasReasonCodes(reports []model.InstanceReportInput) bool {
+	return slices.ContainsFunc(reports, func(i model.InstanceReportInput) bool {
+		return i.ReasonCode != "" ||
+			slices.ContainsFunc(i.Services, func(s model.ServiceReportInput) bool { return s.ReasonCode != "" })
+	})
+}
+
+// withoutReasonCodes returns reports for an older server, which refuses the codes and reads the sentences.
+func withoutReasonCodes(reports []model.InstanceReportInput) []model.InstanceReportInput {
+	out := slices.Clone(reports)
+	for i := range out {
+		out[i].ReasonCode = ""
+		out[i].Services = slices.Clone(out[i].Services)
+		for k := range out[i].Services {
+			out[i].Services[k].ReasonCode = ""
+		}
+	}
+	return out
+}
+
+func hasConditionReasons(conditions *[]model.NodeConditionInput) bool {
+	return conditions != nil &&
+		slices.ContainsFunc(*conditions, func(c model.NodeConditionInput) bool { return c.ReasonCode != "" })
+}
+
+func withoutConditionReasons(conditions []model.NodeConditionInput) *[]model.NodeConditionInput {
+	out := slices.Clone(conditions)
+	for k := range out {
+		out[k].ReasonCode, out[k].ReasonSubject = "", ""
+	}
+	return &out
+}

@@ -1,0 +1,149 @@
+package model
+
+// This file alone reads the wording of muster's own messages: those that released agents, supervisors and servers have
+// written without a code. Their wording is history, so no pattern here follows a change of today's sentences.
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/internal/lazy"
+)
+
+// ProcessReasonCode returns the code of an instance or service, or derives it from the text if it is empty.
+func ProcessReasonCode(code ReasonCode, text string) ReasonCode {
+	if code != "" || text == "" {
+		return code
+	}
+	return parseProcessReason(text).Code
+}
+
+// AppReasonCode returns the code of an app, or derives it from the text if it is empty, as that of an older server is.
+func AppReasonCode(code ReasonCode, text string) ReasonCode {
+	if code != "" || text == "" {
+		return code
+	}
+	return parseAppReason(text).Code
+}
+
+// parseProcessReason reads only the beginning, because the rest can quote the log.
+func parseProcessReason(text string) Reason {
+	r := Reason{Text: text}
+	if strings.HasPrefix(text, "gave up after ") {
+		_, text, _ = strings.Cut(text, ": ")
+	}
+	switch {
+	case text == "stopped":
+		r.Code = BecauseStopped
+	case text == "the host was restarted":
+		r.Code = BecauseNodeRestarted
+	case strings.HasPrefix(text, "the server has not renewed the lease "):
+		r.Code = BecauseLeaseExpired
+	case strings.HasPrefix(text, "exited with status "):
+		r.Code = BecauseExited
+	case strings.HasPrefix(text, "could not start: "):
+		r.Code = BecauseStartFailed
+	case strings.HasPrefix(text, "out of memory"):
+		r.Code = BecauseOutOfMemory
+	case strings.HasPrefix(text, "its node ran out of memory"):
+		r.Code = BecauseNodeOutOfMemory
+	case strings.HasPrefix(text, "it was killed, because it had not ended "):
+		r.Code = BecauseKilledAfterGrace
+	case strings.HasPrefix(text, "its node port is not available"):
+		r.Code = BecauseNoNodePort
+	}
+	return r
+}
+
+// In these patterns, each group is named by a code and captures its subject.
+var (
+	olderAppReason = lazy.Regexp(`^(?:release \d+ has failed: no progress within the deadline of \S+ )?(?:` +
+		`(?:\S+ waits|\d+ replicas wait)(?:` +
+		` for room: .*?lacks the image "(?P<IMAGE_MISSING>[^"]+)"|` +
+		` for room: (?P<NO_ROOM>)|` +
+		`: its volume (?P<VOLUME_MISSING>\S+) is missing on node |` +
+		`: its volume (?P<VOLUME_LOST>\S+) .* To continue from a backup|` +
+		`: the volume \S+ still belongs to instance (?P<VOLUME_RELEASING>\S+), |` +
+		`: the image keeps .*, which instance (?P<VOLUME_IN_USE>\S+) uses|` +
+		`: instance (?P<FORMER_REPLICA>\S+) has its name)|` +
+		`\S+ of release \d+ on \S+ its node (?:` +
+		`.*may run only there(?P<PINNED_NODE_LOST>)|` +
+		`.*run muster (?:app|project) recover (?P<NODE_LOST>))|` +
+		`(?:release \d+ has completed, but the later )?release \d+ has failed(?P<RELEASE_FAILED>))`)
+	olderCondition = lazy.Regexp(`node ran out of memory(?P<NODE_OUT_OF_MEMORY>)|` +
+		`du -xhd3 (?P<NO_SPACE>.+) \| sort|du -x --inodes -d3 (?P<NO_INODES>.+) \| sort`)
+)
+
+func parseAppReason(text string) Reason { return matchReason(olderAppReason(), text) }
+
+func matchReason(pattern *regexp.Regexp, text string) Reason {
+	at := pattern.FindStringSubmatchIndex(text)
+	for k := 2; k < len(at); k += 2 {
+		if at[k] >= 0 {
+			return Reason{ReasonCode(pattern.SubexpNames()[k/2]), text[at[k]:at[k+1]], text}
+		}
+	}
+	return Reason{Text: text}
+}
+
+// Reason returns Message with its code, also for a condition that an older agent has reported.
+func (c NodeCondition) Reason() Reason {
+	if c.ReasonCode != "" {
+		return Reason{c.ReasonCode, c.ReasonSubject, c.Message}
+	}
+	return matchReason(olderCondition(), c.Message)
+}
+
+// StaysForVolume reports whether a volume keeps an app or a job on its node, also in the plan of an older server.
+func (m Move) StaysForVolume() bool {
+	if m.ReasonCode != "" {
+		return m.ReasonCode == BecauseVolumeOnNode
+	}
+	return m.Instance == "" || strings.HasPrefix(m.Reason, "its volume ")
+}
+
+var unknownName = lazy.Regexp(`(?:Cannot query field|Unknown type|Unknown argument|\bField) "(\w+)"` +
+	`(?: on | is not defined|\.|$)|unknown field ([\w.\[\]]+)`)
+
+// ServerLacks reports whether an older server has refused an operation because its schema lacks one of the named
+// fields, types or arguments. Without names, any selected field or type counts.
+func ServerLacks(err error, names ...string) bool {
+	if err == nil {
+		return false
+	}
+	if len(names) == 0 {
+		return strings.Contains(err.Error(), "Cannot query field") || strings.Contains(err.Error(), "Unknown type")
+	}
+	return slices.ContainsFunc(unknownName().FindAllStringSubmatch(err.Error(), -1), func(m []string) bool {
+		path := m[1] + m[2]
+		return slices.Contains(names, path[strings.LastIndex(path, ".")+1:])
+	})
+}
+
+// ServerLacksSelection reports whether a GraphQL error says that the server does not know a selected field.
+func ServerLacksSelection(message string) bool {
+	return strings.HasPrefix(message, "Cannot query field ")
+}
+
+// ServerLacksInput reports whether an error says that the server does not know a field of an input.
+func ServerLacksInput(message string) bool { return strings.Contains(message, "unknown field") }
+
+// IsUnknownInput reports whether a GraphQL error refuses a field of an input without naming it.
+func IsUnknownInput(message string) bool { return message == "unknown field" }
+
+// ServerLacksRoute reports whether an error of a call between servers says that the other does not know the route.
+func ServerLacksRoute(message string) bool { return strings.HasPrefix(message, "404 ") }
+
+// The forms in which older servers repeat a value without quotation marks.
+var (
+	olderCharacter = lazy.Regexp(`cannot have '.+' there`)
+	olderName      = lazy.Regexp(`(the check|are called|the volume|deploy into) [^ ;]+|(the path) .*(;)`)
+	olderTemplate  = lazy.Regexp(`(?s)(template failed|valid template): .*`)
+)
+
+func withoutOlderValues(message string) string {
+	message = olderCharacter().ReplaceAllString(message, "has a character that is not allowed")
+	message = olderTemplate().ReplaceAllString(message, "$1; write for example {{ .Node.Addr }}")
+	return olderName().ReplaceAllString(message, "$1$2 …$3")
+}

@@ -103,8 +103,8 @@ func (m Move) StaysForVolume() bool {
 	return m.Instance == "" || strings.HasPrefix(m.Reason, "its volume ")
 }
 
-var unknownName = lazy.Regexp(`(?:Cannot query field|Unknown type|Unknown argument|\bField) "(\w+)"` +
-	`(?: on | is not defined|\.|$)|unknown field ([\w.\[\]]+)`)
+var unknownName = lazy.Regexp(`(?:Cannot query field|Unknown type|Unknown argument) "(\w+)"|` +
+	`Field "(\w+)" is not defined|unknown field ([\w.\[\]]+)`)
 
 // ServerLacks reports whether an older server has refused an operation because its schema lacks one of the named
 // fields, types or arguments. Without names, any selected field or type counts.
@@ -116,8 +116,8 @@ func ServerLacks(err error, names ...string) bool {
 		return strings.Contains(err.Error(), "Cannot query field") || strings.Contains(err.Error(), "Unknown type")
 	}
 	return slices.ContainsFunc(unknownName().FindAllStringSubmatch(err.Error(), -1), func(m []string) bool {
-		path := m[1] + m[2]
-		return slices.Contains(names, path[strings.LastIndex(path, ".")+1:])
+		path := strings.Split(m[1]+m[2]+m[3], ".")
+		return slices.ContainsFunc(path, func(name string) bool { return slices.Contains(names, name) })
 	})
 }
 

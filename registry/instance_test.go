@@ -105,7 +105,7 @@ func TestLaunchInstance_NoCapacity(t *testing.T) {
 	_, _, err = w.LaunchInstance(ctx, launch(model.Micro))
 	wantCode(t, err, model.NoCapacity)
 	want := []model.Refusal{
-		{NodeID: "cordoned", Reason: "it is cordoned"},
+		{NodeID: "cordoned", Reason: "it is cordoned", ReasonCode: model.BecauseCordoned},
 		{NodeID: "gateway", Reason: "its role is SERVICE, not COMPUTE"},
 		{NodeID: "small", Reason: "44 MiB of memory are free, 256 are needed", Need: new(256), Have: new(44)},
 	}

@@ -28,7 +28,7 @@ func TestPendingBecause(t *testing.T) {
 			t.Errorf("%s: %v (-want +got):\n%s", when, err, diff)
 		}
 	}
-	cordoned := &model.Refusal{NodeID: "b", Reason: "it is cordoned"}
+	cordoned := &model.Refusal{NodeID: "b", Reason: "it is cordoned", ReasonCode: model.BecauseCordoned}
 	wants("while it waits", &model.Refusal{
 		NodeID: "a", Reason: "512 MiB of memory are free, 1024 are needed", Need: new(1024), Have: new(512),
 	}, cordoned)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn"
+	"github.com/muster-cloud/muster/model"
 )
 
 // group returns the directory of a machine's group in the hierarchy of a controller.
@@ -120,6 +121,9 @@ func TestLimits_MemoryAndProcessesBind(t *testing.T) {
 			m := await(t, d, spec.Machine, exited)
 			if m.Reason != c.reason || m.OOM != c.oom || !strings.Contains(m.Output, c.output) {
 				t.Errorf("ended with %q, OOM %v, output %q; want %q, OOM %v, output with %q", m.Reason, m.OOM, m.Output, c.reason, c.oom, c.output)
+			}
+			if want := model.ProcessReasonCode("", c.reason); m.ReasonCode != want {
+				t.Errorf("the code is %q, want %q", m.ReasonCode, want)
 			}
 			remove(t, d)
 		})

@@ -136,7 +136,7 @@ func TestProcess_LimitsBind(t *testing.T) {
 	spec := processSpec(m.Spec.Machine, "head -c 300m /dev/zero | tail")
 	startProcess(t, d, spec)
 	p := awaitProcess(t, d, spec.ProcessRef, ended)
-	if !p.OOM {
+	if !p.OOM || !p.ReasonCode.LacksMemory() {
 		t.Errorf("what uses 300 MB of 128 ended as %+v, want it out of memory", p)
 	}
 	remove(t, d)

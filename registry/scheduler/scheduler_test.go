@@ -90,6 +90,12 @@ func TestPlace_SaysWhyNot(t *testing.T) {
 			nodes := []scheduler.Candidate{candidate("n1", c.change)}
 			v := scheduler.Place(a, slices.Values(nodes), scheduler.Options{})
 			refusals := []model.Refusal{{NodeID: "n1", Reason: want, Need: c.need, Have: c.have}}
+			switch want {
+			case "it is cordoned":
+				refusals[0].ReasonCode = model.BecauseCordoned
+			case fmt.Sprintf("it lacks the image %q", a.Image):
+				refusals[0].ReasonCode, refusals[0].ReasonSubject = model.BecauseImageMissing, a.Image
+			}
 			if diff := cmp.Diff(refusals, v.Refusals); v.Node != nil || diff != "" {
 				t.Errorf("placed on %v (-want +got):\n%s", v.Node, diff)
 			}

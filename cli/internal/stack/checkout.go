@@ -11,12 +11,8 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/projectdir"
 	"github.com/muster-cloud/muster/internal/compose/composefile"
 	"github.com/muster-cloud/muster/internal/filemeta"
-	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/model"
 )
-
-// unknownCheckout matches the refusal by a server of version 0.3.
-var unknownCheckout = lazy.Regexp(`unknown field \S*checkout`)
 
 // describeCheckout returns what the server compares with the last deployment, without the sources of fills.
 func (u *up) describeCheckout(ctx context.Context) *model.Checkout {

@@ -163,7 +163,7 @@ func (u *up) buildImages(ctx context.Context, platform string) error {
 
 func (u *up) planProject(ctx context.Context) (*model.ProjectPlan, error) {
 	plan, err := u.api.PlanProject(ctx, u.input(), model.InspectMissing)
-	if err != nil && u.checkout != nil && unknownCheckout().MatchString(err.Error()) {
+	if u.checkout != nil && model.ServerLacks(err, "checkout") {
 		u.checkout = nil
 		return u.planProject(ctx)
 	} else if err != nil {

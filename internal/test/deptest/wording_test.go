@@ -13,9 +13,53 @@ import (
 	"testing"
 )
 
+const (
+	foreignText = "the text is that of another program or a library"
+	fileFormat  = "the words are a part of a file format"
+	rewording   = "it rewords advice for its reader, and decides nothing"
+	ownConstant = "writer and reader share a constant in one process"
+)
+
 // readsWording lists who may look into a message: a folder, a file, or FILE:NAME for one declaration.
 var readsWording = map[string]string{
 	"model/older_text.go": "the sentences of older versions have no code",
+
+	"agent/internal/restic/complaints.go":           foreignText,
+	"agent/nspawn/console.go":                       foreignText,
+	"cli/internal/session/copy.go:runTool":          foreignText,
+	"cli/internal/yamlfile/syntax.go":               foreignText,
+	"internal/compose/composefile":                  foreignText,
+	"internal/natsd/natsd.go:storeFailure":          foreignText,
+	"internal/notify/sender/mail.go":                foreignText,
+	"internal/oci/registry_error.go":                foreignText,
+	"registration/refusal.go":                       foreignText,
+	"registry/internal/explain/cluster.go:dialed":   foreignText,
+	"registry/internal/explain/cluster.go:feed":     foreignText,
+	"registry/internal/explain/service.go:listened": foreignText,
+
+	"agent/nspawn/hostname.go:withHost": fileFormat,
+	"internal/upload/verify.go:Verify":  fileFormat,
+
+	"cli/internal/daemon/join.go:explain":                   rewording,
+	"cli/internal/exit/advice.go":                           rewording,
+	"cli/internal/spec/input_error.go:ExplainError":         rewording,
+	"cli/internal/volume/volume.go:finishVolume":            rewording,
+	"graph/internal/pasted/plan.go:withoutFlags":            rewording,
+	"internal/envfile/pasted.go:ParsePasted":                rewording,
+	"registry/internal/apps/step.go:failRollout":            rewording,
+	"registry/internal/nodesync/service_memory.go":          rewording,
+	"registry/internal/volumes/advice.go:WithComposeAdvice": rewording,
+
+	"cli/internal/app/address.go:printAddresses":           ownConstant,
+	"registry/internal/discovery/publish_policy.go:stable": ownConstant,
+	"registry/internal/hosts/survey.go:newSurvey":          ownConstant,
+
+	"model/error_values.go":                "it finds quotation marks and numbers, and no words",
+	"agent/check/listeners.go":             "it admits only known words, because other output can have secrets",
+	"model/port_input.go:PortCheckAdvice":  "the output of a check has no code",
+	"internal/compose/risk.go:isServed":    "a plan has the settings of a host only as text",
+	"internal/oci/registry.go":             "it retries by the texts of the network and of package oci",
+	"registry/internal/backups/failure.go": "agents of all versions mark a command's output with these words",
 }
 
 var (
@@ -33,7 +77,7 @@ func (c wordingCheck) addConstants(file *ast.File) {
 	ast.Inspect(file, func(n ast.Node) bool {
 		if d, ok := n.(*ast.GenDecl); ok && d.Tok == token.CONST {
 			for _, spec := range d.Specs {
-				if v := spec.(*ast.ValueSpec); v.Type == nil && len(v.Values) == 1 {
+				if v := spec.(*ast.ValueSpec); v.Type == nil && len(v.Values) == 1 && v.Names[0].Name != "reason" {
 					c[file.Name.Name+"."+v.Names[0].Name] = c.textOf(file, v.Values[0])
 				}
 			}

@@ -130,7 +130,7 @@ func (p *Placer) plan(w *Writes, release *model.Release, number int, old []*mode
 		}
 		if replaces {
 			runs := slices.IndexFunc(old, func(s *model.Service) bool { return s.Desired == model.WantRunning })
-			if refusal := p.refuseInstead(v, release, old[runs]); refusal != "" {
+			if refusal := p.refuseInstead(v, release, old[runs]).Text; refusal != "" {
 				out.Action, out.Reason = model.WaitForRoom, refusal
 				return nil
 			}

@@ -1,0 +1,38 @@
+package client_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+func TestClient_OlderServersGetAllButTheCodesOfReasons(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &scripted{t: t, answer: func(_ int, r request) (int, string) {
+			text, _ := json.Marshal(r.Variables)
+			if strings.Contains(string(text), `"reasonCode"`) || strings.Contains(string(text), `"reasonSubject"`) {
+				return 200, `{"errors":[{"message":"unknown field","extensions":{"code":"INVALID"}}]}`
+			}
+			if !strings.Contains(string(text), "kept") {
+				t.Errorf("more than the codes was left out: %s", text)
+			}
+			return 200, `{"data":{"registerNode":{},"reportInstances":{},"heartbeat":{"nextBeatIn":"10s"}}}`
+		}}
+		api, features := serve(t, server, client.Options{}), []string{"kept"}
+		instances := []model.InstanceReportInput{
+			{ReasonCode: model.BecauseStopped},
+			{Services: []model.ServiceReportInput{{ReasonCode: model.BecauseExited}}},
+		}
+		conditions := []model.NodeConditionInput{{Message: "kept", ReasonCode: model.BecauseNoSpace, ReasonSubject: "/"}}
+		_, registered := api.RegisterNode(t.Context(), model.RegisterNodeInput{Features: features, Instances: instances})
+		_, reported := api.ReportInstances(t.Context(), model.ReportInstancesInput{Features: features, Instances: instances})
+		_, beaten := api.Heartbeat(t.Context(), model.HeartbeatInput{Conditions: &conditions})
+		if registered != nil || reported != nil || beaten != nil || len(server.asked) != 6 {
+			t.Errorf("%d requests: %v, %v, %v", len(server.asked), registered, reported, beaten)
+		}
+	})
+}

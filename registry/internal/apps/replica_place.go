@@ -99,6 +99,7 @@ func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*
 		}
 		return nil, reason
 	}
+	addHostChecks(v, p.app, release, s)
 	if err := p.r.fleet.AttachService(v, s, i); err != nil {
 		return nil, model.Reasonf(model.BecauseNoRoom, "%s: %v", verdict.Node.ID, err)
 	}

@@ -117,9 +117,7 @@ function Problems(): ReactNode {
   const why = useCluster().why!;
   const more = why.problemCount - why.problems.length;
   // The condition of a machine is told in the machine's entry only.
-  const told = why.problems.flatMap((p) =>
-    p.kind === 'NODE' ? p.because.filter((r) => isConditionOf(p.id, r)) : [],
-  );
+  const told = why.problems.flatMap((p) => (p.kind === 'NODE' ? p.because.filter((r) => isConditionOf(p.id, r)) : []));
   const withoutRepeats = (p: ExplanationFragment): ExplanationFragment =>
     p.kind === 'NODE' ? p : { ...p, because: p.because.filter((reason) => !told.includes(reason)) };
   return (

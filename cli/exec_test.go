@@ -111,10 +111,11 @@ func TestExec_PassesStreamsAndStatusOn(t *testing.T) {
 		code        int
 		said        string // by muster
 	}{
-		"it is well":     {args: "-- cat -n", stdin: "a\nb\n", want: model.ExecRequest{Command: []string{"cat", "-n"}}, read: "a\nb\n"},
-		"its status":     {args: "-- sh -c x", want: model.ExecRequest{Command: []string{"sh", "-c", "x"}}, exited: model.ExecExited{Code: 42}, code: 42},
-		"a signal":       {args: "-- x", want: model.ExecRequest{Command: []string{"x"}}, exited: model.ExecExited{Code: 137}, code: 137},
-		"not found":      {args: "-- x", want: model.ExecRequest{Command: []string{"x"}}, exited: model.ExecExited{Code: 127, Failure: "there is none"}, code: 127, said: "muster: x could not be run: there is none\n"},
+		"it is well": {args: "-- cat -n", stdin: "a\nb\n", want: model.ExecRequest{Command: []string{"cat", "-n"}}, read: "a\nb\n"},
+		"its status": {args: "-- sh -c x", want: model.ExecRequest{Command: []string{"sh", "-c", "x"}}, exited: model.ExecExited{Code: 42}, code: 42},
+		"a signal":   {args: "-- x", want: model.ExecRequest{Command: []string{"x"}}, exited: model.ExecExited{Code: 137}, code: 137},
+		"not found": {args: "-- x", want: model.ExecRequest{Command: []string{"x"}}, exited: model.ExecExited{Code: 127, Failure: "there is none"}, code: 127, said: "muster: x could not be run: there is none\n" +
+			"muster: muster exec --tools brings a shell and common programs\n"},
 		"not to be run":  {args: "-- x", want: model.ExecRequest{Command: []string{"x"}}, exited: model.ExecExited{Failure: "exec format\x1b"}, code: 126, said: "muster: x could not be run: exec format·\n"},
 		"all flags":      {args: "-u nobody:www -w /srv -e A=b=c -e SECRET -- x", want: model.ExecRequest{Command: []string{"x"}, User: "nobody:www", Dir: "/srv", Env: model.Map{"A": "b=c", "SECRET": "of mine"}}},
 		"no input":       {args: "--stdin=false -- x", stdin: "for others", want: model.ExecRequest{Command: []string{"x"}}},

@@ -79,6 +79,8 @@ bindings:
     type: github.com/muster-cloud/muster/model.ReportInstancesInput
   VolumeMount:
     type: github.com/muster-cloud/muster/model.VolumeMount
+  ReasonCode:
+    type: github.com/muster-cloud/muster/model.ReasonCode
   Refusal:
     type: github.com/muster-cloud/muster/model.Refusal
   LaunchInstanceInput:

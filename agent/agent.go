@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/agent/internal/apporder"
 	"github.com/muster-cloud/muster/internal/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
@@ -83,6 +84,7 @@ type Agent struct {
 
 	services  *deploy.Manager
 	directory *directoryCopy
+	order     *apporder.Tracker
 	ranking   diskRanking
 	ingress   *ingressState  // nil: the node has none
 	sessions  sync.WaitGroup // running commands
@@ -182,6 +184,16 @@ func New(o Options) (*Agent, error) {
 	}
 	a.services = deploy.New(a.deployment())
 	a.directory = newDirectoryCopy(o)
+	host, _ := o.Driver.(apporder.Host)
+	a.order = apporder.NewTracker(apporder.Options{
+		Host:    host,
+		Grace:   cmp.Or(o.Deploy.StopGrace, o.Grace),
+		Reports: a.services.Reports,
+		Logger:  o.Logger,
+	})
+	if host != nil {
+		a.directory.consumers = append(a.directory.consumers, a.order)
+	}
 	return a, nil
 }
 
@@ -212,6 +224,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	a.prepareIngress()
 	a.loadDirectory(ctx)
 	if len(file.read().Revive) > 0 {
+		a.order.NoteBoot()
 		a.ranking.update(a.rankDiskUsers(ctx))
 	}
 	whole := ctx
@@ -244,6 +257,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.watchVolumes(ctx) })
 	group.Go(func() error { return a.measureVolumes(ctx) })
 	group.Go(func() error { return a.services.Run(ctx) })
+	group.Go(func() error { return a.order.Run(ctx) })
 	err = group.Wait()
 	a.sessions.Wait()
 	if whole.Err() != nil {
@@ -258,6 +272,7 @@ func (a *Agent) begin(ctx context.Context, file *identityFile) error {
 	if err != nil {
 		return fmt.Errorf("list the instances of this node: %w", err)
 	}
+	a.order.SetInstances(nil, machines)
 	err = file.update(func(is *identity) {
 		restarted := is.BootID != "" && is.BootID != a.o.BootID
 		is.Incarnation++

@@ -219,7 +219,7 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 	if !a.pull(ctx, s) || !a.fetchMountedFiles(ctx, s) || !a.fetchSecrets(ctx, s) || !a.awaitVolumes(ctx, s) {
 		return
 	}
-	if !a.awaitTurn(ctx, s) || !a.awaitConfinement(ctx, s) {
+	if !a.order.AwaitDependencies(ctx, s.wanted) || !a.awaitTurn(ctx, s) || !a.awaitConfinement(ctx, s) {
 		return
 	}
 	leave, err := a.volumes.pauses.enter(ctx, &gateHolder{volumes: s.volumes})

@@ -32,6 +32,7 @@ func (a *Agent) wantServices(machines []driver.Status) {
 	desired, fetched, k := a.state.desired, a.state.fetched, a.marksLocked()
 	k.remove = maps.Clone(k.remove)
 	a.mu.Unlock()
+	a.order.SetInstances(desired, machines)
 	if desired == nil {
 		return
 	}

@@ -8,12 +8,15 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	systemd "github.com/coreos/go-systemd/v22/dbus"
 
+	"github.com/muster-cloud/muster/agent/internal/hostunit"
 	"github.com/muster-cloud/muster/agent/internal/netd"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 )
@@ -27,8 +30,15 @@ const netGroupVariable = "NET_CGROUP"
 // maxNetLog is the size in bytes above which the log of net or the ingress is emptied at its start.
 const maxNetLog = 1 << 20
 
-// runNet handles no signals: net has nothing to save, and systemd does not count SIGTERM as a failure.
+// companionStopTimeout is longer than the time that the ingress gives to its last requests.
+const companionStopTimeout = 15 * time.Second
+
+// endAtSignals undoes the handler of the main function, in a process that has nothing to save. systemd does not count
+// SIGTERM as a failure.
+func endAtSignals() { signal.Reset(syscall.SIGTERM, syscall.SIGINT) }
+
 func runNet(dir string) error {
+	endAtSignals()
 	if err := joinCompanionGroup(); err != nil {
 		return err
 	}
@@ -89,6 +99,8 @@ func (l units) startCompanion(ctx context.Context, verb, dir string) (*os.Proces
 		systemd.PropDescription("muster, " + purpose + " of this node"),
 		systemd.PropExecStart([]string{self, "shim", verb, strings.ReplaceAll(dir, "$", "$$")}, false),
 		systemd.PropBefore(l.opts.CgroupPrefix + ".slice"), // at a shutdown, it stops after the instances
+		hostunit.AfterNetwork(),
+		property("TimeoutStopUSec", micros(companionStopTimeout)),
 		property("Environment", l.opts.environ()),
 		property("SyslogIdentifier", "muster-"+verb),
 		property("NoNewPrivileges", true),
@@ -97,6 +109,7 @@ func (l units) startCompanion(ctx context.Context, verb, dir string) (*os.Proces
 		property("OOMScoreAdjust", int32(-900)),
 	}
 	return nil, callSystemd(ctx, func(ctx context.Context, conn *systemd.Conn) error {
+		properties = append(properties, hostunit.AfterMounts(ctx, conn, []string{dir}))
 		_, err := conn.StartTransientUnitContext(ctx, name, "fail", properties, nil)
 		return err
 	})

@@ -32,7 +32,7 @@ const (
 func Shim(args []string, reached failpoint.Hook) int {
 	verbs := []string{
 		verbRun, verbUnit, verbAdopt, verbService, verbServiceAdopt, verbExec, verbInstall, verbNet, verbIngress,
-		verbTunnel, verbEnd, verbServiceEnd,
+		verbTunnel, verbEnd, verbServiceEnd, verbShutdown,
 	}
 	if len(args) != 2 || !slices.Contains(verbs, args[0]) {
 		fmt.Fprintln(os.Stderr, "shim is for the agent's own use")
@@ -64,6 +64,8 @@ func runVerb(verb, dir string, reached failpoint.Hook) error {
 		return runTunnel(dir)
 	case verbIngress:
 		return runIngress(dir)
+	case verbShutdown:
+		return runShutdown(dir)
 	case verbInstall:
 		return unpackInside()
 	}

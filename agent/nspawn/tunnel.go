@@ -11,6 +11,7 @@ import (
 const verbTunnel = "tunnel"
 
 func runTunnel(dir string) error {
+	endAtSignals()
 	if err := joinCompanionGroup(); err != nil {
 		return err
 	}

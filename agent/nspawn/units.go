@@ -15,6 +15,7 @@ import (
 	systemd "github.com/coreos/go-systemd/v22/dbus"
 	"github.com/godbus/dbus/v5"
 
+	"github.com/muster-cloud/muster/agent/internal/hostunit"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 	"github.com/muster-cloud/muster/internal/distro"
 	"github.com/muster-cloud/muster/model"
@@ -134,6 +135,7 @@ func (l units) start(ctx context.Context, m machine, r record, to handover) (*os
 	}
 	// The unit of the machine's previous start may take a moment to disappear.
 	err = callSystemd(ctx, func(ctx context.Context, conn *systemd.Conn) error {
+		properties = append(properties, hostunit.AfterMounts(ctx, conn, r.mountedPaths()))
 		return poll(ctx, func() (bool, error) {
 			err := startAsDependency(ctx, conn, r.Unit, properties)
 			if isUnitThere(err) {
@@ -177,6 +179,8 @@ func (l units) process(self string, m machine) []systemd.Property {
 	}
 	return []systemd.Property{
 		systemd.PropSlice(l.opts.CgroupPrefix + ".slice"),
+		systemd.PropBefore(l.opts.shutdownUnit()),
+		hostunit.AfterNetwork(),
 		systemd.PropExecStart(command, false),
 		property("Environment", l.opts.environ()),
 	}

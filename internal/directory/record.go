@@ -16,6 +16,9 @@ type App struct {
 	Networks []string   `json:"networks,omitempty"`
 	// Hosted reports that the app has a host, so the ingress of any node may send requests to its replicas.
 	Hosted bool `json:"hosted,omitempty"`
+	// Needs names the apps of the project that this one depends on, and NeedsHealthy those that have to be healthy.
+	Needs        []string `json:"needs,omitempty"`
+	NeedsHealthy []string `json:"needsHealthy,omitempty"`
 }
 
 // Member is the record of an instance, from its placement until its termination.

@@ -53,15 +53,19 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/driver", []string{"model"}, "the seam: it knows no way to run an instance"},
 	{"agent/driver/drivertest", []string{"model", "agent/driver"}, "every driver passes it, so it knows none"},
 	{"agent/image", []string{"model", "archive", "agent/driver", "internal/distro"}, "a store of trees, which it unpacks"},
-	{"agent/network", []string{"model", "agent/driver", "agent/network/...", "agent/internal/tunnel", "internal/mesh", "internal/thread", "internal/directory"}, "a leaf like the others, which enters namespaces"},
+	{"agent/network", []string{"model", "internal/dockerfirewall", "agent/driver", "agent/network/...", "agent/internal/tunnel", "internal/mesh", "internal/thread", "internal/directory"}, "a leaf like the others, which enters namespaces"},
 	{"internal/mesh", []string{"model"}, "plans follow from reports alone"},
+	{"agent/internal/apporder", []string{"model", "agent/driver", "internal/directory"}, "it orders starts and stops, and does neither"},
+	{"agent/internal/hostunit", nil, "it knows units of systemd, and no instance"},
+	{"agent/network/internal/routewatch", nil, "it only listens"},
+	{"internal/dockerfirewall", nil, "the agent and the doctor print the same command"},
 	{"agent/internal/tunnel", nil, "it outlives the agent, and knows only keys and addresses"},
 	{"agent/network/internal/dump", nil, "it only lists"},
 	{"agent/network/internal/probe", []string{"internal/mesh"}, "it measures, and decides nothing"},
 	{"agent/network/internal/paths", []string{"model", "internal/mesh", "agent/internal/tunnel", "agent/network/internal/probe"}, "it leaves the routes to its caller"},
 	{"agent/network/internal/ruleset", []string{"agent/network/internal/dump"}, "it writes tables, and knows no rule"},
 	{"agent/network/internal/traffic", []string{"agent/network/internal/ruleset", "internal/directory"}, "it turns the directory into rules"},
-	{"agent/nspawn", []string{"model", "agent/internal/tunnel", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/directory", "internal/nameserver", "internal/applog", "agent/internal/ingress", "internal/volumedir"}, "a driver is put together from parts that know neither it nor each other"},
+	{"agent/nspawn", []string{"model", "agent/internal/apporder", "agent/internal/hostunit", "agent/internal/tunnel", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/directory", "internal/nameserver", "internal/applog", "agent/internal/ingress", "internal/volumedir"}, "a driver is put together from parts that know neither it nor each other"},
 	{"agent/deploy", []string{"model", "agent/driver", "agent/proc", "agent/check", "agent/artifact", "internal/redact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{"model", "internal/replace"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/thread"}, "it runs a program, and knows neither jobs nor instances"},
@@ -164,7 +168,7 @@ func commandLayers() (rows []layer) {
 	for name := range strings.FieldsSeq(`output exit flagvalue kit help projectdir spec access image discovery volume host inspect
 		session instance service app job project secret stack alert node cluster daemon`) {
 		if name == "cluster" { // the commands before it reach the cluster only through the client
-			below = append(below, "server", "agent", "internal/heaptrim",
+			below = append(below, "server", "agent", "internal/dockerfirewall", "internal/heaptrim",
 				"internal/inventory", "internal/placedir", "internal/restore", "internal/replace")
 		}
 		rows = append(rows, layer{"cli/internal/" + name, slices.Clone(below), "commands use only the packages before them"})

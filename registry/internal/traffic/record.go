@@ -22,6 +22,15 @@ func (r *Area) appRecord(v View, a *model.App) *directory.App {
 	aliases, networks := projects.NamesOf(v, a)
 	record.Aliases = aliases
 	record.Networks = networkGroups(record.Project, networks, core.IsIsolated(v, a.Project))
+	if a.Member == nil {
+		return record
+	}
+	for _, d := range a.Member.DependsOn {
+		record.Needs = append(record.Needs, strings.ToLower(d.App))
+		if d.Condition == model.DependencyHealthy {
+			record.NeedsHealthy = append(record.NeedsHealthy, strings.ToLower(d.App))
+		}
+	}
 	return record
 }
 

@@ -13,7 +13,8 @@ import (
 )
 
 // Check returns CONFLICT if the subnet overlaps a route of the node, and names that route. It ignores default routes,
-// routes of the network's own interfaces, and routes with Protocol, because a Router removes obsolete ones.
+// routes of the network's own interfaces, and routes with Protocol, because a Router removes obsolete ones. It also
+// ignores routes of the main table that are wider than /16, unless the node itself is in that network.
 func (n *Network) Check(subnet netip.Prefix) error {
 	subnet = subnet.Masked()
 	own := 0
@@ -35,13 +36,19 @@ func (n *Network) Check(subnet netip.Prefix) error {
 		if own != 0 && route.LinkIndex == own || tunnel != 0 && route.LinkIndex == tunnel || route.Protocol == Protocol {
 			continue
 		}
-		if dst, ok := destination(route); ok && dst.Overlaps(subnet) {
+		dst, ok := destination(route)
+		yields := route.Table == unix.RT_TABLE_MAIN && route.Protocol != unix.RTPROT_KERNEL && isBlanket(dst, subnet)
+		if ok && dst.Overlaps(subnet) && !yields {
 			return model.Errorf(model.Conflict, "the network %s of this node's instances overlaps its route %s: %s",
 				subnet, describe(dst, route), remedy(route))
 		}
 	}
 	return nil
 }
+
+// isBlanket reports whether a route covers a subnet only as a part of a whole range, as that of a VPN for 10.0.0.0/8
+// does. Like a default route, it yields to the subnet's own.
+func isBlanket(dst, subnet netip.Prefix) bool { return dst.Bits() < min(16, subnet.Bits()) }
 
 // anyBridge matches the names of bridges that agents create.
 var anyBridge = regexp.MustCompile(`^mb[0-9a-f]{12}$`)

@@ -16,6 +16,7 @@ import (
 	"github.com/google/nftables/expr"
 
 	"github.com/muster-cloud/muster/agent/network/internal/dump"
+	"github.com/muster-cloud/muster/internal/dockerfirewall"
 )
 
 // Dropper is a firewall of the node that drops packets forwarded to and from instances.
@@ -150,7 +151,7 @@ func (n *Network) wellKnown(program string, chains []string) (Dropper, bool) {
 		return Dropper{Name: "ufw", Fix: strings.Join(append([]string{"ufw route allow in on " + n.Bridge()},
 			n.ufwPeerCommands(nil)...), " && ")}, true
 	case slices.Contains(chains, "DOCKER-USER"):
-		return Dropper{Name: "Docker", Fix: fmt.Sprintf("%[1]s -I DOCKER-USER -i %[2]s -j ACCEPT && %[1]s -I DOCKER-USER -o %[2]s -j ACCEPT", program, n.Bridge())}, true
+		return Dropper{Name: "Docker", Fix: dockerfirewall.Remedy(program, n.Bridge())}, true
 	}
 	return Dropper{}, false
 }

@@ -26,8 +26,9 @@ type hop struct {
 
 // foreign is a route that no Router has set.
 type foreign struct {
-	dst  netip.Prefix
-	text string
+	dst     netip.Prefix
+	gateway netip.Addr
+	text    string
 }
 
 // routeTable is the main table of routes.
@@ -52,7 +53,7 @@ func readRoutes(tunnel int) (routeTable, error) {
 		case !ok:
 			t.gateway = cmp.Or(t.gateway, gateway)
 		case route.Protocol != Protocol:
-			t.others = append(t.others, foreign{dst: dst, text: describe(dst, route)})
+			t.others = append(t.others, foreign{dst: dst, gateway: gateway, text: describe(dst, route)})
 		case route.Type == unix.RTN_BLACKHOLE:
 			t.ours[dst] = hop{}
 		case route.Gw != nil, route.LinkIndex == tunnel: // the rest are blocks of app addresses

@@ -33,7 +33,7 @@ func (r *Router) setRoutes(p *model.Peers, complaints map[string]string) error {
 		if r.o.NoRoutes {
 			break
 		}
-		route, err := table.findDirectRoute(peer, own)
+		route, err := table.findDirectRoute(peer, own, cluster)
 		if route.Subnet.IsValid() {
 			direct[peer.ID] = route
 		}
@@ -60,7 +60,7 @@ func networksOf(p *model.Peers) (own, cluster netip.Prefix, err error) {
 }
 
 // findDirectRoute returns an error that says why the Router sets no route. The subnet is zero if it is unusable.
-func (t routeTable) findDirectRoute(peer *model.Peer, own netip.Prefix) (route directRoute, err error) {
+func (t routeTable) findDirectRoute(peer *model.Peer, own, cluster netip.Prefix) (route directRoute, err error) {
 	subnet, err := netip.ParsePrefix(peer.Subnet)
 	if err != nil || !subnet.Addr().Is4() {
 		return route, fmt.Errorf("its network %.80q is invalid", peer.Subnet)
@@ -77,8 +77,15 @@ func (t routeTable) findDirectRoute(peer *model.Peer, own netip.Prefix) (route d
 		err = fmt.Errorf("its address %.80q is not an IPv4 address: add the route to %s yourself if instances need it",
 			peer.Addr, subnet)
 	}
+	narrowest := 0
 	for _, o := range t.others {
-		if o.dst.Overlaps(subnet) {
+		switch bits := o.dst.Bits(); {
+		case !o.dst.Overlaps(subnet):
+		case bits < cluster.Bits() && isBlanket(o.dst, subnet):
+			if bits > narrowest {
+				narrowest, route.Hop = bits, o.gateway
+			}
+		default:
 			route.Route = mesh.Operator
 			if !route.Local {
 				err = fmt.Errorf("this node already has the route %s", o.text)

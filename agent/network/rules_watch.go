@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/network/internal/routewatch"
 )
 
 // rulesSettle is the time in which changes count as one: a firewall that reloads first removes all rules and then adds
@@ -17,9 +20,29 @@ const rulesSettle = 200 * time.Millisecond
 // rulesRest is the minimum time between two calls of changed, for hosts whose rules change constantly.
 const rulesRest = time.Second
 
-// Watch calls changed 0.2 s after the rules of nftables have changed, until ctx ends. Connections to published ports
-// fail while the rules are missing, so waiting for the next heartbeat would interrupt them for seconds.
+// Watch calls changed soon after the rules of nftables have changed or routes were lost, until ctx ends. Calls do not
+// overlap.
 func (r *Router) Watch(ctx context.Context, changed func()) {
+	var mu sync.Mutex
+	notify := func() {
+		mu.Lock()
+		defer mu.Unlock()
+		changed()
+	}
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() {
+		routes := routewatch.Filter{Protocol: Protocol, IsOwn: anyAgentLink().MatchString}
+		if err := routes.Watch(ctx, notify); err != nil {
+			r.o.Logger.Debug("lost routes are only detected at heartbeats", "err", err)
+		}
+	})
+	r.watchRules(ctx, notify)
+}
+
+// watchRules calls changed 0.2 s after the rules of nftables have changed. Connections to published ports
+// fail while the rules are missing, so waiting for the next heartbeat would interrupt them for seconds.
+func (r *Router) watchRules(ctx context.Context, changed func()) {
 	events, err := ruleEvents()
 	if err != nil {
 		r.o.Logger.Debug("firewall changes are only detected at heartbeats", "err", err)

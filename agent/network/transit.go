@@ -23,6 +23,9 @@ import (
 // anyAgentLink matches the names of the bridges, veth pairs, probes and tunnels of agents.
 var anyAgentLink = lazy.Regexp(`^m[bvpw][0-9a-f]{12}$`)
 
+// dockerLink matches Docker's bridges. They can exist before Docker turns forwarding on, and it filters them itself.
+var dockerLink = lazy.Regexp(`^(docker0|docker_gwbridge|br-[0-9a-f]{12})$`)
+
 // transitRecord lists the interfaces that forward packets only because muster has turned that on. Like the setting of
 // the kernel, it holds until the next boot.
 type transitRecord struct {
@@ -72,7 +75,7 @@ func (n *Network) enableForwarding() error {
 		for _, link := range links {
 			is := link.Attrs()
 			if is.Flags&net.FlagLoopback == 0 && !anyAgentLink().MatchString(is.Name) &&
-				readSetting("net/ipv4/conf/"+is.Name+"/forwarding") != "1" {
+				!dockerLink().MatchString(is.Name) && readSetting("net/ipv4/conf/"+is.Name+"/forwarding") != "1" {
 				t.transit.Links = append(t.transit.Links, traffic.Link{Name: is.Name, Bridge: link.Type() == "bridge"})
 			}
 		}

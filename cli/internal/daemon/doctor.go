@@ -129,6 +129,7 @@ func runDoctor(cli *kit.CLI, command *cobra.Command, d doctorFlags) (err error) 
 		return err
 	}
 	findings := withTrial(ctx, doctor.Examine(facts, buildversion.Current()), facts, machines)
+	findings = append(findings, examineHostSoftware(os.DirFS("/"), nspawn.New(machines).Network().Bridge())...)
 	if err := ctx.Err(); err != nil {
 		return err
 	}

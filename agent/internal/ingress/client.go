@@ -50,6 +50,7 @@ type Client struct {
 
 	process      companion.Handle
 	sent, stored state
+	foreign      foreignPorts
 }
 
 // state has the settings and routes of the ingress or of its file. The table is nil if they are unknown.

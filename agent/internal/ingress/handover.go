@@ -30,7 +30,7 @@ func (p *process) restoreState(predecessor *companion.Link) error {
 	}
 	p.applyChanges(stored)
 	for _, at := range stored.Settings.endpoints() {
-		if p.listeners[at] != nil {
+		if p.listeners[at] != nil || at.isForeign(p.dir.Name()) {
 			continue
 		}
 		if l, err := at.listen(); err == nil {

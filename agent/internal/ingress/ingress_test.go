@@ -94,7 +94,22 @@ func TestIngress_WaitsForItsPorts(t *testing.T) {
 		c := n.status.Conditions
 		return len(c) == 2 && c[0].Code == model.IngressPortInUse && strings.Contains(n.status.Problem, "--https-port")
 	})
+	until(t, "the port is marked", func() bool {
+		_, err := os.Stat(n.host.Dir + "/foreign-port-443")
+		return err == nil
+	})
+	n.stopAgent() // a boot, in which the other proxy starts last
+	must(0, syscall.Kill(n.pids[0], syscall.SIGKILL))
+	until(t, "it ends", func() bool { return hasEnded(n.pids[0]) })
 	secure.Close()
+	n.startAgent(n.host.Program)
+	must(net.Listen("tcp", ":443")).Close()
+	var fix string
+	n.await("the command that takes the port", func() bool {
+		fix = n.status.Conditions[1].Fix
+		return strings.HasPrefix(fix, "rm ")
+	})
+	must(0, exec.Command("sh", "-c", fix).Run())
 	n.await("HTTPS alone", func() bool { return len(n.status.Conditions) == 1 && n.status.Problem == "" && n.serves() })
 	n.stopAgent()
 	n.Stop()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/muster-cloud/muster/model"
@@ -15,14 +16,11 @@ func (c *Client) openPorts(s Settings, open []endpoint, status *Status) {
 		if slices.Contains(open, at) {
 			continue
 		}
-		l, err := at.listen()
-		if err == nil {
-			err = errors.Join(c.process.Call(request{Listen: &at}, &response{}, l), l.Close())
-		}
+		err := c.openPort(at)
 		if err == nil {
 			continue
 		}
-		condition := describeClosedPort(at, err)
+		condition := describeClosedPort(c.host.Dir, at, err)
 		status.Conditions = append(status.Conditions, condition)
 		if at.Secure {
 			status.Problem = condition.Message
@@ -30,8 +28,26 @@ func (c *Client) openPorts(s Settings, open []endpoint, status *Status) {
 	}
 }
 
-func describeClosedPort(at endpoint, err error) model.NodeConditionInput {
+func (c *Client) openPort(at endpoint) error {
+	if err := c.foreign.check(c.host.Dir, at); err != nil {
+		return err
+	}
+	l, err := at.listen()
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.process.Call(request{Listen: &at}, &response{}, l), l.Close())
+}
+
+func describeClosedPort(dir string, at endpoint, err error) model.NodeConditionInput {
 	c := model.NodeConditionInput{Code: model.IngressFailed, Notice: true}
+	if errors.Is(err, errReserved) {
+		c.Code = model.IngressPortInUse
+		c.Message = fmt.Sprintf("another program had port %d and may be restarting; the ingress takes the port when "+
+			"it has been free for %.0f minutes, or after this command", at.Port, foreignRest.Minutes())
+		c.Fix = "rm '" + strings.ReplaceAll(at.foreignMark(dir), "'", `'\''`) + "'"
+		return c
+	}
 	if !errors.Is(err, syscall.EADDRINUSE) {
 		c.Message = "the ingress cannot open its port; check --ingress-address: " + model.Printable(err.Error(), 300)
 		return c

@@ -2,9 +2,11 @@
 # Runs tests on pure cgroup v2 with AppArmor: Debian's cloud kernel in qemu, with systemd as process 1. It needs no KVM,
 # so it is slow. It is for Debian on amd64.
 #
-#   internal/build/v2/run.sh                          the tests of instances, with both launchers, doctor.sh and supervisors.sh
+#   internal/build/v2/run.sh                          the tests of instances, with both launchers, and three scripts
 #   TESTS=TestLimits_Memory internal/build/v2/run.sh  only these, as for go test -run
 #   internal/build/v2/run.sh SCRIPT...                scripts, with the binary in $MUSTER; tests only if TESTS is set
+#
+# A script that exits with 75 is run again after a reboot, with the argument "rebooted".
 #
 # LAUNCHERS  for the tests; default "systemd direct"
 # MUSTER     the binary for scripts; default: built from this tree
@@ -16,7 +18,7 @@ here=$(realpath "$(dirname "$0")")
 tests=${TESTS:-}
 if [ $# -eq 0 ] && [ -z "$tests" ]; then
 	tests='TestDriver_Conforms|TestLimits_|TestSurvive_(Agent|Supervisor)Killed'
-	set -- "$here/doctor.sh" "$here/supervisors.sh"
+	set -- "$here/doctor.sh" "$here/reboot.sh" "$here/supervisors.sh"
 fi
 if [ "$(id -u)" -ne 0 ]; then
 	echo "v2: it makes a file system of Debian's files, and installs what is missing: run it as root" >&2
@@ -29,6 +31,7 @@ trap 'rm -rf "$work"' EXIT
 # What changes from run to run is on a second disk.
 mkdir -p "$work/v2/scripts"
 install -m 0755 "$here/inside.sh" "$work/v2/"
+cp -r "$here/../../../examples/systemd" "$work/v2/"
 printf 'tests=%q launchers=%q\n' "$tests" "${LAUNCHERS:-systemd direct}" >"$work/v2/settings"
 [ -z "$tests" ] || go -C "$here/../../.." test -c -o "$work/v2/" ./agent/nspawn ./agent/nspawn/cgroup
 [ -z "${FILES:-}" ] || cp -a "$FILES" "$work/v2/files"
@@ -45,7 +48,7 @@ mke2fs -q -t ext4 -d "$work/v2" "$work/disk" 4G >/dev/null
 
 began=$SECONDS
 timeout "${TIMEOUT:-40m}" qemu-system-x86_64 -M q35 -m 3072 -smp "${CPUS:-2}" -accel tcg,thread=multi -cpu max,la57=off \
-	-display none -monitor none -serial stdio -no-reboot -nic none -kernel "$image/vmlinuz" -initrd "$image/initrd.img" \
+	-display none -monitor none -serial stdio -nic none -kernel "$image/vmlinuz" -initrd "$image/initrd.img" \
 	-drive "file=$image/disk,if=virtio,format=raw,snapshot=on" -drive "file=$work/disk,if=virtio,format=raw,cache=unsafe" \
 	-append "console=ttyS0 quiet panic=-1 mitigations=off systemd.show_status=0" </dev/null | sed -u 's,\r$,,' | tee "$work/log"
 echo "v2: $((SECONDS - began)) s"

@@ -5,6 +5,10 @@ set -e
 state=/var/lib/muster
 
 end_instances() {
+	shutdown=shutdown-$(printf %s "$state" | sha256sum | cut -c 1-8)
+	systemctl stop "muster-$shutdown.service" 2>/dev/null || true
+	systemctl reset-failed "muster-$shutdown.service" 2>/dev/null || true # its program is gone
+	rm -f "/run/muster-agent/$shutdown.json"
 	for machine in "$state"/machines/*; do
 		[ ! -d "$machine" ] || systemctl stop "muster-${machine##*/}.service" || true
 	done

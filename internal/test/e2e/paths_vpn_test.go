@@ -16,6 +16,7 @@ func TestPaths_BesideAVPN(t *testing.T) {
 	s.awaitPath(a, b, "WireGuard")
 	for _, l := range s.light {
 		check(t, l.on("sh", "-c", "ip link add vpn0 up type bridge && ip route add 10.0.0.0/8 dev vpn0").Run())
+		defer func() { check(t, l.on("ip", "link", "delete", "vpn0").Run()) }()
 	}
 	s.launchOn(a, b)
 	s.transfer(a, b, 1)

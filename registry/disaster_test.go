@@ -2,15 +2,19 @@ package registry_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/inventory"
+	"github.com/muster-cloud/muster/internal/place"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
@@ -20,13 +24,18 @@ type slowArchive struct {
 	order   *inventory.Recovery
 	written atomic.Int64
 	broken  atomic.Bool
+	flawed  atomic.Bool // its place is on the disk of the data, and has the backups of another server
 }
 
 func (*slowArchive) Last() *model.Backup             { return nil }
 func (*slowArchive) Late() (string, time.Time)       { return "", time.Time{} }
 func (*slowArchive) CheckPlace(string) error         { return nil }
-func (*slowArchive) Inspect() inventory.Setup        { return inventory.Setup{Every: time.Hour} }
 func (a *slowArchive) Recovery() *inventory.Recovery { return a.order }
+
+func (a *slowArchive) Inspect(context.Context, bool) inventory.Setup {
+	risks := map[string]string{"/place": "is on the disk of the data"}
+	return inventory.Setup{Every: time.Hour, Risks: when(a.flawed.Load(), risks), OthersSize: when(a.flawed.Load(), int64(1))}
+}
 
 func (a *slowArchive) Write(context.Context, inventory.Request) (inventory.Receipt, error) {
 	if a.broken.Load() {
@@ -37,13 +46,60 @@ func (a *slowArchive) Write(context.Context, inventory.Request) (inventory.Recei
 	return inventory.Receipt{}, nil
 }
 
+func (a *slowArchive) attachTo(r *registry.Registry) {
+	r.Deps.Backups = a
+	_ = registry.BeginRecovery(ctx, r)
+	_ = r.VolumeTarget.Save(ctx, model.SetVolumeBackupTargetInput{Place: "/place"})
+}
+
+func backupPlants() map[string]plant {
+	archive, root := &slowArchive{}, ""
+	setUp := func(p *troubled, on bool) {
+		archive.flawed.Store(on)
+		p.attach(archive.attachTo)
+		p.must(p.SetUpBackups(ctx, model.SetVolumeBackupTargetInput{Place: "/place"}))
+	}
+	return map[string]plant{
+		"BACKUP_PLACE_UNSAFE":      setUp,
+		"BACKUPS_OF_OTHER_SERVERS": setUp,
+		"SERVER_NOT_BACKED_UP": func(p *troubled, on bool) {
+			p.runWithVolumes("data")
+			p.attach(archive.attachTo)
+			p.alter = nil // it does not know the services of a restarted server
+			if !on {
+				setUp(p, false)
+			}
+		},
+		"BACKUPS_INHERITED": func(p *troubled, on bool) {
+			if !on {
+				wantCode(p.t, os.RemoveAll(root+"/data"), "")
+				p.reopen(p.setup)
+				return
+			}
+			root = p.t.TempDir()
+			p.usePlace(p.t, root)
+			files, info := p.VolumeTarget.(*anyPlace).files.Load(), p.ServerInfo()
+			// A real restore would end the watch that the test follows.
+			fork := place.Fork{Line: place.First, Backups: map[string][]string{"data": {"0000abcd"}}}
+			line, _ := json.Marshal(place.Line{ID: info.Epoch, Cluster: info.ClusterUID, Epoch: info.Epoch, Ancestors: []place.Fork{fork}})
+			wantCode(p.t, os.CopyFS(root, fstest.MapFS{
+				"data/snapshots/0000abcd":             {Data: []byte("x")},
+				place.Dir(info.Epoch) + "/_line.json": {Data: line},
+			}), "")
+			p.attach(func(r *registry.Registry) { r.VolumeTarget.(*anyPlace).files.Store(files) })
+		},
+	}
+}
+
 // restartWithArchive restarts the server with a place for backups.
 func (f *farm) restartWithArchive(a *slowArchive) *slowArchive {
 	f.stop()
-	f.world = open(f.t, setup{dir: f.dir, opened: func(r *registry.Registry) {
-		r.Deps.Backups = a
-		_ = r.VolumeTarget.Save(ctx, model.SetVolumeBackupTargetInput{Place: "/place"})
-	}})
+	f.world = open(f.t, setup{dir: f.dir, opened: a.attachTo})
+	for _, n := range f.nodes {
+		if !f.silent[n.UID] {
+			f.returns(f.t.(*testing.T), n)
+		}
+	}
 	f.pass(5 * time.Second)
 	return a
 }
@@ -97,6 +153,9 @@ func TestRecovery_NamesWhatIsMissingAndRetries(t *testing.T) {
 		if _, _, err := f.LabelNode(ctx, model.LabelInput{ID: "n2", Set: model.Map{"disk": "ssd"}}); err != nil {
 			t.Fatal(err)
 		}
+		f.disks.stalled = model.BackupTask
+		_, _, err := f.BackUpVolume(ctx, "data")
+		wantCode(t, err, "")
 		archive := &slowArchive{order: &inventory.Recovery{BeganAt: time.Now()}}
 		for _, n := range f.nodes {
 			archive.order.Nodes = append(archive.order.Nodes, n.UID)
@@ -118,6 +177,7 @@ func TestRecovery_NamesWhatIsMissingAndRetries(t *testing.T) {
 		f.pass(time.Minute)
 		same(t, "the recovery", "&{DONE [] []}", fmt.Sprint(f.backupStatus().Recovery))
 		same(t, "the data", "saved", f.disks.volumes[f.nodes[3].UID]["data"])
+		same(t, "the failure of the interrupted backup", "", f.View().VolumeRecord("data").Failure)
 		same(t, "the label", "ssd", f.Seen(ctx).Node("n4").Labels["disk"])
 	})
 }

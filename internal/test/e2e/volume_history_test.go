@@ -14,6 +14,7 @@ func TestBackups_OfAFormerVolume(t *testing.T) {
 	former := s.backUp("notes")
 	s.mustCLI("app", "stop", "notes", "--wait")
 	s.mustCLI("volume", "remove", "notes", "--force")
+	until(t, "the volume is gone", func() bool { return !strings.Contains(s.mustCLI("volume", "list"), "removing") })
 	s.mustCLI("app", "start", "notes", "--wait")
 	empty := s.backUp("notes")
 	s.fails("--backup "+former+" for the former one", "volume", "restore", "notes", "--stop-apps")
@@ -26,4 +27,20 @@ func TestBackups_OfAFormerVolume(t *testing.T) {
 	if list := s.mustCLI("volume", "list-backups", "notes"); strings.Contains(list, former) || !strings.Contains(list, empty) {
 		t.Errorf("%s of the restored volume should have expired, and not %s of the other one:\n%s", former, empty, list)
 	}
+}
+
+// TestBackups_AreReadWithoutRoom verifies a backup on a disk that is too small for a copy.
+func TestBackups_AreReadWithoutRoom(t *testing.T) {
+	s := newBackupSite(t, 1)
+	volumes := s.light[0].state + "/volumes"
+	command(t, "mkdir", "-p", volumes)
+	command(t, "mount", "-t", "tmpfs", "-o", "size=200m", "none", volumes)
+	defer command(t, "umount", "--lazy", volumes)
+	s.deployNotes()
+	s.createKey()
+	s.backUp("notes")
+	s.prints("the files were only read", "volume", "verify", "notes")
+	command(t, "find", s.target, "-size", "+400k", "-exec",
+		"dd", "if=/dev/zero", "of={}", "seek=400", "count=1", "conv=notrunc", ";")
+	s.fails("cannot be restored", "volume", "verify", "notes")
 }

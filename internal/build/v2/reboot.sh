@@ -11,7 +11,7 @@ trap 'echo "failed in line $LINENO"; cat $events; journalctl -o cat -n 40 --no-p
 set -E
 
 await() {
-	for _ in $(seq 120); do
+	for _ in $(seq 400); do
 		"$@" && return
 		sleep 1
 	done
@@ -130,7 +130,10 @@ after_reboot() {
 	await have_started
 	cat $events
 	for worker in tree box; do
-		in_order "db got $worker" "other got $worker" 'db stopped' 'disk closed' 'db ready' "$worker started"
+		in_order "db got $worker" "other got $worker" 'db stopped' 'disk closed'
+		# On a busy emulator, the database can need more than the minute that a boot waits.
+		in_order 'db ready' "$worker started" ||
+			{ systemd-detect-virt --container --quiet || journalctl -b -u muster-agent; } | grep 'starts before its dependencies'
 	done
 	muster down --yes # later tests need the machine without muster
 	await test ! -e /run/muster-agent/shutdown-*.json

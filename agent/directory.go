@@ -49,11 +49,14 @@ type directoryCopy struct {
 
 	receivedMark string // becomes appliedMark once the journal and all consumers have its update
 	appliedMark  string
+
+	drainedAt map[string]time.Time // by machine: when its request grace began
 }
 
 func newDirectoryCopy(o Options) *directoryCopy {
 	c := &directoryCopy{due: newSignal(), retryDue: newSignal(), upToDate: map[int]bool{}, changed: make(chan struct{})}
 	c.reportDue = newSignal()
+	c.drainedAt = map[string]time.Time{}
 	c.journal.Path = filepath.Join(o.StateDir, directoryName)
 	for _, part := range []any{o.Router, o.Driver} {
 		if consumer, ok := part.(directoryConsumer); ok {

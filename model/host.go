@@ -24,6 +24,12 @@ const (
 // forward authentication.
 const FeatureHostRules = "host-rules"
 
+// FeatureHostDelivery is advertised by agents that apply Sticky, NoCompression and RequestGrace of a Host.
+const FeatureHostDelivery = "host-delivery"
+
+// MaxRequestGrace is the maximum of Host.RequestGrace.
+const MaxRequestGrace = time.Hour
+
 // The codes of the warnings about the labels of another proxy.
 const (
 	// WarnHostWithheld: a host is not served, because it would lack a protection.
@@ -52,6 +58,11 @@ type HostInput struct {
 	ForwardAuth *string  `json:"forwardAuth,omitzero"` // the URL of an app that admits requests
 	AuthHeaders []string `json:"authHeaders,omitzero"` // copied from its answer to the request
 
+	Sticky        *bool `json:"sticky,omitzero"` // a cookie keeps each client with one replica
+	NoCompression *bool `json:"noCompression,omitzero"`
+	// RequestGrace is the time for which a drained replica continues for open requests; 0: the default.
+	RequestGrace *time.Duration `json:"requestGrace,omitzero"`
+
 	// Untranslated withholds the host, unless Waive has all of its names.
 	Untranslated *UntranslatedInput `json:"untranslated,omitzero"`
 	// Waive outlasts DeployAppInput.Replace. An empty list withdraws the consent.
@@ -75,6 +86,9 @@ func (h HostInput) WithDefaults(other HostInput) HostInput {
 	h.RateLimit = cmp.Or(h.RateLimit, other.RateLimit)
 	h.RateBurst = cmp.Or(h.RateBurst, other.RateBurst)
 	h.ForwardAuth = cmp.Or(h.ForwardAuth, other.ForwardAuth)
+	h.Sticky = cmp.Or(h.Sticky, other.Sticky)
+	h.NoCompression = cmp.Or(h.NoCompression, other.NoCompression)
+	h.RequestGrace = cmp.Or(h.RequestGrace, other.RequestGrace)
 	for list, fallback := range map[*[]string][]string{
 		&h.Logins:      other.Logins,
 		&h.AllowFrom:   other.AllowFrom,
@@ -135,6 +149,10 @@ type Host struct {
 	RateBurst   int      `json:"rateBurst,omitempty"`
 	ForwardAuth string   `json:"forwardAuth,omitempty"`
 	AuthHeaders []string `json:"authHeaders,omitempty"`
+
+	Sticky        bool          `json:"sticky,omitempty"`
+	NoCompression bool          `json:"noCompression,omitempty"`
+	RequestGrace  time.Duration `json:"requestGrace,omitempty"`
 
 	// Withheld has the untranslated protections because of which the host answers 403.
 	Withheld []string `json:"withheld,omitempty"`

@@ -145,3 +145,62 @@ func TestHostCertificates_OfTheUser(t *testing.T) {
 		same(t, "the source after its end", model.CertificateACME, f.Hosts().OfApp(ctx, "app-2")[0].Certificate.Source)
 	})
 }
+
+func TestHostCertificates_LimitsBelongToOneAuthority(t *testing.T) {
+	t.Parallel()
+	withIngress(t, func(t *testing.T, f *ingressFarm) {
+		f.refusal = &hostcert.HoldError{Err: errors.New("too many"), Until: f.now().Add(36 * time.Hour)}
+		f.giveHost("web", "shop.example")
+		f.refusal = nil
+		for _, authority := range []int32{1, 0} { // the first one still has its limit
+			f.authority.Store(authority)
+			f.restartServer()
+			f.wait(time.Minute)
+			same(t, "orders", 2, len(f.orders))
+		}
+		f.skipDays(2)
+		same(t, "orders after the limit", 3, len(f.orders))
+	})
+}
+
+func TestHostCertificates_ADeactivatedAccountIsReplacedOnce(t *testing.T) {
+	t.Parallel()
+	withIngress(t, func(t *testing.T, f *ingressFarm) {
+		f.giveHost("web", "shop.example")
+		f.refusal = hostcert.ErrAccountGone
+		f.skipDays(61)
+		same(t, "the account", "PRIVATE KEY 2 thumbprint2", f.last.AccountKey+" "+f.table.Thumbprint)
+		same(t, "the order names a certificate of the old account", false, f.last.Replaces != nil)
+		same(t, "conditions", "CERTIFICATE_FAILING", f.hostConditions())
+		f.refusal = nil
+		f.skipDays(1)
+		same(t, "conditions afterwards", "", f.hostConditions())
+	})
+}
+
+func TestHostCertificates_OfTheUserServeUntilTheirSuccessors(t *testing.T) {
+	t.Parallel()
+	withIngress(t, func(t *testing.T, f *ingressFarm) {
+		own, _ := f.root.Issue(f.now(), "shop.example", "www.shop.example")
+		_, _, err := f.Hosts().AddCertificate(ctx, own.Chain, own.Key)
+		same(t, "the error", nil, err)
+		f.giveHost("web", "shop.example")
+		f.giveHost("web", "www.shop.example")
+		renew := func(name string) []bool {
+			_, _, err := f.Hosts().RenewCertificate(ctx, name)
+			same(t, "the error", nil, err)
+			f.wait(2 * time.Second)
+			return []bool{f.table.Site("shop.example").Chain == own.Chain, f.table.Site("www.shop.example").Chain == own.Chain}
+		}
+		f.refusal = errors.New("refused")
+		same(t, "it serves while orders fail", []bool{true, true}, renew("shop.example"))
+		same(t, "conditions", "CERTIFICATE_FAILING", f.hostConditions())
+		f.refusal = nil
+		same(t, "it serves after one order", []bool{true, false}, renew("www.shop.example"))
+		same(t, "it serves after both", []bool{false, false}, renew("shop.example"))
+		f.skipDays(91)
+		same(t, "conditions after its end", "", f.hostConditions())
+		left, _, _ := f.Hosts().RemoveCertificate(ctx, "shop.example")
+		same(t, "what is left", model.CertificateACME, left.Source)
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,6 +26,8 @@ type ingressFarm struct {
 	root    hostcert.Pair
 	keyless bool
 	hangUp  func()
+
+	authority, accounts atomic.Int32
 
 	mu      sync.Mutex // held by the test, except while time passes
 	table   *routing.Table
@@ -137,9 +140,14 @@ func (f *ingressFarm) hostConditions() (names string) {
 	return names
 }
 
-func (f *ingressFarm) Directory() string                   { return "https://acme.invalid/" }
-func (f *ingressFarm) Refusal(string) string               { return "" }
-func (f *ingressFarm) NewAccount() (string, string, error) { return "PRIVATE KEY", "thumbprint", nil }
+func (f *ingressFarm) Directory() string {
+	return fmt.Sprint("https://acme.invalid/", f.authority.Load())
+}
+func (f *ingressFarm) Refusal(string) string { return "" }
+func (f *ingressFarm) NewAccount() (string, string, error) {
+	n := f.accounts.Add(1)
+	return fmt.Sprint("PRIVATE KEY ", n), fmt.Sprint("thumbprint", n), nil
+}
 
 func (f *ingressFarm) Probe(context.Context, string, string, string) hostcert.Probe {
 	f.mu.Lock()

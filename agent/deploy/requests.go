@@ -3,11 +3,13 @@ package deploy
 import (
 	"context"
 	"time"
+
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
-	// requestsWait limits how long a drained replica continues for the requests of an ingress.
-	requestsWait = 10 * time.Second
+	// requestsWait is the most that Options.HasRequests can add to a drain.
+	requestsWait = model.MaxRequestGrace
 	// lastReplicaWait replaces it while new requests are held. It includes the drain.
 	lastReplicaWait = 5 * time.Second
 	requestsPoll    = 200 * time.Millisecond

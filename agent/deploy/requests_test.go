@@ -1,6 +1,7 @@
 package deploy_test
 
 import (
+	"cmp"
 	"context"
 	"testing"
 	"testing/synctest"
@@ -15,17 +16,22 @@ func TestRemoval_WaitsForALongRequest(t *testing.T) {
 		last        bool
 		drain, want time.Duration
 	}{
-		"one of several":         {false, 5 * time.Second, 15 * time.Second},
+		"one of several":         {false, 5 * time.Second, 45 * time.Second},
 		"the last":               {true, 0, 5 * time.Second},
 		"the last, with a drain": {true, 8 * time.Second, 8 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNode(t)
 			n.stop()
+			var asked time.Time
+			hasRequests := func(context.Context, string) bool {
+				asked = cmp.Or(asked, time.Now())
+				return time.Since(asked) < 40*time.Second
+			}
 			n.manager = deploy.New(deploy.Options{
 				Driver:        n.driver,
 				Ports:         n.ports,
-				HasRequests:   func(context.Context, string) bool { return true },
+				HasRequests:   hasRequests,
 				IsLastReplica: func(string) bool { return c.last },
 			})
 			t.Cleanup(n.host.Close)

@@ -45,6 +45,10 @@ func (s *Service) translateHost(entry any) {
 		"forward_auth": &h.ForwardAuth,
 		"auth_headers": &h.AuthHeaders,
 		"waive":        &h.Waive,
+
+		"sticky":         &h.Sticky,
+		"no_compression": &h.NoCompression,
+		"request_grace":  &h.RequestGrace,
 	})
 	h.Host = orZero(name)
 	h.Protocol = unlessZero(model.HostProtocol(strings.ToUpper(orZero(protocol))))
@@ -148,6 +152,9 @@ func checkHostSettings(h model.HostInput) error {
 	}
 	if port := orZero(h.Port); port < 0 || port > math.MaxUint16 {
 		return errors.New("its port has to be between 1 and 65535")
+	}
+	if grace := orZero(h.RequestGrace); grace < 0 || grace > model.MaxRequestGrace {
+		return errors.New("its request_grace has to be between 0s and 1h")
 	}
 	if h.ForwardAuth != nil && *h.ForwardAuth == "" { // as from a variable that is not set
 		return errors.New("its forward_auth is empty; give a URL, or remove the key")

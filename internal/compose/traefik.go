@@ -23,7 +23,8 @@ var (
 	routerOption = lazy.Regexp(`^(rule|rulesyntax|priority|entrypoints|middlewares|service|tls.*|observability\..*)$`)
 	// knownLabel matches the labels that are judged, or whose purpose the ingress serves by itself.
 	knownLabel = lazy.Regexp(`^traefik\.(enable|(docker|swarm)\.network|http\.((middlewares|routers)\..*|` +
-		`services\.[^.]+\.(middlewares|loadbalancer\.server\.(port|scheme))))$`)
+		`services\.[^.]+\.(middlewares|loadbalancer\.(server\.(port|scheme)|` +
+		`sticky(\.cookie(\.(name|secure|httponly))?)?))))$`)
 )
 
 // traefik is the translation of Traefik's labels.
@@ -215,6 +216,9 @@ func (r *route) readTarget(router traefikLabels) []string {
 	target := model.HostInput{
 		Port:     unlessZero(int(port)),
 		Protocol: unlessZero(model.HostProtocol(strings.ToUpper(server["scheme"]))),
+	}
+	if sticky := services[name].below("loadbalancer.sticky"); len(sticky) > 0 {
+		target.Sticky = unlessZero(!sticky.isOff("") && !sticky.isOff(".cookie"))
 	}
 	r.leadsElsewhere = s == nil || services[name] == nil && !isImplicit || err != nil ||
 		checkHostSettings(target) != nil

@@ -63,7 +63,12 @@ func (t *traefik) translateMiddleware(middleware traefikLabels, path string) (h 
 	}
 	kind := sortedKeys(kinds)[0]
 	switch s := kinds[kind]; kind {
-	case "redirectscheme", "compress", "retry":
+	case "compress": // the ingress has no exceptions by type, other than those of streams
+		isExcepted := func(kind string) bool { return kind != "text/event-stream" && kind != "application/grpc" }
+		h.NoCompression = unlessZero(s.isOff("") || s["includedcontenttypes"] != "" ||
+			slices.ContainsFunc(s.list("excludedcontenttypes"), isExcepted))
+		return h, true
+	case "redirectscheme", "retry":
 		return h, true
 	case "stripprefix":
 		h.StripPath = unlessZero(path != "")

@@ -140,6 +140,7 @@ func (t *traefik) publishRoutes() {
 			owner = cmp.Or(findCover(t.routes, r.match), r)
 			r.host.Port = owner.host.Port
 			r.host.Protocol = owner.host.Protocol
+			r.host.Sticky = owner.host.Sticky
 		}
 		if s := owner.container.service; s != nil {
 			r.host.Host = key

@@ -34,6 +34,10 @@ func labelCases() [][3]string {
 	)
 	return [][3]string{
 		{shopRouter + "services.s.loadBalancer.server.port=81", "[{host:a.example,port:81}]"},
+		{shopRouter + "services.s.loadbalancer.sticky.cookie.name=io", "[{host:a.example,sticky:true}]"},
+		{shopRouter + "services.s.loadbalancer.sticky.cookie=false", "[{host:a.example}]"},
+		{uses + "compress.excludedcontenttypes=text/csv", "[{host:a.example,noCompression:true}]"},
+		{uses + "compress.excludedcontenttypes=text/event-stream", "[{host:a.example}]"},
 		{
 			"routers.a.rule=(Host(`a.example`) || Host(`b.example`)) && PathPrefix(`/x/`);routers.a.middlewares=m@docker;" +
 				"middlewares.m.stripprefix.prefixes=/x",

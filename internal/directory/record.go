@@ -3,6 +3,7 @@ package directory
 import (
 	"net/netip"
 	"slices"
+	"time"
 )
 
 // App is the record of an app. Records are shared and must not be modified. Their names are in lower case.
@@ -16,6 +17,10 @@ type App struct {
 	Networks []string   `json:"networks,omitempty"`
 	// Hosted reports that the app has a host, so the ingress of any node may send requests to its replicas.
 	Hosted bool `json:"hosted,omitempty"`
+	// RequestGrace is the longest one that a host of the app sets, or 0.
+	RequestGrace time.Duration `json:"requestGrace,omitempty"`
+	// StreamGrace is the time after which an ingress ends its streams to a replica that is Down; 0: never.
+	StreamGrace time.Duration `json:"streamGrace,omitempty"`
 }
 
 // Member is the record of an instance, from its placement until its termination.
@@ -87,6 +92,10 @@ type Cluster struct {
 	GuardsOpen bool `json:"guardsOpen,omitempty"`
 	// Routers has the uids of the nodes that forward between their networks nevertheless.
 	Routers []string `json:"routers,omitempty"`
+	// Hosts has the names of all hosts, and whether instances may be led to an ingress for them.
+	Hosts map[string]bool `json:"hosts,omitempty"`
+	// Ingresses has the bridge addresses of a few nodes that answer for hosts at port 443.
+	Ingresses []netip.Addr `json:"ingresses,omitempty"`
 }
 
 // Update is a change of a directory.

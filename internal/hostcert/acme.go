@@ -3,6 +3,7 @@ package hostcert
 import (
 	"context"
 	"crypto/x509"
+	"errors"
 	"time"
 )
 
@@ -55,3 +56,6 @@ type HoldError struct {
 
 // Error returns the message of the authority.
 func (e *HoldError) Error() string { return e.Err.Error() }
+
+// ErrAccountGone is the failure of an order whose account was deactivated.
+var ErrAccountGone = errors.New("the authority no longer accepts the account")

@@ -14,6 +14,8 @@ import (
 	"github.com/miekg/dns"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
+
+	"github.com/muster-cloud/muster/internal/directory"
 )
 
 // Limits of one Server.
@@ -39,6 +41,10 @@ type Options struct {
 	Resolvers func() []netip.AddrPort
 	// Dial connects to a resolver. Default: from the network namespace of the process.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Detour returns the way to the host with a name, or nil. Default: always nil. It requires DialAsClient.
+	Detour func(name string) *directory.Detour
+	// DialAsClient connects from the network namespace of the clients.
+	DialAsClient func(ctx context.Context, network, address string) (net.Conn, error)
 	// Rate limits the queries per second. Default DefaultRate.
 	Rate int
 }
@@ -49,6 +55,7 @@ type Server struct {
 	limiter   *rate.Limiter
 	limitedAt atomic.Pointer[time.Time]
 	failures  failures
+	detours   detours
 }
 
 // New returns a server. Run starts it.
@@ -113,7 +120,7 @@ func (s *Server) serveUDP(ctx context.Context, conn net.PacketConn) {
 		if unknown != nil {
 			packet := bytes.Clone(buffer[:n])
 			started := forwarded.TryGo(func() error {
-				_, err := conn.WriteTo(s.forward(ctx, "udp", unknown, packet), client)
+				_, err := conn.WriteTo(s.resolve(ctx, "udp", unknown, packet), client)
 				return err
 			})
 			if !started {
@@ -164,7 +171,7 @@ func (s *Server) serveConnection(ctx context.Context, conn net.Conn) error {
 		s.awaitRate()
 		reply, unknown := s.answerLocally("tcp", packet)
 		if unknown != nil {
-			reply = s.forward(ctx, "tcp", unknown, packet)
+			reply = s.resolve(ctx, "tcp", unknown, packet)
 		}
 		if reply == nil {
 			return nil

@@ -44,6 +44,8 @@ func answerLocally(d *directory.Directory, asker *directory.Member, query *dns.M
 	switch {
 	case !found.Local:
 		return nil
+	case found.App == nil && len(found.Addresses) == 0 && isHost(d, asker, query): // shop.internal of the project shop
+		return nil
 	case q.Qtype == dns.TypeSRV:
 		return answerService(query, found.Found, d.Targets(asker, host))
 	case host != name || q.Qtype != dns.TypeA && q.Qtype != dns.TypeANY:
@@ -56,6 +58,12 @@ func answerLocally(d *directory.Directory, asker *directory.Member, query *dns.M
 		records = append(records, addressRecord(q.Name, addr))
 	}
 	return Reply(query, found.Found, records)
+}
+
+func isHost(d *directory.Directory, asker *directory.Member, query *dns.Msg) bool {
+	name := addressName(query)
+	detour := d.Detour(asker, name)
+	return detour != nil && detour.Host == name
 }
 
 // Reply returns an authoritative reply with the records in random order. For a name that exists, no records are no

@@ -54,6 +54,9 @@ type Route struct {
 	Users     map[string]string `json:"users,omitempty"`     // bcrypt hashes by name; empty: no login
 	AllowFrom []netip.Prefix    `json:"allowFrom,omitempty"` // empty: everyone
 
+	Sticky        bool `json:"sticky,omitempty"` // a cookie keeps each client with one replica
+	NoCompression bool `json:"noCompression,omitempty"`
+
 	Rules Rules `json:"rules,omitzero"`
 }
 

@@ -118,7 +118,12 @@ func (a *attachment) files() []syscall.Conn {
 
 func (p *process) newServer(a *attachment) *nameserver.Server {
 	unlisted := &directory.Member{Project: a.Project}
-	o := nameserver.Options{Resolvers: p.nodeResolvers}
+	o := nameserver.Options{Resolvers: p.nodeResolvers, DialAsClient: a.dial}
+	o.Detour = func(name string) *directory.Detour {
+		p.namesMu.RLock()
+		defer p.namesMu.RUnlock()
+		return p.names.Detour(p.names.Machine(a.Machine), name)
+	}
 	o.Answer = func(query *dns.Msg) *dns.Msg {
 		p.namesMu.RLock()
 		defer p.namesMu.RUnlock()

@@ -35,6 +35,7 @@ type backend struct {
 	name, address string
 	protocol      routing.Protocol
 	scheme        string
+	cookie        string // the value that leads a sticky client here
 	plain, grpc   *http.Transport
 
 	pending    atomic.Int32  // requests without a response
@@ -55,6 +56,7 @@ func newBackend(address string, e endpoint) *backend {
 		protocol: e.protocol,
 		address:  address,
 		scheme:   "http",
+		cookie:   digest(instanceOf(e.name)),
 		conns:    map[*upstreamConn]struct{}{},
 		streams:  map[*exchange]io.Closer{},
 	}
@@ -120,22 +122,10 @@ func (b *backend) scheduleProbe(pause time.Duration) {
 // dial connects, and leaves the backend out or takes it back by the result.
 func (b *backend) dial(ctx context.Context) (net.Conn, error) {
 	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", b.address)
-	switch {
-	case err == nil && b.leftOut.Swap(false):
-		b.setPeerTimeouts(0)
-	case err != nil && ctx.Err() == nil && !b.leftOut.Swap(true):
-		// An overloaded replica accepts no connection either, but its kernel still answers on the open ones.
-		b.setPeerTimeouts(2 * time.Second)
+	if failed := err != nil; (!failed || ctx.Err() == nil) && b.leftOut.Swap(failed) != failed {
+		b.setPeerTimeouts()
 	}
 	return conn, err
-}
-
-func (b *backend) setPeerTimeouts(timeout time.Duration) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for conn := range b.conns {
-		setPeerTimeout(conn.TCPConn, timeout)
-	}
 }
 
 func (b *backend) openConn(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -146,7 +136,7 @@ func (b *backend) openConn(ctx context.Context, _, _ string) (net.Conn, error) {
 	if err != nil {
 		return nil, errUnreachable
 	}
-	tracked := &upstreamConn{conn.(*net.TCPConn), b}
+	tracked := &upstreamConn{TCPConn: conn.(*net.TCPConn), backend: b}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.conns[tracked] = struct{}{}
@@ -162,6 +152,8 @@ func (b *backend) listConns() []*upstreamConn {
 type upstreamConn struct {
 	*net.TCPConn
 	backend *backend
+	// repeatable is the unanswered request on it that may be sent again, or nil. It is guarded by backend.mu.
+	repeatable *exchange
 }
 
 func (c *upstreamConn) Close() error {

@@ -3,6 +3,7 @@ package proxy
 import (
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -43,9 +44,16 @@ func (c *compressors) put(w *gzip.Writer) {
 	c.used.Add(-1)
 }
 
-// startCompression adapts the header of a response if its body is to be compressed.
+// startCompression adapts the header of a response if its body is to be compressed. The ETag stays as it is: clients
+// send it back in If-Match, and compare it with those in the listings of WebDAV.
 func (x *exchange) startCompression(r *http.Response) {
-	if !isCompressible(r) {
+	if x.route.NoCompression {
+		return
+	}
+	if r.StatusCode == http.StatusNotModified && r.Header.Get("Vary") != "" { // it replaces the one in a cache
+		r.Header.Add("Vary", "Accept-Encoding")
+	}
+	if r.StatusCode != http.StatusOK || r.ContentLength >= 0 && r.ContentLength < minCompressed || !isCompressible(r) {
 		return
 	}
 	r.Header.Add("Vary", "Accept-Encoding")
@@ -58,23 +66,53 @@ func (x *exchange) startCompression(r *http.Response) {
 	r.Header.Set("Content-Encoding", "gzip")
 	r.Header.Del("Content-Length")
 	r.Header.Del("Accept-Ranges")
-	if tag := r.Header.Get("Etag"); strings.HasPrefix(tag, `"`) {
-		r.Header.Set("Etag", "W/"+tag)
-	}
 }
 
+// restartCompressed replaces a part of a response by the whole if the client may have its beginning compressed.
+func (x *exchange) restartCompressed(r *http.Response) error {
+	asked := x.request.Header
+	if r.StatusCode != http.StatusPartialContent || x.route.NoCompression || asked.Get("If-Range") == "" ||
+		!acceptsGzip(asked.Get("Accept-Encoding")) || !isCompressible(r) || !isRepeatable(r.Request) {
+		return nil
+	}
+	again := r.Request.Clone(x.request.Context())
+	again.Header.Del("Range")
+	whole, err := x.sendToPool(again)
+	if err != nil {
+		return err
+	}
+	_ = r.Body.Close()
+	*r = *whole
+	r.Header.Del("Connection")
+	r.Header.Del("Keep-Alive")
+	return nil
+}
+
+// isCompressible excludes downloads, which need their length and ranges, and bodies that a header vouches for.
 func isCompressible(r *http.Response) bool {
-	if r.StatusCode != http.StatusOK || r.ContentLength >= 0 && r.ContentLength < minCompressed ||
-		r.Header.Get("Content-Encoding") != "" || strings.Contains(r.Header.Get("Cache-Control"), "no-transform") {
+	has := func(name, word string) bool {
+		return slices.ContainsFunc(r.Header[name], func(v string) bool {
+			return strings.Contains(strings.ToLower(v), word)
+		})
+	}
+	for _, name := range []string{"Content-Encoding", "Content-Md5", "Content-Digest", "Repr-Digest", "Digest"} {
+		if r.Header.Get(name) != "" {
+			return false
+		}
+	}
+	if has("Cache-Control", "no-transform") || has("Content-Disposition", "attachment") {
 		return false
 	}
 	switch kind := mediaType(r.Header); kind {
-	case "application/json", "application/javascript", "application/xml", "application/wasm", "font/ttf", "font/otf":
-		return true
+	case "text/html", "text/css", "text/javascript", "application/javascript", "application/wasm", "image/svg+xml",
+		"font/ttf", "font/otf":
+		return true // the parts of a page, for which file servers offer ranges too
 	case eventStream, "application/grpc+json":
 		return false
 	default:
-		return strings.HasPrefix(kind, "text/") || strings.HasSuffix(kind, "+json") || strings.HasSuffix(kind, "+xml")
+		isText := strings.HasPrefix(kind, "text/") || kind == "application/json" || kind == "application/xml" ||
+			strings.HasSuffix(kind, "+json") || strings.HasSuffix(kind, "+xml")
+		return isText && !has("Accept-Ranges", "bytes") && r.StatusCode != http.StatusPartialContent
 	}
 }
 

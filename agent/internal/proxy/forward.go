@@ -60,7 +60,11 @@ func (x *exchange) rewriteRequest(r *httputil.ProxyRequest) {
 }
 
 func (x *exchange) adaptResponse(r *http.Response) error {
-	if r.StatusCode == http.StatusSwitchingProtocols || mediaType(r.Header) == eventStream {
+	if err := x.restartCompressed(r); err != nil {
+		return err
+	}
+	x.bindClient()
+	if r.StatusCode == http.StatusSwitchingProtocols || mediaType(r.Header) == eventStream || isGRPC(x.request) {
 		x.isStream = true
 		x.backend.addStream(x, r.Body)
 	}

@@ -163,6 +163,9 @@ func (p *pool) awaitBackend(ctx context.Context, began time.Time) (*backend, err
 // findBackend returns a backend of the request's route, and its pool. It holds the request if there is none.
 func (x *exchange) findBackend(tried []*backend) (*backend, *pool, error) {
 	for p := x.table.poolOf(x.route); ; {
+		if b := x.stickyBackend(p, tried); b != nil {
+			return b, p, nil
+		}
 		if b := p.pickBackend(tried); b != nil {
 			return b, p, nil
 		}
@@ -194,7 +197,7 @@ func (x *exchange) sendToPool(r *http.Request) (*http.Response, error) {
 		}
 		r.URL.Scheme = b.scheme
 		r.URL.Host = b.address
-		response, err := b.sendRequest(r)
+		response, err := x.sendToBackend(r)
 		switch {
 		case err == nil:
 			p.outage.Store(nil)

@@ -8,8 +8,10 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"path"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/muster-cloud/muster/internal/directory"
 	"github.com/muster-cloud/muster/internal/routing"
@@ -154,10 +156,27 @@ func (p *Proxy) ApplyDirectory(u *directory.Update) {
 	p.directory.Apply(u)
 	for key, pool := range p.table.Load().pools {
 		if u.Complete || changed[key.app] {
+			p.limitStreams(pool)
 			pool.setBackends(p.backendsOf(pool.route))
 		}
 	}
 }
+
+// limitStreams sets the end of the streams to replicas that are ending, so that these wait only for other requests.
+func (p *Proxy) limitStreams(pool *pool) {
+	app := p.directory.App(pool.route.App)
+	if app == nil || app.StreamGrace == 0 {
+		return
+	}
+	for _, b := range *pool.backends.Load() {
+		if m := p.directory.Member(instanceOf(b.name)); m != nil && m.State == directory.Down {
+			time.AfterFunc(app.StreamGrace, b.endStreams)
+		}
+	}
+}
+
+// instanceOf returns the id in the name of a backend.
+func instanceOf(name string) string { return path.Base(name) }
 
 // backendsOf returns the replicas of a route by address. A name includes the instance, as addresses are reused.
 func (p *Proxy) backendsOf(r *routing.Route) map[string]endpoint {

@@ -20,7 +20,8 @@ import (
 
 const addLong = `Store a certificate of your own, which may be a wildcard. Each host that it covers uses it
 instead of an ordered one. The first file has the certificate and then its intermediates,
-the second its private key, both as PEM. To renew it, add the new one.`
+the second its private key, both as PEM. To renew it, add the new one. Or run
+muster cert renew NAME: it then serves only until the server has ordered its successors.`
 
 const rootLong = `Print the root certificate of the internal authority, which issues the certificates of
 names that end in .localhost or .internal. It is valid for no other name.`

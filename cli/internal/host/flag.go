@@ -74,7 +74,7 @@ func parseSettings(h *model.HostInput, text string) error {
 		return list != nil
 	}
 	err := flagvalue.ParseKeyValues("--host "+h.Host, text, []flagvalue.Key{
-		{Name: "port", Set: optional(&h.Port, numberOrNone)},
+		{Name: "port", Set: optional(&h.Port, orNone(flagvalue.NumberKey))},
 		{Name: "protocol", Set: optional(&h.Protocol, protocol)},
 		{Name: "strip-path", Set: optional(&h.StripPath, flagvalue.SwitchKey)},
 		{Name: "redirect-to", Set: optional(&h.RedirectTo, flagvalue.TextKey)},
@@ -84,9 +84,12 @@ func parseSettings(h *model.HostInput, text string) error {
 		{Name: "header", Set: needsValue("'NAME: VALUE'")},
 		{Name: "redirect", Set: needsValue("'PATTERN TARGET'")},
 		{Name: "rate-limit", Set: optional(&h.RateLimit, guardKey)},
-		{Name: "rate-burst", Set: optional(&h.RateBurst, numberOrNone)},
+		{Name: "rate-burst", Set: optional(&h.RateBurst, orNone(flagvalue.NumberKey))},
 		{Name: "forward-auth", Set: optional(&h.ForwardAuth, guardKey)},
 		{Name: "auth-header", Set: needsValue("the name of a header")},
+		{Name: "sticky", Set: optional(&h.Sticky, orNone(flagvalue.SwitchKey))},
+		{Name: "no-compression", Set: optional(&h.NoCompression, orNone(flagvalue.SwitchKey))},
+		{Name: "request-grace", Set: optional(&h.RequestGrace, orNone(flagvalue.DurationKey))},
 		{Name: "waive", Set: needsValue("a name that muster up has printed")},
 	}, addToList)
 	for _, text := range []*string{h.RedirectTo, h.RateLimit, h.ForwardAuth} {
@@ -118,14 +121,15 @@ func optional[T any](field **T, parser func(*T) func(string) error) func(string)
 	}
 }
 
-// numberOrNone accepts a number, or none for the default.
-func numberOrNone(to *int) func(string) error {
-	return func(value string) error {
-		if strings.EqualFold(value, "none") {
-			*to = 0
-			return nil
+// orNone makes a parser accept none, which leaves the zero value for the default.
+func orNone[T any](parser func(*T) func(string) error) func(*T) func(string) error {
+	return func(to *T) func(string) error {
+		return func(value string) error {
+			if strings.EqualFold(value, "none") {
+				return nil
+			}
+			return parser(to)(value)
 		}
-		return flagvalue.NumberKey(to)(value)
 	}
 }
 

@@ -66,6 +66,9 @@ func formatSettings(h model.Host) string {
 	add(h.RateLimit != "", "rate-limit="+h.RateLimit)
 	add(h.RateLimit != "" && h.RateBurst != 0, fmt.Sprint("rate-burst=", h.RateBurst))
 	add(h.ForwardAuth != "", "forward-auth="+h.ForwardAuth)
+	add(h.Sticky, "sticky")
+	add(h.NoCompression, "no-compression")
+	add(h.RequestGrace > 0, "request-grace="+output.FormatDuration(h.RequestGrace))
 	add(len(h.Waived) > 0, "waive="+strings.Join(h.Waived, " "))
 	return strings.Join(parts, ",")
 }

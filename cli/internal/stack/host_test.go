@@ -75,3 +75,16 @@ func TestUp_RulesOfHosts(t *testing.T) {
 	c.muster(0, "up --host web=b.internal,header=none,rate-limit=none")
 	c.muster(0, "host list", "not 2 headers", "not 1/m")
 }
+
+func TestUp_DeliverySettingsOfHosts(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", `services:
+  web:
+    image: stand-in
+    x-muster:
+      hosts: [{host: a.internal, sticky: true, no_compression: true, request_grace: 5m}]`)
+	c.muster(0, "up --host web=b.internal,sticky,request-grace=9m")
+	c.muster(0, "host list", "sticky,no-compression,request-grace=5m", "sticky,request-grace=9m")
+	c.muster(0, "up --host web=b.internal,sticky=none,request-grace=none")
+	c.muster(0, "host list", "not 9m")
+}

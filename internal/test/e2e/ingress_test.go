@@ -118,12 +118,12 @@ func (s *ingressSite) loseHost() {
 	until(t, "requests pass", func() bool { return later.count() > load.Size(10, 500) })
 	later.end("after the loss of a host")
 	l.cancel()
+	mend() // the requests that were under way still wait for the host
 	l.all.Wait()
 	t.Logf("at the loss of a host: %d of %d requests failed: %q", len(l.failed), l.sent, l.failed)
 	if callers := 5; len(l.failed) > callers {
 		t.Error("more requests have failed than were under way")
 	}
-	mend()
 	l = s.startLoad(heavyHost)
 	l.sees(both...)
 	l.end("at its return")

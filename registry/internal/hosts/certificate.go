@@ -29,12 +29,18 @@ type certificate struct {
 	ProblemSince time.Time   `json:"problemSince,omitzero"`
 	// Misdirected reports that the last probe has failed. A successful one then ends the back-off.
 	Misdirected bool `json:"misdirected,omitempty"`
+	// OrderedFrom is the authority to which the back-off belongs; empty: the present one.
+	OrderedFrom string `json:"orderedFrom,omitempty"`
+	// OtherHolds has the time of the earliest order at each former authority.
+	OtherHolds map[string]time.Time `json:"otherHolds,omitempty"`
 }
 
 // issuer is the public part of the internal authority or of the ACME account.
 type issuer struct {
 	Root       string `json:"root,omitempty"`
 	Thumbprint string `json:"thumbprint,omitempty"`
+	// ReplacedAt is the time at which the account took the place of a deactivated one.
+	ReplacedAt time.Time `json:"replacedAt,omitzero"`
 }
 
 // The keys of the issuers.
@@ -64,6 +70,11 @@ func pairOf(v View, c *certificate) hostcert.Pair {
 
 func (c *certificate) validAt(t time.Time) bool {
 	return c != nil && c.NotAfter != nil && t.Before(*c.NotAfter)
+}
+
+// isInterim reports whether a certificate of the user's serves only until the server has its successors.
+func (c *certificate) isInterim() bool {
+	return c != nil && c.Source == model.CertificateOwn && c.RenewAt != nil
 }
 
 // earliestOrder returns the time before which not even an operator can order.
@@ -128,6 +139,11 @@ func newStock(v View, now time.Time) stock {
 func (s stock) best(name string) *certificate {
 	candidates := []*certificate{s.own[name], s.own[routing.Wildcard(name)], certificates.Get(s.view, name)}
 	for _, c := range candidates {
+		if c.validAt(s.now) && !c.isInterim() {
+			return c
+		}
+	}
+	for _, c := range candidates {
 		if c.validAt(s.now) {
 			return c
 		}
@@ -135,10 +151,20 @@ func (s stock) best(name string) *certificate {
 	return cmp.Or(candidates...)
 }
 
+// isUsed reports whether the certificate with a key is the best one of a host.
+func (s stock) isUsed(key string) bool {
+	for h := range liveHosts(s.view, "") {
+		if c := s.best(h.Name); c != nil && c.key() == key {
+			return true
+		}
+	}
+	return false
+}
+
 // source returns where the next certificate of a name comes from.
 func (s stock) source(name string) model.CertificateSource {
 	switch c := s.best(name); {
-	case c.validAt(s.now) && c.Source == model.CertificateOwn:
+	case c.validAt(s.now) && c.Source == model.CertificateOwn && !c.isInterim():
 		return model.CertificateOwn
 	case routing.IsInternal(name):
 		return model.CertificateInternal

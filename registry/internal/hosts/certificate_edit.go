@@ -29,7 +29,7 @@ func (r *Area) AddCertificate(ctx context.Context, chain, key string) (*model.Ho
 	}
 	c := newCertificate(parsed.Leaf, model.CertificateOwn)
 	revision, err := r.core.Mutate(ctx, func(v View, w *Writes) error {
-		if pairOf(v, c) == pair {
+		if pairOf(v, c) == pair && !certificates.Get(v, c.key()).isInterim() {
 			return nil
 		}
 		return certificates.Put(w, c.key(), c, seal(pair), "added")
@@ -88,13 +88,17 @@ func (c *certificate) backOffEnds() time.Time {
 }
 
 // RenewCertificate makes a certificate due now. LIMIT: it is too early for another order; CONFLICT: the server does not
-// renew it.
+// renew it. A certificate of the user's then serves each of its hosts until that has a successor.
 func (r *Area) RenewCertificate(ctx context.Context, name string) (*model.HostCertificate, int64, error) {
 	return r.changeCertificate(ctx, name, func(v View, w *Writes, c *certificate) error {
 		now := r.now()
+		if ordered := certificates.Get(v, c.Name); ordered != nil && (c.isInterim() || !c.validAt(now)) {
+			*c = *ordered
+		}
+		c.switchAuthority(r.directory())
 		switch {
 		case c.Source == model.CertificateOwn:
-			return model.Errorf(model.Conflict, "%s is your own certificate: replace it with muster cert add", c.Name)
+			return r.requestSuccessors(v, w, c)
 		case len(hostsNamed(v, c.Name)) == 0 || newStock(v, now).source(c.Name) != c.Source:
 			return model.Errorf(model.Conflict, "no host uses the certificate %s: see muster host list", c.Name)
 		case c.Source == model.CertificateACME && r.refusal(c.Name) != "":
@@ -108,6 +112,19 @@ func (r *Area) RenewCertificate(ctx context.Context, name string) (*model.HostCe
 		c.Problem = ""
 		return certificates.Put(w, c.key(), c, seal(pairOf(v, c)), "its renewal was requested")
 	})
+}
+
+// requestSuccessors makes a certificate of the user's an interim one. CONFLICT: none of its names can be ordered.
+func (r *Area) requestSuccessors(v View, w *Writes, c *certificate) error {
+	canOrder := func(name string) bool {
+		return routing.IsInternal(name) || r.refusal(strings.TrimPrefix(name, "*.")) == ""
+	}
+	if !slices.ContainsFunc(c.Names, canOrder) {
+		return model.Errorf(model.Conflict, "%s is your own certificate, and %s: replace it with muster cert add",
+			c.Name, r.refusal(c.Name))
+	}
+	c.RenewAt = new(r.now())
+	return certificates.Put(w, c.key(), c, seal(pairOf(v, c)), "its successors were requested")
 }
 
 // changeCertificate passes a copy of a certificate to change. CONFLICT: a certificate with another name serves it.
@@ -125,7 +142,7 @@ func (r *Area) changeCertificate(
 		stored := cmp.Or(certificates.Get(v, name+ownSuffix), certificates.Get(v, name))
 		used := newStock(v, r.now()).best(name)
 		meansHost := stored == nil || stored.Source != model.CertificateOwn && hostsNamed(v, name) != nil
-		if meansHost && used != nil && used.Name != name && used.validAt(r.now()) {
+		if meansHost && used != nil && used.Name != name && used.validAt(r.now()) && !used.isInterim() {
 			return model.Errorf(model.Conflict, "%s is covered by your own certificate for %s: replace that with "+
 				"muster cert add, or delete it with muster cert remove %s",
 				name, joinSome(used.Names, ", "), quoteHost(used.Name))

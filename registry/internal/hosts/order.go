@@ -48,6 +48,11 @@ func (r *Area) editRecord(ctx context.Context, name, reason string, edit func(*c
 func (r *Area) maintainName(ctx context.Context, name string) time.Time {
 	c := orderedCertificate(r.core.View(), name)
 	now := r.now()
+	if c.hasOtherAuthority(r.directory()) {
+		reset := func(c *certificate) { c.switchAuthority(r.directory()) }
+		_ = r.editRecord(ctx, name, "the authority has changed", reset) // repeated after the pause
+		return now.Add(10 * controller.RetryAfter)
+	}
 	waits := c.RetryAt != nil && now.Before(*c.RetryAt)
 	switch {
 	case c.validAt(now) && now.Before(*c.RenewAt) && c.Directory == r.directory():
@@ -98,6 +103,7 @@ func (r *Area) awaitDelivery(ctx context.Context, name string) bool {
 func (r *Area) placeOrder(ctx context.Context, name string, probe hostcert.Probe) error {
 	err := r.editRecord(ctx, name, "ordered", func(c *certificate) {
 		c.Orders = append(slices.Clone(c.Orders[max(len(c.Orders)-ordersPerHour+1, 0):]), r.now())
+		c.OrderedFrom = r.directory()
 		c.Failures++
 		if c.Misdirected && probe.Problem == "" {
 			c.Failures = 1
@@ -109,12 +115,27 @@ func (r *Area) placeOrder(ctx context.Context, name string, probe hostcert.Probe
 	if err != nil {
 		return err
 	}
+	account := thumbprint(r.core.View())
 	issued, pair, failure := r.obtainCertificate(ctx, name, probe)
+	if errors.Is(failure, hostcert.ErrAccountGone) {
+		if err := r.replaceAccount(ctx, account); err != nil {
+			return err
+		}
+	}
+	if failure != nil && thumbprint(r.core.View()) != account { // the next order may use the same challenge
+		return r.editRecord(ctx, name, "the account was replaced", func(c *certificate) {
+			c.Failures--
+			c.RetryAt = new(r.now().Add(deliveryTime))
+		})
+	}
 	if failure != nil {
 		return r.storeFailure(ctx, name, probe, failure)
 	}
 	store := func(v View, w *Writes) error {
-		issued.Orders = orderedCertificate(v, name).Orders
+		before := orderedCertificate(v, name)
+		issued.Orders = before.Orders
+		issued.OrderedFrom = before.OrderedFrom
+		issued.OtherHolds = before.OtherHolds
 		return certificates.Put(w, name, issued, seal(pair), "issued")
 	}
 	// Authorities issue only a few certificates for a name, so this one is not given up.
@@ -134,7 +155,8 @@ func (r *Area) obtainCertificate(
 	order := hostcert.Order{Name: name, AccountKey: unseal[hostcert.Pair](issuers.Row(v, acmeIssuer)).Key}
 	// Every second attempt is made in another way, in case the first is the cause of the failures.
 	usual := c.Failures%2 == 1
-	if former, err := pairOf(v, c).Parse(); err == nil && c.Directory == r.directory() && usual {
+	sameAccount := c.Directory == r.directory() && c.NotBefore.After(accountReplacedAt(v))
+	if former, err := pairOf(v, c).Parse(); err == nil && sameAccount && usual {
 		order.Replaces = former.Leaf
 	}
 	if probe.OnlyTLS == usual {

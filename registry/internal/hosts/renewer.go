@@ -193,6 +193,8 @@ func (n *renewer) deleteExpired(v View, w *Writes) error {
 		if c.Source != model.CertificateOwn && !c.validAt(now) && now.After(c.backOffEnds()) &&
 			len(hostsNamed(v, c.Name)) == 0 {
 			certificates.Delete(v, w, key, "no host needs it")
+		} else if c.isInterim() && !c.validAt(now) && !newStock(v, now).isUsed(key) {
+			certificates.Delete(v, w, key, "it has expired, and its hosts have successors")
 		}
 	}
 	return nil

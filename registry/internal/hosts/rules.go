@@ -27,6 +27,9 @@ func mergeRules(h *model.Host, given model.HostInput) {
 	h.RateBurst = valueOr(given.RateBurst, h.RateBurst)
 	h.ForwardAuth = valueOr(given.ForwardAuth, h.ForwardAuth)
 	h.AuthHeaders = listOr(given.AuthHeaders, h.AuthHeaders)
+	h.Sticky = valueOr(given.Sticky, h.Sticky)
+	h.NoCompression = valueOr(given.NoCompression, h.NoCompression)
+	h.RequestGrace = valueOr(given.RequestGrace, h.RequestGrace)
 }
 
 func listOr(given, former []string) []string {
@@ -44,7 +47,11 @@ func lacksRules(n *model.Node) bool { return !slices.Contains(n.Features, model.
 
 // checkRules refuses a setting without effect, and new rules while a node would answer them with 403.
 func checkRules(v View, before, h *model.Host, given model.HostInput) error {
-	switch {
+	switch ignored := describeIgnored(v, before, h); {
+	case h.RequestGrace < 0 || h.RequestGrace > model.MaxRequestGrace:
+		return model.InvalidField("hosts", "the request grace of %s is not between 0s and 1h", keyOf(h))
+	case ignored != "":
+		return model.Errorf(model.Conflict, "%s", ignored)
 	case h.ForwardAuth == "" && len(given.AuthHeaders) > 0 && given.ForwardAuth == nil:
 		return model.InvalidField("hosts", "%s has headers of forward authentication, but not its URL", keyOf(h))
 	case h.RateLimit == "" && valueOr(given.RateBurst, 0) > 0 && given.RateLimit == nil:
@@ -87,6 +94,8 @@ func addRules(v View, route *routing.Route, h *model.Host) {
 		}
 	}
 	route.Rules = rules
+	route.Sticky = h.Sticky
+	route.NoCompression = h.NoCompression
 }
 
 // whyRefused returns why nodes refuse all requests of a live host, and what to do. Both are empty if they don't.

@@ -38,6 +38,15 @@ func inputOf(v View, h *model.Host) model.HostInput {
 		in.ForwardAuth = new(h.ForwardAuth)
 		in.AuthHeaders = slices.Concat(h.AuthHeaders)
 	}
+	if h.Sticky {
+		in.Sticky = new(h.Sticky)
+	}
+	if h.NoCompression {
+		in.NoCompression = new(h.NoCompression)
+	}
+	if h.RequestGrace > 0 {
+		in.RequestGrace = new(h.RequestGrace)
+	}
 	if names := slices.Concat(h.Withheld, h.Waived); len(names) > 0 {
 		in.Untranslated = &model.UntranslatedInput{Names: names}
 	}

@@ -103,7 +103,8 @@ func (r *Area) certificateProblem(s stock, name string) (problem, advice string)
 		lapsing = "its certificate is valid only until " + formatTime(*c.NotAfter)
 	}
 	switch {
-	case source == model.CertificateInternal, lapsing == "" && c.validAt(s.now) && c.Failures == 0:
+	case source == model.CertificateInternal, lapsing == "" && c.validAt(s.now) && c.Failures == 0 &&
+		(!c.isInterim() || ordered.Problem == ""):
 		return "", ""
 	case source == model.CertificateOwn:
 		return lapsing, "replace it with muster cert add"
@@ -157,7 +158,7 @@ func (s *survey) judgeHost(h *model.Host, c *certificate) (model.HostStatus, str
 	case !s.edition.hasSettings(row), s.edition.state < revisionOf(certificates.Row(v, c.key())), !s.isDelivered(h.Name):
 		return model.HostPending, "the nodes are about to get it"
 	}
-	return model.HostReady, s.describeLag(h.Name)
+	return model.HostReady, cmp.Or(s.describeLag(h.Name), describeIgnored(v, nil, h))
 }
 
 // linkTo prefers plain HTTP where a browser would warn. It omits the port of an ACME name, which must lead to 443.

@@ -23,6 +23,9 @@ type publisher struct {
 	fallback map[model.AppID]int  // the fallbackRelease with which the replicas of each app were evaluated
 	hosted   map[model.AppID]bool // the apps with hosts
 	blocks   map[netip.Prefix]int // the number of apps in each block; at the zero prefix, of those without an address
+
+	requestGraces map[model.AppID]time.Duration
+	hostNames     map[string]bool
 }
 
 func (p *publisher) publishChanges(ctx context.Context) time.Duration {
@@ -65,7 +68,7 @@ func (p *publisher) affectsAll(c *model.Change) bool {
 func (p *publisher) evaluateAll(v View) *directory.Update {
 	p.fallback = map[model.AppID]int{}
 	p.blocks = map[netip.Prefix]int{}
-	p.hosted = hosts.HostedApps(v)
+	p.readHosts(v)
 	u := &directory.Update{Complete: true}
 	for a := range v.Apps() {
 		p.addApp(v, u, a)
@@ -79,9 +82,19 @@ func (p *publisher) evaluateAll(v View) *directory.Update {
 	return u
 }
 
+func (p *publisher) readHosts(v View) {
+	p.hosted = hosts.HostedApps(v)
+	p.requestGraces = hosts.RequestGraces(v)
+	p.hostNames = hosts.DetourNames(v, p.core.Opts.InstanceNetwork)
+}
+
 func (p *publisher) addApp(v View, u *directory.Update, a *model.App) {
 	record := p.appRecord(v, a)
 	record.Hosted = p.hosted[a.ID]
+	if record.Hosted {
+		record.RequestGrace = p.requestGraces[a.ID]
+		record.StreamGrace = hosts.StreamGrace(v, a)
+	}
 	u.Apps = append(u.Apps, record)
 	p.fallback[a.ID] = fallbackRelease(a)
 	p.blocks[network.BlockOf(record.Address)]++
@@ -98,7 +111,7 @@ func (p *publisher) evaluateChanges(v View, changes []*model.Change) *directory.
 	}
 	if slices.ContainsFunc(changes, func(c *model.Change) bool { return c.Kind == model.KindHost }) {
 		maps.Copy(apps, p.hosted)
-		p.hosted = hosts.HostedApps(v)
+		p.readHosts(v)
 		maps.Copy(apps, p.hosted)
 	}
 	u := &directory.Update{}
@@ -156,7 +169,10 @@ func (p *publisher) addAffected(v View, c *model.Change, to map[model.InstanceID
 }
 
 func (p *publisher) clusterRecord(v View) *directory.Cluster {
-	c := &directory.Cluster{Network: p.core.Opts.InstanceNetwork}
+	c := &directory.Cluster{Network: p.core.Opts.InstanceNetwork, Hosts: p.hostNames}
+	if len(c.Hosts) > 0 {
+		c.Ingresses = hosts.DetourIngresses(v)
+	}
 	for _, block := range slices.SortedFunc(maps.Keys(p.blocks), netip.Prefix.Compare) {
 		if block.IsValid() && p.blocks[block] > 0 {
 			c.Blocks = append(c.Blocks, block)

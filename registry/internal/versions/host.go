@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
@@ -49,6 +50,10 @@ func noRules() model.HostInput {
 		RateBurst:   new(0),
 		ForwardAuth: new(""),
 		AuthHeaders: []string{},
+
+		Sticky:        new(false),
+		NoCompression: new(false),
+		RequestGrace:  new(time.Duration),
 	}
 }
 

@@ -76,3 +76,37 @@ func TestProbe_NamesAMissingRecord(t *testing.T) {
 		t.Errorf("the problem is %q", got)
 	}
 }
+
+func TestOrder_RecognizesADeactivatedAccount(t *testing.T) {
+	resolver, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resolver.Close()
+	for status, body := range map[int]string{
+		http.StatusOK:         `{"status": "deactivated"}`,
+		http.StatusForbidden:  `{"type": "urn:ietf:params:acme:error:unauthorized", "detail": "deactivated"}`,
+		http.StatusBadRequest: `{"type": "urn:ietf:params:acme:error:invalidContact", "detail": "no address"}`,
+	} {
+		authority := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Replay-Nonce", "nonce")
+			w.Header().Set("Content-Type", "application/json")
+			if r.Method != http.MethodPost {
+				fmt.Fprintf(w, `{"newNonce": %q, "newAccount": %[1]q, "newOrder": %[1]q}`, "http://"+r.Host)
+				return
+			}
+			if status != http.StatusOK {
+				w.Header().Set("Content-Type", "application/problem+json")
+			}
+			w.WriteHeader(status)
+			fmt.Fprint(w, body)
+		}))
+		t.Cleanup(authority.Close)
+		c := acmeclient.New(acmeclient.Options{Directory: authority.URL, Resolver: resolver.LocalAddr().String()})
+		key, _, _ := c.NewAccount()
+		_, err := c.Order(t.Context(), hostcert.Order{Name: "shop.example", AccountKey: key})
+		if errors.Is(err, hostcert.ErrAccountGone) != (status != http.StatusBadRequest) {
+			t.Errorf("%s gives %v", body, err)
+		}
+	}
+}

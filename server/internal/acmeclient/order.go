@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
 	"time"
@@ -97,7 +98,14 @@ func (c *Client) registerAccount(ctx context.Context, e *exchange, keyText strin
 	select { // an authority may refuse the second of two registrations at the same time
 	case c.registering <- struct{}{}:
 		defer func() { <-c.registering }()
-		return e.NewAccount(ctx, account)
+		account, err = e.NewAccount(ctx, account)
+		if problem, ok := errors.AsType[acme.Problem](err); ok && problem.Type == acme.ProblemTypeUnauthorized {
+			return account, fmt.Errorf("%w: %s", hostcert.ErrAccountGone, problem.Detail)
+		}
+		if err == nil && account.Status == acme.StatusDeactivated {
+			return account, hostcert.ErrAccountGone
+		}
+		return account, err
 	case <-ctx.Done():
 		return account, ctx.Err()
 	}

@@ -27,6 +27,9 @@ function readHost(form: FormData, before?: Host): api.HostInput {
     rateBurst: changed(numberOf(form, 'burst') ?? 0, before?.rateBurst ?? 0),
     headers: changed(linesOf(form, 'headers'), before?.headers ?? []),
     redirects: changed(linesOf(form, 'redirects'), before?.redirects ?? []),
+    sticky: changed(form.has('sticky'), before?.sticky ?? false),
+    noCompression: changed(form.has('uncompressed'), before?.noCompression ?? false),
+    requestGrace: changed(textOf(form, 'grace') || '0s', before?.requestGrace ?? '0s'),
     waive: before && form.has('waive') ? [...before.withheld, ...before.waived] : undefined,
     pinned: before ? undefined : true, // a Compose file that lacks the host would remove it
   };
@@ -154,6 +157,15 @@ export function HostDialog({ host, project, app }: { host?: Host; project?: stri
         {users.length > 0 && <Check label="Remove all logins" name="open" />}
         <Check label="Remove the path from requests" name="strip" defaultChecked={host?.stripPath} />
         <Check label="Also serve plain HTTP" name="http" defaultChecked={host?.allowHttp} />
+        <Check label="Keep each client with one replica" name="sticky" defaultChecked={host?.sticky} />
+        <Check label="Do not compress responses" name="uncompressed" defaultChecked={host?.noCompression} />
+        <Input
+          label="Time for open requests"
+          name="grace"
+          defaultValue={host?.requestGrace === '0s' ? '' : host?.requestGrace}
+          placeholder="1m"
+          hint="An old replica waits this long for uploads."
+        />
         <Rules host={host} />
       </Advanced>
     </Ask>
@@ -208,7 +220,7 @@ export function CertificateDialog(): ReactNode {
   };
   return (
     <Ask title="Upload a certificate" submit="Upload" onSubmit={submit}>
-      <p>Each host that it covers uses it. muster does not renew it.</p>
+      <p>Each host that it covers uses it. muster replaces it before its end only if you order a successor.</p>
       <Field label="Certificate" hint="As PEM, followed by its intermediates.">
         <textarea name="chain" rows={5} required autoFocus spellCheck={false} />
       </Field>

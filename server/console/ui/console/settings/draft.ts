@@ -75,11 +75,12 @@ export function makeDrafts(stored?: Stored): Drafts {
     values.ports = [{ ...values.publish, target: stored?.effective.port }];
   }
   values.variables = stored?.envNames.map((name) => ({ name }));
-  values.hosts = stored?.hosts.map(({ name, path, users, port, rateBurst, ...others }) => ({
+  values.hosts = stored?.hosts.map(({ name, path, users, port, rateBurst, requestGrace, ...others }) => ({
     ...others,
     host: name + path,
     port: port || undefined,
     rateBurst: rateBurst || undefined,
+    requestGrace: requestGrace === '0s' ? undefined : requestGrace,
     logins: users.map((user) => `${user}:${hidden}`),
   }));
   return Object.fromEntries(names.map((name) => [name, makeDraft(settings[name], values[name])])) as Drafts;

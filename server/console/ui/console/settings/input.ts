@@ -117,6 +117,7 @@ function changedHosts({ from, to }: Edit): Values[] {
       const text = cells[name] ?? '';
       if (text !== before?.[name]) values[name] = parseValue(field, text) ?? hostDefaults[field.kind];
     }
+    if (values.requestGrace === '') values.requestGrace = '0s';
     return [values];
   });
 }

@@ -1,0 +1,104 @@
+package proxy_test
+
+import (
+	"io"
+	"math"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/directory"
+)
+
+// lossyListener can drop all packets to itself and to its connections.
+type lossyListener struct {
+	*net.TCPListener
+	sockets sync.Map
+}
+
+func (l *lossyListener) Accept() (net.Conn, error) {
+	conn, err := l.TCPListener.Accept()
+	if err == nil {
+		l.sockets.Store(conn, nil)
+	}
+	return conn, err
+}
+
+func (l *lossyListener) passBytes(n uint32) {
+	filter := &unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET, K: n}}
+	l.sockets.Store(l.TCPListener, nil)
+	for socket := range l.sockets.Range {
+		_ = must(socket.(syscall.Conn).SyscallConn()).Control(func(fd uintptr) { // it may be closed
+			must(0, unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, filter))
+		})
+	}
+}
+
+// slowReplica begins a stream at /events, and ends all responses when end is closed.
+func slowReplica(arrived chan<- struct{}, end <-chan struct{}) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/events" {
+			w.Header().Set("Content-Type", "text/event-stream")
+			w.(http.Flusher).Flush()
+		} else {
+			arrived <- struct{}{}
+		}
+		<-end
+		echo(w, r)
+	}
+}
+
+func TestPacketLoss_CutsOnlyWhatCanBeRepeated(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	arrived, end := make(chan struct{}, 9), make(chan struct{})
+	replica := httptest.NewUnstartedServer(slowReplica(arrived, end))
+	line := &lossyListener{TCPListener: replica.Listener.(*net.TCPListener)}
+	replica.Listener = line
+	replica.Start()
+	defer replica.Close()
+	s.setReplica(1, line.Addr(), directory.Published)
+	stream := s.open(home+"/events", nil)
+	posted, got := make(chan string, 1), make(chan string, 2)
+	go func() { posted <- s.post(home) }()
+	go func() { got <- s.get(home) }()
+	<-arrived
+	<-arrived
+
+	line.passBytes(0)
+	go func() { got <- s.get(home) }()
+	for tick := time.Tick(10 * time.Millisecond); len(s.CheckBackends()) == 0; {
+		<-tick
+	}
+	s.setReplica(2, startReplica(t, echo).Listener.Addr(), directory.Published)
+	expect(t, "the repeated requests", <-got+<-got, "//")
+	time.Sleep(2 * time.Second)
+	line.passBytes(math.MaxUint32)
+	close(end)
+	expect(t, "the POST", <-posted, "/+body")
+	expect(t, "the stream", summarize(stream), "/events")
+}
+
+func TestEndingReplica_LosesItsStreamsButNotItsUploads(t *testing.T) {
+	s := newSite(t, echo)
+	s.ApplyDirectory(&directory.Update{Apps: []*directory.App{{ID: "app-1", StreamGrace: time.Millisecond}}})
+	arrived, end := make(chan struct{}), make(chan struct{})
+	old := startReplica(t, slowReplica(arrived, end)).Listener.Addr()
+	s.setReplica(1, old, directory.Published)
+	stream := s.open(home+"/events", nil)
+	posted := make(chan string, 1)
+	go func() { posted <- s.post(home) }()
+	<-arrived
+	s.setReplica(2, startReplica(t, echo).Listener.Addr(), directory.Published)
+	s.setReplica(1, old, directory.Down)
+	_, err := io.ReadAll(stream.Body)
+	expect(t, "the stream", err, io.ErrUnexpectedEOF)
+	close(end)
+	expect(t, "the upload", <-posted, "/+body")
+}

@@ -5,7 +5,6 @@ import (
 	"math"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"sync"
 	"syscall"
 	"testing"
@@ -58,10 +57,11 @@ func TestPacketLoss_CutsOnlyWhatCanBeRepeated(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	arrived, end := make(chan struct{}, 9), make(chan struct{})
-	replica := httptest.NewUnstartedServer(slowReplica(arrived, end))
-	line := &lossyListener{TCPListener: replica.Listener.(*net.TCPListener)}
-	replica.Listener = line
-	replica.Start()
+	var plainTCP net.ListenConfig
+	plainTCP.SetMultipathTCP(false) // its sockets take no filter
+	line := &lossyListener{TCPListener: must(plainTCP.Listen(t.Context(), "tcp", "127.0.0.1:0")).(*net.TCPListener)}
+	replica := &http.Server{Handler: slowReplica(arrived, end)}
+	go replica.Serve(line)
 	defer replica.Close()
 	s.setReplica(1, line.Addr(), directory.Published)
 	stream := s.open(home+"/events", nil)

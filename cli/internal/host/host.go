@@ -31,7 +31,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 			Short: "List the hosts of all apps",
 			Args:  kit.ExactArgs(0, "no arguments"),
 			RunE: func(c *cobra.Command, args []string) error {
-				return printQuery(cli, (*client.Client).Hosts, PrintHosts)(c, args)
+				return printQuery(cli, listHosts, PrintHosts)(c, args)
 			},
 		},
 		&cobra.Command{
@@ -64,7 +64,7 @@ func printQuery[T any](
 }
 
 // PrintHosts prints a table of hosts.
-func PrintHosts(cli *kit.CLI, w io.Writer, hosts []model.Host) {
+func PrintHosts(cli *kit.CLI, w io.Writer, hosts List) {
 	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2, 3, 4}}
 	t.AddRow("HOST", "APP", "STATUS", "CERTIFICATE", "SETTINGS", "REASON")
 	for _, h := range hosts {

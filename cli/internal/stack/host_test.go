@@ -85,6 +85,7 @@ func TestUp_DeliverySettingsOfHosts(t *testing.T) {
       hosts: [{host: a.internal, sticky: true, no_compression: true, request_grace: 5m}]`)
 	c.muster(0, "up --host web=b.internal,sticky,request-grace=9m")
 	c.muster(0, "host list", "sticky,no-compression,request-grace=5m", "sticky,request-grace=9m")
+	c.muster(0, "host list -o json", `"9m0s"`)
 	c.muster(0, "up --host web=b.internal,sticky=none,request-grace=none")
 	c.muster(0, "host list", "not 9m")
 }

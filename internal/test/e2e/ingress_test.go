@@ -28,12 +28,13 @@ func TestIngress_KeepsServing(t *testing.T) {
 	s.heavy.start(t, s.hosts)
 	s.joined()
 	s.deployNext("--upload", buildWorkload(t, "socketapp"), "--port", "8080", "--replicas", "2", "--host", ingressHost,
-		"--check", "kind=tcp interval=1s", "--stable-for", "1s", "--drain-for", "0s")
+		"--check", "kind=tcp interval=1s", "--stable-for", "1s", "--drain-for", "0s", "--host", "own.internal,allow-http")
 	state, err := s.api.Ingress(t.Context())
 	check(t, err)
 	s.roots = testcert.Pool(state.InternalRoot)
 	s.awaitAnswer(1)
 	s.awaitAnswer(heavyHost)
+	s.mustCLI("exec", "prod/web", "--", "wget", "-qO-", "http://own.internal/") // no resolver leads to the ingress
 
 	s.withoutFailures("rollouts", func() {
 		for range load.Size(1, 5) {

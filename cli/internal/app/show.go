@@ -86,7 +86,7 @@ type appDetails struct {
 	Services []*client.Service   `json:"services"`
 	Backups  *client.AppBackups  `json:"backups"`
 	Alerts   model.AlertSettings `json:"alertSettings,omitzero"`
-	Hosts    []model.Host        `json:"hosts,omitempty"`
+	Hosts    host.List           `json:"hosts,omitempty"`
 	Requests model.RequestStats  `json:"requests,omitzero"`
 }
 

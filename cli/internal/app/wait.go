@@ -43,7 +43,7 @@ type outcome struct {
 	*client.Deployment
 	Unchanged bool         `json:"unchanged,omitempty"`
 	Addresses []string     `json:"addresses"`
-	Hosts     []model.Host `json:"hosts,omitempty"`
+	Hosts     host.List    `json:"hosts,omitempty"`
 
 	described []string // Addresses, each with who reaches it
 }

@@ -219,8 +219,12 @@ bindings:
     type: github.com/muster-cloud/muster/model.Reach
   Host:
     type: github.com/muster-cloud/muster/model.Host
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalHost
+    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalHost
   HostConnection:
     type: github.com/muster-cloud/muster/model.HostConnection
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalHostConnection
+    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalHostConnection
   HostCertificate:
     type: github.com/muster-cloud/muster/model.HostCertificate
   HostCertificateConnection:

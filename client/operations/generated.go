@@ -379,6 +379,10 @@ type App struct {
 	CreatedAt time.Time `json:"createdAt"`
 	// The revision of its last change.
 	Revision int64 `json:"revision"`
+	// The code of `statusReason`.
+	ReasonCode model.ReasonCode `json:"reasonCode"`
+	// The argument of `reasonCode`, such as the name of an image; empty if it has none.
+	ReasonSubject string `json:"reasonSubject"`
 }
 
 // GetID returns App.ID, and is useful for accessing the field via an interface.
@@ -446,6 +450,12 @@ func (v *App) GetCreatedAt() time.Time { return v.CreatedAt }
 
 // GetRevision returns App.Revision, and is useful for accessing the field via an interface.
 func (v *App) GetRevision() int64 { return v.Revision }
+
+// GetReasonCode returns App.ReasonCode, and is useful for accessing the field via an interface.
+func (v *App) GetReasonCode() model.ReasonCode { return v.ReasonCode }
+
+// GetReasonSubject returns App.ReasonSubject, and is useful for accessing the field via an interface.
+func (v *App) GetReasonSubject() string { return v.ReasonSubject }
 
 // AppAlertSettingsApp includes the requested fields of the GraphQL type App.
 // The GraphQL type's documentation follows.
@@ -674,7 +684,7 @@ type AppHostsApp struct {
 	// The id of the app, such as `app-1`; never reused.
 	Id string `json:"id"`
 	// Its present hosts, sorted by name and path.
-	Hosts []model.Host `json:"hosts"`
+	Hosts []model.Host `json:"-"`
 	// The requests to its hosts in the last five minutes, or since the server began to lead.
 	Requests model.RequestStats `json:"requests"`
 }
@@ -687,6 +697,86 @@ func (v *AppHostsApp) GetHosts() []model.Host { return v.Hosts }
 
 // GetRequests returns AppHostsApp.Requests, and is useful for accessing the field via an interface.
 func (v *AppHostsApp) GetRequests() model.RequestStats { return v.Requests }
+
+func (v *AppHostsApp) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*AppHostsApp
+		Hosts []json.RawMessage `json:"hosts"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.AppHostsApp = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Hosts
+		src := firstPass.Hosts
+		*dst = make(
+			[]model.Host,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			if len(src) != 0 && string(src) != "null" {
+				err = UnmarshalHost(
+					src, dst)
+				if err != nil {
+					return fmt.Errorf(
+						"unable to unmarshal AppHostsApp.Hosts: %w", err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalAppHostsApp struct {
+	Id string `json:"id"`
+
+	Hosts []json.RawMessage `json:"hosts"`
+
+	Requests model.RequestStats `json:"requests"`
+}
+
+func (v *AppHostsApp) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *AppHostsApp) __premarshalJSON() (*__premarshalAppHostsApp, error) {
+	var retval __premarshalAppHostsApp
+
+	retval.Id = v.Id
+	{
+
+		dst := &retval.Hosts
+		src := v.Hosts
+		*dst = make(
+			[]json.RawMessage,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			var err error
+			*dst, err = MarshalHost(
+				&src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal AppHostsApp.Hosts: %w", err)
+			}
+		}
+	}
+	retval.Requests = v.Requests
+	return &retval, nil
+}
 
 // AppHostsResponse is returned by AppHosts on success.
 type AppHostsResponse struct {
@@ -2177,6 +2267,190 @@ func (v *GetAlertingResponse) __premarshalJSON() (*__premarshalGetAlertingRespon
 	return &retval, nil
 }
 
+// GetBackupStatusBackupStatus includes the requested fields of the GraphQL type BackupStatus.
+// The GraphQL type's documentation follows.
+//
+// What the backups of the whole cluster have.
+type GetBackupStatusBackupStatus struct {
+	// Where they are written; empty before `setUpBackups`.
+	Place string `json:"place"`
+	// What is being backed up; empty when nothing is running or about to start.
+	Activity string `json:"activity"`
+	// Why the last attempt to back up the server failed; empty if it did not.
+	Failure string `json:"failure"`
+	// The bytes of the images and files that belong to that backup.
+	FilesSize int64 `json:"filesSize"`
+	// How many of those bytes the place did not have before.
+	FilesSent int64 `json:"filesSent"`
+	// The free bytes of the place; null for a bucket.
+	Room *int64 `json:"room"`
+	// What weakens the backups, in a sentence each.
+	Warnings []string `json:"warnings"`
+	// The last backup of the server since it began to lead.
+	Server *model.Backup `json:"server"`
+	// The volumes, sorted by name.
+	Volumes []GetBackupStatusBackupStatusVolumesVolumeCoverage `json:"volumes"`
+	// The progress of `muster backup recover`; null if that has not created this server.
+	Recovery *model.ClusterRecovery `json:"recovery"`
+}
+
+// GetPlace returns GetBackupStatusBackupStatus.Place, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatus) GetPlace() string { return v.Place }
+
+// GetActivity returns GetBackupStatusBackupStatus.Activity, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatus) GetActivity() string { return v.Activity }
+
+// GetFailure returns GetBackupStatusBackupStatus.Failure, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatus) GetFailure() string { return v.Failure }
+
+// GetFilesSize returns GetBackupStatusBackupStatus.FilesSize, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatus) GetFilesSize() int64 { return v.FilesSize }
+
+// GetFilesSent returns GetBackupStatusBackupStatus.FilesSent, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatus) GetFilesSent() int64 { return v.FilesSent }
+
+// GetRoom returns GetBackupStatusBackupStatus.Room, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatus) GetRoom() *int64 { return v.Room }
+
+// GetWarnings returns GetBackupStatusBackupStatus.Warnings, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatus) GetWarnings() []string { return v.Warnings }
+
+// GetServer returns GetBackupStatusBackupStatus.Server, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatus) GetServer() *model.Backup { return v.Server }
+
+// GetVolumes returns GetBackupStatusBackupStatus.Volumes, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatus) GetVolumes() []GetBackupStatusBackupStatusVolumesVolumeCoverage {
+	return v.Volumes
+}
+
+// GetRecovery returns GetBackupStatusBackupStatus.Recovery, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatus) GetRecovery() *model.ClusterRecovery { return v.Recovery }
+
+// GetBackupStatusBackupStatusVolumesVolumeCoverage includes the requested fields of the GraphQL type VolumeCoverage.
+// The GraphQL type's documentation follows.
+//
+// The newest backup of a volume.
+type GetBackupStatusBackupStatusVolumesVolumeCoverage struct {
+	// The name of the volume.
+	Name string `json:"name"`
+	// Whether a schedule backs it up.
+	Scheduled bool `json:"scheduled"`
+	// The time of its newest backup; null for none.
+	At *time.Time `json:"at"`
+	// The size of the files in that backup, in bytes.
+	Size int64 `json:"size"`
+	// How long the last backup has paused the writers.
+	Paused time.Duration `json:"-"`
+	// Why the last attempt failed; empty if it did not.
+	Failure string `json:"failure"`
+}
+
+// GetName returns GetBackupStatusBackupStatusVolumesVolumeCoverage.Name, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatusVolumesVolumeCoverage) GetName() string { return v.Name }
+
+// GetScheduled returns GetBackupStatusBackupStatusVolumesVolumeCoverage.Scheduled, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatusVolumesVolumeCoverage) GetScheduled() bool { return v.Scheduled }
+
+// GetAt returns GetBackupStatusBackupStatusVolumesVolumeCoverage.At, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatusVolumesVolumeCoverage) GetAt() *time.Time { return v.At }
+
+// GetSize returns GetBackupStatusBackupStatusVolumesVolumeCoverage.Size, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatusVolumesVolumeCoverage) GetSize() int64 { return v.Size }
+
+// GetPaused returns GetBackupStatusBackupStatusVolumesVolumeCoverage.Paused, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatusVolumesVolumeCoverage) GetPaused() time.Duration { return v.Paused }
+
+// GetFailure returns GetBackupStatusBackupStatusVolumesVolumeCoverage.Failure, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusBackupStatusVolumesVolumeCoverage) GetFailure() string { return v.Failure }
+
+func (v *GetBackupStatusBackupStatusVolumesVolumeCoverage) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*GetBackupStatusBackupStatusVolumesVolumeCoverage
+		Paused json.RawMessage `json:"paused"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.GetBackupStatusBackupStatusVolumesVolumeCoverage = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Paused
+		src := firstPass.Paused
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal GetBackupStatusBackupStatusVolumesVolumeCoverage.Paused: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalGetBackupStatusBackupStatusVolumesVolumeCoverage struct {
+	Name string `json:"name"`
+
+	Scheduled bool `json:"scheduled"`
+
+	At *time.Time `json:"at"`
+
+	Size int64 `json:"size"`
+
+	Paused json.RawMessage `json:"paused"`
+
+	Failure string `json:"failure"`
+}
+
+func (v *GetBackupStatusBackupStatusVolumesVolumeCoverage) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *GetBackupStatusBackupStatusVolumesVolumeCoverage) __premarshalJSON() (*__premarshalGetBackupStatusBackupStatusVolumesVolumeCoverage, error) {
+	var retval __premarshalGetBackupStatusBackupStatusVolumesVolumeCoverage
+
+	retval.Name = v.Name
+	retval.Scheduled = v.Scheduled
+	retval.At = v.At
+	retval.Size = v.Size
+	{
+
+		dst := &retval.Paused
+		src := v.Paused
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal GetBackupStatusBackupStatusVolumesVolumeCoverage.Paused: %w", err)
+		}
+	}
+	retval.Failure = v.Failure
+	return &retval, nil
+}
+
+// GetBackupStatusResponse is returned by GetBackupStatus on success.
+type GetBackupStatusResponse struct {
+	// Returns what the backups of the whole cluster have. FORBIDDEN for a key that is limited to some nodes.
+	BackupStatus *GetBackupStatusBackupStatus `json:"backupStatus"`
+}
+
+// GetBackupStatus returns GetBackupStatusResponse.BackupStatus, and is useful for accessing the field via an interface.
+func (v *GetBackupStatusResponse) GetBackupStatus() *GetBackupStatusBackupStatus {
+	return v.BackupStatus
+}
+
 // GetEncryptionResponse is returned by GetEncryption on success.
 type GetEncryptionResponse struct {
 	// Returns the state of encryption at rest.
@@ -2286,6 +2560,17 @@ type GetProjectResponse struct {
 
 // GetProject returns GetProjectResponse.Project, and is useful for accessing the field via an interface.
 func (v *GetProjectResponse) GetProject() *Project { return v.Project }
+
+// GetVolumeBackupPlaceResponse is returned by GetVolumeBackupPlace on success.
+type GetVolumeBackupPlaceResponse struct {
+	// Reads whose backups of volumes are at the place. FORBIDDEN for a key that is limited to some nodes.
+	VolumeBackupPlace *model.VolumeBackupPlace `json:"volumeBackupPlace"`
+}
+
+// GetVolumeBackupPlace returns GetVolumeBackupPlaceResponse.VolumeBackupPlace, and is useful for accessing the field via an interface.
+func (v *GetVolumeBackupPlaceResponse) GetVolumeBackupPlace() *model.VolumeBackupPlace {
+	return v.VolumeBackupPlace
+}
 
 // GetVolumeBackupTargetResponse is returned by GetVolumeBackupTarget on success.
 type GetVolumeBackupTargetResponse struct {
@@ -2850,6 +3135,8 @@ type Instance struct {
 	DrainUntil *time.Time `json:"drainUntil"`
 	// The revision of the last change of this object.
 	Revision int64 `json:"revision"`
+	// The code of `statusReason`.
+	ReasonCode model.ReasonCode `json:"reasonCode"`
 }
 
 // GetID returns Instance.ID, and is useful for accessing the field via an interface.
@@ -2953,6 +3240,9 @@ func (v *Instance) GetDrainUntil() *time.Time { return v.DrainUntil }
 
 // GetRevision returns Instance.Revision, and is useful for accessing the field via an interface.
 func (v *Instance) GetRevision() int64 { return v.Revision }
+
+// GetReasonCode returns Instance.ReasonCode, and is useful for accessing the field via an interface.
+func (v *Instance) GetReasonCode() model.ReasonCode { return v.ReasonCode }
 
 // InstanceByIDResponse is returned by InstanceByID on success.
 type InstanceByIDResponse struct {
@@ -3157,6 +3447,30 @@ type InstanceWarningsResponse struct {
 
 // GetInstance returns InstanceWarningsResponse.Instance, and is useful for accessing the field via an interface.
 func (v *InstanceWarningsResponse) GetInstance() *InstanceWarningsInstance { return v.Instance }
+
+// IsolateProjectIsolateProjectIsolateProjectPayload includes the requested fields of the GraphQL type IsolateProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `isolateProject`.
+type IsolateProjectIsolateProjectIsolateProjectPayload struct {
+	// The project.
+	Project *Project `json:"project"`
+}
+
+// GetProject returns IsolateProjectIsolateProjectIsolateProjectPayload.Project, and is useful for accessing the field via an interface.
+func (v *IsolateProjectIsolateProjectIsolateProjectPayload) GetProject() *Project { return v.Project }
+
+// IsolateProjectResponse is returned by IsolateProject on success.
+type IsolateProjectResponse struct {
+	// Isolates a project before its first app, or ends its isolation. CONFLICT: it has apps or instances, or the cluster is
+	// a drill, whose isolation never ends.
+	IsolateProject *IsolateProjectIsolateProjectIsolateProjectPayload `json:"isolateProject"`
+}
+
+// GetIsolateProject returns IsolateProjectResponse.IsolateProject, and is useful for accessing the field via an interface.
+func (v *IsolateProjectResponse) GetIsolateProject() *IsolateProjectIsolateProjectIsolateProjectPayload {
+	return v.IsolateProject
+}
 
 // JobLogsResponse is returned by JobLogs on success.
 type JobLogsResponse struct {
@@ -3498,11 +3812,76 @@ func (v *ListHostCertificatesResponse) GetHostCertificates() *model.HostCertific
 // ListHostsResponse is returned by ListHosts on success.
 type ListHostsResponse struct {
 	// Lists the hosts of all apps and of the console, sorted by name and path.
-	Hosts *model.HostConnection `json:"hosts"`
+	Hosts *model.HostConnection `json:"-"`
 }
 
 // GetHosts returns ListHostsResponse.Hosts, and is useful for accessing the field via an interface.
 func (v *ListHostsResponse) GetHosts() *model.HostConnection { return v.Hosts }
+
+func (v *ListHostsResponse) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ListHostsResponse
+		Hosts json.RawMessage `json:"hosts"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ListHostsResponse = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Hosts
+		src := firstPass.Hosts
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.HostConnection)
+			err = UnmarshalHostConnection(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ListHostsResponse.Hosts: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalListHostsResponse struct {
+	Hosts json.RawMessage `json:"hosts"`
+}
+
+func (v *ListHostsResponse) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ListHostsResponse) __premarshalJSON() (*__premarshalListHostsResponse, error) {
+	var retval __premarshalListHostsResponse
+
+	{
+
+		dst := &retval.Hosts
+		src := v.Hosts
+		if src != nil {
+			var err error
+			*dst, err = MarshalHostConnection(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal ListHostsResponse.Hosts: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
 
 // ListImagesResponse is returned by ListImages on success.
 type ListImagesResponse struct {
@@ -4735,6 +5114,9 @@ type Project struct {
 	Applied *model.AppliedProject `json:"applied"`
 	// The ways in that closing the project leaves open at present, as text for people.
 	Exceptions []string `json:"exceptions"`
+	// Whether its instances connect only to each other, whatever `closed` and `allowed` say. Their DNS forwards nothing, and
+	// only commands and forwarded ports reach them. In a drill, every project is isolated.
+	Isolated bool `json:"isolated"`
 }
 
 // GetName returns Project.Name, and is useful for accessing the field via an interface.
@@ -4757,6 +5139,9 @@ func (v *Project) GetApplied() *model.AppliedProject { return v.Applied }
 
 // GetExceptions returns Project.Exceptions, and is useful for accessing the field via an interface.
 func (v *Project) GetExceptions() []string { return v.Exceptions }
+
+// GetIsolated returns Project.Isolated, and is useful for accessing the field via an interface.
+func (v *Project) GetIsolated() bool { return v.Isolated }
 
 // ProjectApp includes the requested fields of the GraphQL type App.
 // The GraphQL type's documentation follows.
@@ -6409,6 +6794,7 @@ func (v *RenewHostCertificateRenewHostCertificateRenewHostCertificatePayload) Ge
 // RenewHostCertificateResponse is returned by RenewHostCertificate on success.
 type RenewHostCertificateResponse struct {
 	// Orders a certificate now, with a new key. LIMIT: too many orders have failed, or the authority has asked to wait.
+	// A certificate of your own serves each of its hosts until that has an ordered one.
 	RenewHostCertificate *RenewHostCertificateRenewHostCertificateRenewHostCertificatePayload `json:"renewHostCertificate"`
 }
 
@@ -6756,6 +7142,30 @@ type RetireNodeResponse struct {
 func (v *RetireNodeResponse) GetRemoveNode() *RetireNodeRemoveNodeRemoveNodePayload {
 	return v.RemoveNode
 }
+
+// RetryRecoveryResponse is returned by RetryRecovery on success.
+type RetryRecoveryResponse struct {
+	// Tries again to restore the volumes that `muster backup recover` could not. It does nothing if there are none.
+	// CONFLICT: that command has not created this server.
+	RetryRecovery *RetryRecoveryRetryRecoveryRetryRecoveryPayload `json:"retryRecovery"`
+}
+
+// GetRetryRecovery returns RetryRecoveryResponse.RetryRecovery, and is useful for accessing the field via an interface.
+func (v *RetryRecoveryResponse) GetRetryRecovery() *RetryRecoveryRetryRecoveryRetryRecoveryPayload {
+	return v.RetryRecovery
+}
+
+// RetryRecoveryRetryRecoveryRetryRecoveryPayload includes the requested fields of the GraphQL type RetryRecoveryPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `retryRecovery`.
+type RetryRecoveryRetryRecoveryRetryRecoveryPayload struct {
+	// The revision after the change.
+	Revision int64 `json:"revision"`
+}
+
+// GetRevision returns RetryRecoveryRetryRecoveryRetryRecoveryPayload.Revision, and is useful for accessing the field via an interface.
+func (v *RetryRecoveryRetryRecoveryRetryRecoveryPayload) GetRevision() int64 { return v.Revision }
 
 // RevealVolumeBackupKeyResponse is returned by RevealVolumeBackupKey on success.
 type RevealVolumeBackupKeyResponse struct {
@@ -7131,6 +7541,96 @@ func (v *ScaleAppWithWarningsScaleAppScaleAppPayload) GetVolumes() []model.Plann
 // GetWarnings returns ScaleAppWithWarningsScaleAppScaleAppPayload.Warnings, and is useful for accessing the field via an interface.
 func (v *ScaleAppWithWarningsScaleAppScaleAppPayload) GetWarnings() []model.Warning {
 	return v.Warnings
+}
+
+// ScanBackupLineResponse is returned by ScanBackupLine on success.
+type ScanBackupLineResponse struct {
+	// Starts to read the list of a volume's backups from its repository, which may have some that this server does not know.
+	ScanVolumeBackups *ScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload `json:"scanVolumeBackups"`
+}
+
+// GetScanVolumeBackups returns ScanBackupLineResponse.ScanVolumeBackups, and is useful for accessing the field via an interface.
+func (v *ScanBackupLineResponse) GetScanVolumeBackups() *ScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload {
+	return v.ScanVolumeBackups
+}
+
+// ScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload includes the requested fields of the GraphQL type ScanVolumeBackupsPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `scanVolumeBackups`.
+type ScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload struct {
+	// The job.
+	Job *model.VolumeJob `json:"-"`
+}
+
+// GetJob returns ScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload.Job, and is useful for accessing the field via an interface.
+func (v *ScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload) GetJob() *model.VolumeJob {
+	return v.Job
+}
+
+func (v *ScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.VolumeJob)
+			err = UnmarshalVolumeJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload struct {
+	Job json.RawMessage `json:"job"`
+}
+
+func (v *ScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload) __premarshalJSON() (*__premarshalScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload, error) {
+	var retval __premarshalScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeJob(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal ScanBackupLineScanVolumeBackupsScanVolumeBackupsPayload.Job: %w", err)
+			}
+		}
+	}
+	return &retval, nil
 }
 
 // ScanVolumeBackupsResponse is returned by ScanVolumeBackups on success.
@@ -7611,6 +8111,8 @@ type Service struct {
 	RemovedAt *time.Time `json:"removedAt"`
 	// The revision of the last change of this object.
 	Revision int64 `json:"revision"`
+	// The code of `statusReason`, or of `healthReason` if that is empty.
+	ReasonCode model.ReasonCode `json:"reasonCode"`
 }
 
 // GetID returns Service.ID, and is useful for accessing the field via an interface.
@@ -7741,6 +8243,9 @@ func (v *Service) GetRemovedAt() *time.Time { return v.RemovedAt }
 
 // GetRevision returns Service.Revision, and is useful for accessing the field via an interface.
 func (v *Service) GetRevision() int64 { return v.Revision }
+
+// GetReasonCode returns Service.ReasonCode, and is useful for accessing the field via an interface.
+func (v *Service) GetReasonCode() model.ReasonCode { return v.ReasonCode }
 
 func (v *Service) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -7942,6 +8447,8 @@ type __premarshalService struct {
 	RemovedAt *time.Time `json:"removedAt"`
 
 	Revision int64 `json:"revision"`
+
+	ReasonCode model.ReasonCode `json:"reasonCode"`
 }
 
 func (v *Service) MarshalJSON() ([]byte, error) {
@@ -8076,6 +8583,7 @@ func (v *Service) __premarshalJSON() (*__premarshalService, error) {
 	retval.EndedAt = v.EndedAt
 	retval.RemovedAt = v.RemovedAt
 	retval.Revision = v.Revision
+	retval.ReasonCode = v.ReasonCode
 	return &retval, nil
 }
 
@@ -8181,11 +8689,76 @@ func (v *SetConsoleHostResponse) GetSetConsoleHost() *SetConsoleHostSetConsoleHo
 // The result of `setConsoleHost`.
 type SetConsoleHostSetConsoleHostSetConsoleHostPayload struct {
 	// The host; null if there is none now.
-	Host *model.Host `json:"host"`
+	Host *model.Host `json:"-"`
 }
 
 // GetHost returns SetConsoleHostSetConsoleHostSetConsoleHostPayload.Host, and is useful for accessing the field via an interface.
 func (v *SetConsoleHostSetConsoleHostSetConsoleHostPayload) GetHost() *model.Host { return v.Host }
+
+func (v *SetConsoleHostSetConsoleHostSetConsoleHostPayload) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*SetConsoleHostSetConsoleHostSetConsoleHostPayload
+		Host json.RawMessage `json:"host"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.SetConsoleHostSetConsoleHostSetConsoleHostPayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Host
+		src := firstPass.Host
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.Host)
+			err = UnmarshalHost(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal SetConsoleHostSetConsoleHostSetConsoleHostPayload.Host: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalSetConsoleHostSetConsoleHostSetConsoleHostPayload struct {
+	Host json.RawMessage `json:"host"`
+}
+
+func (v *SetConsoleHostSetConsoleHostSetConsoleHostPayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *SetConsoleHostSetConsoleHostSetConsoleHostPayload) __premarshalJSON() (*__premarshalSetConsoleHostSetConsoleHostSetConsoleHostPayload, error) {
+	var retval __premarshalSetConsoleHostSetConsoleHostSetConsoleHostPayload
+
+	{
+
+		dst := &retval.Host
+		src := v.Host
+		if src != nil {
+			var err error
+			*dst, err = MarshalHost(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal SetConsoleHostSetConsoleHostSetConsoleHostPayload.Host: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
 
 // SetForwardingResponse is returned by SetForwarding on success.
 type SetForwardingResponse struct {
@@ -8221,6 +8794,31 @@ type SetSecretResponse struct {
 
 // GetSetSecret returns SetSecretResponse.SetSecret, and is useful for accessing the field via an interface.
 func (v *SetSecretResponse) GetSetSecret() *model.SetSecretPayload { return v.SetSecret }
+
+// SetUpBackupsResponse is returned by SetUpBackups on success.
+type SetUpBackupsResponse struct {
+	// Backs up the server with its settings, images and files, and all volumes, from now on. It creates the key of volume
+	// backups unless there is one, and starts a backup of everything, which `backupStatus` follows. It can be repeated.
+	// INVALID: the server cannot use the place. If the message has further lines, they are commands that correct this.
+	SetUpBackups *SetUpBackupsSetUpBackupsSetUpBackupsPayload `json:"setUpBackups"`
+}
+
+// GetSetUpBackups returns SetUpBackupsResponse.SetUpBackups, and is useful for accessing the field via an interface.
+func (v *SetUpBackupsResponse) GetSetUpBackups() *SetUpBackupsSetUpBackupsSetUpBackupsPayload {
+	return v.SetUpBackups
+}
+
+// SetUpBackupsSetUpBackupsSetUpBackupsPayload includes the requested fields of the GraphQL type SetUpBackupsPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `setUpBackups`.
+type SetUpBackupsSetUpBackupsSetUpBackupsPayload struct {
+	// The key that encrypts all backups. Keep it outside of the cluster.
+	Key *string `json:"key"`
+}
+
+// GetKey returns SetUpBackupsSetUpBackupsSetUpBackupsPayload.Key, and is useful for accessing the field via an interface.
+func (v *SetUpBackupsSetUpBackupsSetUpBackupsPayload) GetKey() *string { return v.Key }
 
 // SetVolumeBackupKeyResponse is returned by SetVolumeBackupKey on success.
 type SetVolumeBackupKeyResponse struct {
@@ -10788,6 +11386,18 @@ type __InstanceWarningsInput struct {
 // GetId returns __InstanceWarningsInput.Id, and is useful for accessing the field via an interface.
 func (v *__InstanceWarningsInput) GetId() string { return v.Id }
 
+// __IsolateProjectInput is used internally by genqlient
+type __IsolateProjectInput struct {
+	Name     string `json:"name"`
+	Isolated bool   `json:"isolated"`
+}
+
+// GetName returns __IsolateProjectInput.Name, and is useful for accessing the field via an interface.
+func (v *__IsolateProjectInput) GetName() string { return v.Name }
+
+// GetIsolated returns __IsolateProjectInput.Isolated, and is useful for accessing the field via an interface.
+func (v *__IsolateProjectInput) GetIsolated() bool { return v.Isolated }
+
 // __JobLogsInput is used internally by genqlient
 type __JobLogsInput struct {
 	Name   string  `json:"name"`
@@ -12224,6 +12834,14 @@ type __RetireNodeInput struct {
 // GetId returns __RetireNodeInput.Id, and is useful for accessing the field via an interface.
 func (v *__RetireNodeInput) GetId() string { return v.Id }
 
+// __RetryRecoveryInput is used internally by genqlient
+type __RetryRecoveryInput struct {
+	Reason string `json:"reason"`
+}
+
+// GetReason returns __RetryRecoveryInput.Reason, and is useful for accessing the field via an interface.
+func (v *__RetryRecoveryInput) GetReason() string { return v.Reason }
+
 // __RevealVolumeBackupKeyInput is used internally by genqlient
 type __RevealVolumeBackupKeyInput struct {
 	Reason string `json:"reason"`
@@ -12392,6 +13010,18 @@ type __ScaleAppWithWarningsInput struct {
 // GetInput returns __ScaleAppWithWarningsInput.Input, and is useful for accessing the field via an interface.
 func (v *__ScaleAppWithWarningsInput) GetInput() model.ScaleAppInput { return v.Input }
 
+// __ScanBackupLineInput is used internally by genqlient
+type __ScanBackupLineInput struct {
+	Name string `json:"name"`
+	Line string `json:"line"`
+}
+
+// GetName returns __ScanBackupLineInput.Name, and is useful for accessing the field via an interface.
+func (v *__ScanBackupLineInput) GetName() string { return v.Name }
+
+// GetLine returns __ScanBackupLineInput.Line, and is useful for accessing the field via an interface.
+func (v *__ScanBackupLineInput) GetLine() string { return v.Line }
+
 // __ScanVolumeBackupsInput is used internally by genqlient
 type __ScanVolumeBackupsInput struct {
 	Name string `json:"name"`
@@ -12532,6 +13162,22 @@ type __SetSecretInput struct {
 
 // GetInput returns __SetSecretInput.Input, and is useful for accessing the field via an interface.
 func (v *__SetSecretInput) GetInput() model.SetSecretInput { return v.Input }
+
+// __SetUpBackupsInput is used internally by genqlient
+type __SetUpBackupsInput struct {
+	Place           string `json:"place"`
+	AccessKeyId     string `json:"accessKeyId"`
+	SecretAccessKey string `json:"secretAccessKey"`
+}
+
+// GetPlace returns __SetUpBackupsInput.Place, and is useful for accessing the field via an interface.
+func (v *__SetUpBackupsInput) GetPlace() string { return v.Place }
+
+// GetAccessKeyId returns __SetUpBackupsInput.AccessKeyId, and is useful for accessing the field via an interface.
+func (v *__SetUpBackupsInput) GetAccessKeyId() string { return v.AccessKeyId }
+
+// GetSecretAccessKey returns __SetUpBackupsInput.SecretAccessKey, and is useful for accessing the field via an interface.
+func (v *__SetUpBackupsInput) GetSecretAccessKey() string { return v.SecretAccessKey }
 
 // __SetVolumeBackupKeyInput is used internally by genqlient
 type __SetVolumeBackupKeyInput struct {
@@ -13081,6 +13727,7 @@ fragment Instance on Instance {
 	queueDeadline
 	drainUntil
 	revision
+	reasonCode
 }
 fragment Evidence on Evidence {
 	reason
@@ -13277,6 +13924,7 @@ fragment Project on Project {
 		... AppliedProjectFields
 	}
 	exceptions
+	isolated
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -13435,6 +14083,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 `
 
@@ -13504,6 +14154,9 @@ fragment HostFields on Host {
 	authHeaders
 	withheld
 	waived
+	sticky
+	noCompression
+	requestGrace
 	certificate {
 		... CertificateFields
 	}
@@ -13675,6 +14328,7 @@ fragment Release on Release {
 			command
 			port
 			path
+			host
 			tls
 			skipVerify
 			status
@@ -13859,6 +14513,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -13927,6 +14582,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -14457,6 +15113,7 @@ fragment Project on Project {
 		... AppliedProjectFields
 	}
 	exceptions
+	isolated
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -15000,6 +15657,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 fragment Release on Release {
 	number
@@ -15048,6 +15707,7 @@ fragment Release on Release {
 			command
 			port
 			path
+			host
 			tls
 			skipVerify
 			status
@@ -15239,6 +15899,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -15307,6 +15968,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -15971,6 +16633,61 @@ func GetAlerting(
 	return data_, err_
 }
 
+// The query executed by GetBackupStatus.
+const GetBackupStatus_Operation = `
+query GetBackupStatus {
+	backupStatus {
+		place
+		activity
+		failure
+		filesSize
+		filesSent
+		room
+		warnings
+		server {
+			at
+			revision
+			size
+			target
+		}
+		volumes {
+			name
+			scheduled
+			at
+			size
+			paused
+			failure
+		}
+		recovery {
+			phase
+			pending
+			missing
+		}
+	}
+}
+`
+
+func GetBackupStatus(
+	ctx_ context.Context,
+	client_ graphql.Client,
+) (data_ *GetBackupStatusResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "GetBackupStatus",
+		Query:  GetBackupStatus_Operation,
+	}
+
+	data_ = &GetBackupStatusResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by GetEncryption.
 const GetEncryption_Operation = `
 query GetEncryption {
@@ -16194,6 +16911,7 @@ fragment Project on Project {
 		... AppliedProjectFields
 	}
 	exceptions
+	isolated
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -16235,6 +16953,44 @@ func GetProject(
 	}
 
 	data_ = &GetProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by GetVolumeBackupPlace.
+const GetVolumeBackupPlace_Operation = `
+query GetVolumeBackupPlace {
+	volumeBackupPlace {
+		lines {
+			id
+			cluster
+			own
+			ancestor
+			directory
+			writtenAt
+			volumes
+		}
+	}
+}
+`
+
+func GetVolumeBackupPlace(
+	ctx_ context.Context,
+	client_ graphql.Client,
+) (data_ *GetVolumeBackupPlaceResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "GetVolumeBackupPlace",
+		Query:  GetVolumeBackupPlace_Operation,
+	}
+
+	data_ = &GetVolumeBackupPlaceResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -16512,6 +17268,7 @@ fragment Instance on Instance {
 	queueDeadline
 	drainUntil
 	revision
+	reasonCode
 }
 fragment Evidence on Evidence {
 	reason
@@ -16643,6 +17400,99 @@ func InstanceWarnings(
 	}
 
 	data_ = &InstanceWarningsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by IsolateProject.
+const IsolateProject_Operation = `
+mutation IsolateProject ($name: String!, $isolated: Boolean!) {
+	isolateProject(input: {name:$name,isolated:$isolated}) {
+		project {
+			... Project
+		}
+	}
+}
+fragment Project on Project {
+	name
+	closed
+	allowed
+	apps {
+		name
+		state
+		statusReason
+		member {
+			dependsOn {
+				app
+				condition
+				optional
+				restart
+			}
+			oneShot
+			waits
+		}
+		address
+		domainName
+	}
+	networks {
+		name
+		apps
+	}
+	applied {
+		... AppliedProjectFields
+	}
+	exceptions
+	isolated
+}
+fragment AppliedProjectFields on AppliedProject {
+	source
+	version
+	formerVersion
+	status
+	statusReason
+	binds {
+		source
+		kind
+		volume
+	}
+	checkout {
+		id
+		repository
+		paths {
+			source
+			identity
+			changedAt
+			keepsData
+		}
+	}
+	notes
+	volumes
+}
+`
+
+func IsolateProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+	isolated bool,
+) (data_ *IsolateProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "IsolateProject",
+		Query:  IsolateProject_Operation,
+		Variables: &__IsolateProjectInput{
+			Name:     name,
+			Isolated: isolated,
+		},
+	}
+
+	data_ = &IsolateProjectResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -16917,6 +17767,7 @@ fragment Instance on Instance {
 	queueDeadline
 	drainUntil
 	revision
+	reasonCode
 }
 fragment Evidence on Evidence {
 	reason
@@ -17118,6 +17969,7 @@ fragment Instance on Instance {
 	queueDeadline
 	drainUntil
 	revision
+	reasonCode
 }
 fragment Evidence on Evidence {
 	reason
@@ -17198,6 +18050,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -17266,6 +18119,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -17482,6 +18336,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -17784,6 +18640,9 @@ fragment HostFields on Host {
 	authHeaders
 	withheld
 	waived
+	sticky
+	noCompression
+	requestGrace
 	certificate {
 		... CertificateFields
 	}
@@ -18104,6 +18963,7 @@ fragment Instance on Instance {
 	queueDeadline
 	drainUntil
 	revision
+	reasonCode
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -18590,6 +19450,7 @@ fragment Project on Project {
 		... AppliedProjectFields
 	}
 	exceptions
+	isolated
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -18649,6 +19510,8 @@ query ListRefusals ($id: ID!, $first: Int!) {
 		pendingBecause(first: $first) {
 			node
 			reason
+			reasonCode
+			reasonSubject
 			need
 			have
 		}
@@ -18861,6 +19724,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -18929,6 +19793,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -19140,6 +20005,9 @@ fragment VolumeRecordFields on VolumeRecord {
 		at
 		size
 		volumeId
+		line
+		foreign
+		former
 	}
 	kept {
 		name
@@ -19667,6 +20535,7 @@ fragment Project on Project {
 		... AppliedProjectFields
 	}
 	exceptions
+	isolated
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -19812,6 +20681,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 `
 
@@ -19909,6 +20780,7 @@ query PlanDrain ($id: ID!) {
 		action
 		node
 		reason
+		reasonCode
 	}
 }
 `
@@ -20683,6 +21555,9 @@ fragment VolumeRecordFields on VolumeRecord {
 		at
 		size
 		volumeId
+		line
+		foreign
+		former
 	}
 	kept {
 		name
@@ -20863,6 +21738,7 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 					command
 					port
 					path
+					host
 					tls
 					skipVerify
 					status
@@ -21515,6 +22391,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 fragment VolumeJobFields on VolumeJob {
 	id
@@ -21609,6 +22487,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 fragment VolumeJobFields on VolumeJob {
 	id
@@ -21863,6 +22743,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -21931,6 +22812,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -22145,6 +23027,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 `
 
@@ -22708,6 +23592,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -22776,6 +23661,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -23065,6 +23951,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -23133,6 +24020,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -23420,6 +24308,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 fragment Release on Release {
 	number
@@ -23468,6 +24358,7 @@ fragment Release on Release {
 			command
 			port
 			path
+			host
 			tls
 			skipVerify
 			status
@@ -23670,6 +24561,7 @@ fragment Instance on Instance {
 	queueDeadline
 	drainUntil
 	revision
+	reasonCode
 }
 fragment Evidence on Evidence {
 	reason
@@ -23750,6 +24642,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -23818,6 +24711,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -24013,6 +24907,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 `
 
@@ -24134,6 +25030,40 @@ func RetireNode(
 	}
 
 	data_ = &RetireNodeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by RetryRecovery.
+const RetryRecovery_Operation = `
+mutation RetryRecovery ($reason: String!) {
+	retryRecovery(input: {reason:$reason}) {
+		revision
+	}
+}
+`
+
+func RetryRecovery(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	reason string,
+) (data_ *RetryRecoveryResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RetryRecovery",
+		Query:  RetryRecovery_Operation,
+		Variables: &__RetryRecoveryInput{
+			Reason: reason,
+		},
+	}
+
+	data_ = &RetryRecoveryResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -24343,6 +25273,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 fragment Release on Release {
 	number
@@ -24391,6 +25323,7 @@ fragment Release on Release {
 			command
 			port
 			path
+			host
 			tls
 			skipVerify
 			status
@@ -24874,6 +25807,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 `
 
@@ -24951,6 +25886,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 `
 
@@ -24968,6 +25905,65 @@ func ScaleAppWithWarnings(
 	}
 
 	data_ = &ScaleAppWithWarningsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by ScanBackupLine.
+const ScanBackupLine_Operation = `
+mutation ScanBackupLine ($name: String!, $line: String!) {
+	scanVolumeBackups(input: {name:$name,line:$line}) {
+		job {
+			... VolumeJobFields
+		}
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+		volumeId
+	}
+}
+`
+
+func ScanBackupLine(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+	line string,
+) (data_ *ScanBackupLineResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ScanBackupLine",
+		Query:  ScanBackupLine_Operation,
+		Variables: &__ScanBackupLineInput{
+			Name: name,
+			Line: line,
+		},
+	}
+
+	data_ = &ScanBackupLineResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -25060,6 +26056,9 @@ fragment VolumeRecordFields on VolumeRecord {
 		at
 		size
 		volumeId
+		line
+		foreign
+		former
 	}
 	kept {
 		name
@@ -25145,6 +26144,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -25213,6 +26213,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -25414,6 +26415,9 @@ fragment HostFields on Host {
 	authHeaders
 	withheld
 	waived
+	sticky
+	noCompression
+	requestGrace
 	certificate {
 		... CertificateFields
 	}
@@ -25533,6 +26537,44 @@ func SetSecret(
 	}
 
 	data_ = &SetSecretResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by SetUpBackups.
+const SetUpBackups_Operation = `
+mutation SetUpBackups ($place: String!, $accessKeyId: String!, $secretAccessKey: String!) {
+	setUpBackups(input: {place:$place,accessKeyId:$accessKeyId,secretAccessKey:$secretAccessKey}) {
+		key
+	}
+}
+`
+
+func SetUpBackups(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	place string,
+	accessKeyId string,
+	secretAccessKey string,
+) (data_ *SetUpBackupsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "SetUpBackups",
+		Query:  SetUpBackups_Operation,
+		Variables: &__SetUpBackupsInput{
+			Place:           place,
+			AccessKeyId:     accessKeyId,
+			SecretAccessKey: secretAccessKey,
+		},
+	}
+
+	data_ = &SetUpBackupsResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -25697,6 +26739,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 `
 
@@ -25786,6 +26830,7 @@ fragment Instance on Instance {
 	queueDeadline
 	drainUntil
 	revision
+	reasonCode
 }
 fragment Evidence on Evidence {
 	reason
@@ -25866,6 +26911,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -25934,6 +26980,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -26072,6 +27119,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 `
 
@@ -26161,6 +27210,7 @@ fragment Instance on Instance {
 	queueDeadline
 	drainUntil
 	revision
+	reasonCode
 }
 fragment Evidence on Evidence {
 	reason
@@ -26241,6 +27291,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -26309,6 +27360,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
@@ -26504,6 +27556,7 @@ fragment Instance on Instance {
 	queueDeadline
 	drainUntil
 	revision
+	reasonCode
 }
 fragment Evidence on Evidence {
 	reason
@@ -26849,6 +27902,9 @@ fragment VolumeRecordFields on VolumeRecord {
 		at
 		size
 		volumeId
+		line
+		foreign
+		former
 	}
 	kept {
 		name
@@ -27059,6 +28115,7 @@ fragment Instance on Instance {
 	queueDeadline
 	drainUntil
 	revision
+	reasonCode
 }
 fragment Service on Service {
 	id
@@ -27094,6 +28151,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -27162,6 +28220,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment App on App {
 	id
@@ -27190,6 +28249,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 fragment Condition on Condition {
 	name
@@ -27369,6 +28430,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 `
 
@@ -27565,6 +28628,7 @@ fragment Instance on Instance {
 	queueDeadline
 	drainUntil
 	revision
+	reasonCode
 }
 fragment Service on Service {
 	id
@@ -27600,6 +28664,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -27668,6 +28733,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment App on App {
 	id
@@ -27696,6 +28762,8 @@ fragment App on App {
 	}
 	createdAt
 	revision
+	reasonCode
+	reasonSubject
 }
 fragment Condition on Condition {
 	name
@@ -27900,6 +28968,7 @@ fragment Instance on Instance {
 	queueDeadline
 	drainUntil
 	revision
+	reasonCode
 }
 fragment Evidence on Evidence {
 	reason
@@ -28334,6 +29403,7 @@ fragment Service on Service {
 		command
 		port
 		path
+		host
 		tls
 		skipVerify
 		status
@@ -28402,6 +29472,7 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+	reasonCode
 }
 fragment RuntimeFields on Runtime {
 	stopGrace

@@ -80,6 +80,8 @@ type ApplyProjectPayload struct {
 type BackUpProjectInput struct {
 	// The name of the project.
 	Name string `json:"name"`
+	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect.
+	RequestID *string `json:"requestId,omitempty"`
 }
 
 // The result of `backUpProject`.
@@ -96,6 +98,8 @@ type BackUpProjectPayload struct {
 type BackUpVolumeInput struct {
 	// The name of the volume.
 	Name string `json:"name"`
+	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect.
+	RequestID *string `json:"requestId,omitempty"`
 }
 
 // The result of `backUpVolume`.
@@ -313,6 +317,22 @@ type ImportVolumePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The input of `isolateProject`.
+type IsolateProjectInput struct {
+	// The name of the project.
+	Name string `json:"name"`
+	// False ends the isolation.
+	Isolated bool `json:"isolated"`
+}
+
+// The result of `isolateProject`.
+type IsolateProjectPayload struct {
+	// The project.
+	Project *model.Project `json:"project,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The result of `labelInstance`.
 type LabelInstancePayload struct {
 	// The instance.
@@ -341,6 +361,8 @@ type LaunchInstancePayload struct {
 type LaunchOneOffInput struct {
 	// The id of the app, its name in the project `main`, or `PROJECT/NAME`.
 	ID string `json:"id"`
+	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect.
+	RequestID *string `json:"requestId,omitempty"`
 }
 
 // The result of `launchOneOff`.
@@ -652,6 +674,8 @@ type RenewCertificateInput struct {
 type RenewHostCertificateInput struct {
 	// The name of the certificate.
 	Name string `json:"name"`
+	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect.
+	RequestID *string `json:"requestId,omitempty"`
 }
 
 // The result of `renewHostCertificate`.
@@ -720,6 +744,8 @@ type RestartAppPayload struct {
 type RestartInstanceInput struct {
 	// The id or name of the instance.
 	ID string `json:"id"`
+	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect.
+	RequestID *string `json:"requestId,omitempty"`
 }
 
 // The result of `restartInstance`.
@@ -734,6 +760,8 @@ type RestartInstancePayload struct {
 type RestartServiceInput struct {
 	// The id or name of the service.
 	ID string `json:"id"`
+	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect.
+	RequestID *string `json:"requestId,omitempty"`
 }
 
 // The result of `restartService`.
@@ -763,6 +791,18 @@ type ResumeRolloutPayload struct {
 	// The app.
 	App *model.App `json:"app,omitempty"`
 	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `retryRecovery`.
+type RetryRecoveryInput struct {
+	// What was repaired, for the change log.
+	Reason string `json:"reason"`
+}
+
+// The result of `retryRecovery`.
+type RetryRecoveryPayload struct {
+	// The revision after the change.
 	Revision int64 `json:"revision"`
 }
 
@@ -838,6 +878,9 @@ type RotateAccessKeyInput struct {
 	ID string `json:"id"`
 	// How long the current secret remains valid, at most 720h. `0s` (the default) ends it and its streams immediately.
 	Overlap *time.Duration `json:"overlap,omitempty"`
+	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect.
+	// Its answer has an empty `text`, because the server does not store the secret.
+	RequestID *string `json:"requestId,omitempty"`
 }
 
 // The result of `rotateAccessKey`.
@@ -897,6 +940,10 @@ type ScaleAppPayload struct {
 type ScanVolumeBackupsInput struct {
 	// The name of the volume.
 	Name string `json:"name"`
+	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect.
+	RequestID *string `json:"requestId,omitempty"`
+	// A line whose foreign backups are listed too. By default, those of all lines are if the volume has no others.
+	Line *string `json:"line,omitempty"`
 }
 
 // The result of `scanVolumeBackups`.
@@ -947,12 +994,22 @@ type SetForwardingPayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `setUpBackups`.
+type SetUpBackupsPayload struct {
+	// The key that encrypts all backups. Keep it outside of the cluster.
+	Key *string `json:"key,omitempty"`
+	// The revision after the change.
+	Revision int64 `json:"revision"`
+}
+
 // The input of `setVolumeBackupKey`.
 type SetVolumeBackupKeyInput struct {
 	// The key of existing backups, 12 to 256 bytes; if absent, the server creates one.
 	Key *string `json:"key,omitempty"`
 	// Whether to replace another key, without which its backups cannot be read.
 	Replace *bool `json:"replace,omitempty"`
+	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect.
+	RequestID *string `json:"requestId,omitempty"`
 }
 
 // The result of `setVolumeBackupKey`.
@@ -1122,6 +1179,8 @@ type VerifyFeedPayload struct {
 type VerifyVolumeBackupInput struct {
 	// The name of the volume.
 	Name string `json:"name"`
+	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect.
+	RequestID *string `json:"requestId,omitempty"`
 }
 
 // The result of `verifyVolumeBackup`.

@@ -117,9 +117,13 @@ func (s *shop) report(uid model.NodeUID) {
 		}
 		for _, o := range i.Services {
 			if o.Desired == model.WantRunning {
+				var checks []model.CheckResult
+				for _, c := range o.Checks {
+					checks = append(checks, model.CheckResult{Name: c.Name, Status: model.CheckOK})
+				}
 				m.Services = append(m.Services, model.ServiceReportInput{
 					ID: o.ID, Generation: o.Generation, Status: model.ServiceRunning, Health: model.HealthOK,
-					Record: o.Record,
+					Record: o.Record, Checks: checks,
 				})
 			}
 		}

@@ -133,7 +133,7 @@ func TestFiles_ASingleServerNamesWhatIsLost(t *testing.T) {
 			check(t, flipBit(c.dir("s1")+path))
 		}
 	}
-	c.awaitWhy("the image layered, the image tree, the mounted file /run/secrets/f of release 1 of site",
+	c.awaitWhy("the image layered", "the image tree", "the mounted file /run/secrets/f of release 1 of site",
 		"the upload of release 1 of site", "import each image again")
 	c.storeFiles(rootFS)
 	c.awaitFiles("after the remedy", files)

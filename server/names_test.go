@@ -36,10 +36,10 @@ func idPaths(schema *ast.Schema, path string, of *ast.Type) (paths []string) {
 }
 
 // nameless matches the paths of ids without another name: the id of a node is its name, join tokens have none, and
-// agents report by id. The names of apps are unique, so they need none of these checks. The log of an app has many
-// replicas of one name.
+// agents report by id. The names of apps, hosts and secrets are unique, so they need none of these checks. The log of
+// an app has many replicas of one name.
 var nameless = regexp.MustCompile(
-	`\.(nodeId|uid|to|from)$|^(node|\w+Node|revokeJoinToken|reportInstances|reportIngress|reportPaths|app|apps|appChanges|appLogs|appSettings|planRollback|\w+App|\w+Rollout|planDrain|launchOneOff|\w*[vV]olumeJob)\.`)
+	`\.(nodeId|uid|to|from)$|^(node|\w+Node|revokeJoinToken|reportInstances|reportIngress|reportPaths|host|secret|app|apps|appChanges|appLogs|appSettings|planRollback|\w+App|\w+Rollout|planDrain|launchOneOff|\w*[vV]olumeJob)\.`)
 
 // namedCall is an operation with a %q for a name. Its answer contains the id of the named object.
 type namedCall struct{ kind, operation string }

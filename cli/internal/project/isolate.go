@@ -1,12 +1,11 @@
 package project
 
 import (
-	"context"
+	"io"
 
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/cli/internal/kit"
-	"github.com/muster-cloud/muster/client"
 )
 
 const isolateLong = `Isolate a project before its first app is deployed. Its instances then connect only to each
@@ -16,12 +15,24 @@ The isolation outlasts muster down. It can be ended while the project has no app
 
 func isolateCommand(cli *kit.CLI) *cobra.Command {
 	var remove bool
-	isolate := func(api *client.Client, ctx context.Context, name string) (*client.Project, error) {
-		return api.IsolateProject(ctx, name, !remove)
+	c := &cobra.Command{
+		Use:     "isolate PROJECT",
+		Short:   "Allow no connections into or out of a new project",
+		Long:    isolateLong,
+		Example: "  muster project isolate trial\n  muster up -p trial",
+		Args:    kit.ExactArgs(1, "the name of a project"),
+		RunE: func(c *cobra.Command, args []string) error {
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
+			p, err := api.IsolateProject(c.Context(), args[0], !remove)
+			if err != nil {
+				return err
+			}
+			return cli.PrintResult(p, func(w io.Writer) { printProject(cli, w, p) })
+		},
 	}
-	c := verbCommand(cli, "isolate", "Allow no connections into or out of a new project", isolate)
-	c.Long = isolateLong
-	c.Example = "  muster project isolate trial\n  muster up -p trial"
 	c.Flags().BoolVar(&remove, "remove", false, "end the isolation instead")
 	return c
 }

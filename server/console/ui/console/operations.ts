@@ -22,6 +22,7 @@ export type Scalars = {
   Int64: { input: number; output: number };
   Bytes: { input: string; output: string };
   JSON: { input: Record<string, unknown>; output: Record<string, unknown> };
+  ReasonCode: { input: string; output: string };
 };
 
 export type NodeRole = 'COMPUTE' | 'SERVICE' | 'STORAGE';
@@ -76,6 +77,8 @@ export type NodeConditionInput = {
   fix?: InputMaybe<Scalars['String']['input']>;
   object?: InputMaybe<Scalars['String']['input']>;
   notice?: InputMaybe<Scalars['Boolean']['input']>;
+  reasonCode?: InputMaybe<Scalars['ReasonCode']['input']>;
+  reasonSubject?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type UsageInput = {
@@ -149,6 +152,7 @@ export type InstanceFilter = {
   type?: InputMaybe<InstanceType>;
   name?: InputMaybe<Scalars['String']['input']>;
   labels?: InputMaybe<Scalars['Map']['input']>;
+  project?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type LabelInstanceInput = {
@@ -187,6 +191,7 @@ export type StopInstanceInput = {
 
 export type RestartInstanceInput = {
   id: Scalars['ID']['input'];
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type AdoptInstanceInput = {
@@ -250,6 +255,7 @@ export type CheckInput = {
   failAfter?: InputMaybe<Scalars['Int']['input']>;
   passAfter?: InputMaybe<Scalars['Int']['input']>;
   startPeriod?: InputMaybe<Scalars['Duration']['input']>;
+  host?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type RestartWhen = 'ALWAYS' | 'ON_FAILURE' | 'NEVER';
@@ -320,6 +326,7 @@ export type ServiceFilter = {
   name?: InputMaybe<Scalars['String']['input']>;
   instanceId?: InputMaybe<Scalars['ID']['input']>;
   nodeId?: InputMaybe<Scalars['ID']['input']>;
+  project?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type DeployServiceInput = {
@@ -380,6 +387,7 @@ export type StopServiceInput = {
 
 export type RestartServiceInput = {
   id: Scalars['ID']['input'];
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type RemoveServiceInput = {
@@ -419,7 +427,8 @@ export type ChangeKind =
   | 'ALERT_TARGET'
   | 'ALERT_MESSAGE'
   | 'ALERT_SILENCE'
-  | 'SETTING';
+  | 'SETTING'
+  | 'PROBLEM';
 
 export type EventType = 'PRESENT' | 'SYNCED' | 'CHANGE' | 'PROGRESS';
 
@@ -428,6 +437,7 @@ export type HealthFilter = {
   nodeId?: InputMaybe<Scalars['ID']['input']>;
   instanceId?: InputMaybe<Scalars['ID']['input']>;
   serviceId?: InputMaybe<Scalars['ID']['input']>;
+  project?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type AppStatus =
@@ -533,6 +543,7 @@ export type RollbackAppInput = {
 
 export type LaunchOneOffInput = {
   id: Scalars['ID']['input'];
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type RestartAppInput = {
@@ -758,6 +769,7 @@ export type VolumeStatus = 'PRESENT' | 'MISSING' | 'REPLACED';
 
 export type BackUpVolumeInput = {
   name: Scalars['String']['input'];
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type RestoreVolumeInput = {
@@ -766,10 +778,14 @@ export type RestoreVolumeInput = {
   as?: InputMaybe<Scalars['String']['input']>;
   nodeId?: InputMaybe<Scalars['ID']['input']>;
   alone?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+  stopApps?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type ScanVolumeBackupsInput = {
   name: Scalars['String']['input'];
+  requestId?: InputMaybe<Scalars['String']['input']>;
+  line?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type CancelVolumeJobInput = {
@@ -797,6 +813,7 @@ export type SetVolumeBackupTargetInput = {
 export type SetVolumeBackupKeyInput = {
   key?: InputMaybe<Scalars['String']['input']>;
   replace?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type RevealVolumeBackupKeyInput = {
@@ -892,6 +909,7 @@ export type RevokeAccessKeyInput = {
 export type RotateAccessKeyInput = {
   id: Scalars['ID']['input'];
   overlap?: InputMaybe<Scalars['Duration']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type CreateJoinTokenInput = {
@@ -900,6 +918,7 @@ export type CreateJoinTokenInput = {
   role?: InputMaybe<NodeRole>;
   labels?: InputMaybe<Scalars['Map']['input']>;
   server?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type RevokeJoinTokenInput = {
@@ -976,6 +995,7 @@ export type InstanceReportInput = {
   services?: InputMaybe<Array<ServiceReportInput>>;
   capabilityMask?: InputMaybe<Scalars['String']['input']>;
   addedCapabilities?: InputMaybe<Array<Scalars['String']['input']>>;
+  reasonCode?: InputMaybe<Scalars['ReasonCode']['input']>;
 };
 
 export type ServiceReportInput = {
@@ -992,6 +1012,7 @@ export type ServiceReportInput = {
   record?: InputMaybe<Scalars['String']['input']>;
   checks?: InputMaybe<Array<CheckResultInput>>;
   forwarded?: InputMaybe<Scalars['Boolean']['input']>;
+  reasonCode?: InputMaybe<Scalars['ReasonCode']['input']>;
 };
 
 export type CheckResultInput = {
@@ -1026,6 +1047,7 @@ export type AnswerAgentRequestInput = {
 
 export type VerifyVolumeBackupInput = {
   name: Scalars['String']['input'];
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type VolumeBackupInput = {
@@ -1082,6 +1104,7 @@ export type CancelProjectMoveInput = {
 
 export type BackUpProjectInput = {
   name: Scalars['String']['input'];
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type RecoverProjectInput = {
@@ -1109,6 +1132,9 @@ export type HostInput = {
   untranslated?: InputMaybe<UntranslatedInput>;
   waive?: InputMaybe<Array<Scalars['String']['input']>>;
   pinned?: InputMaybe<Scalars['Boolean']['input']>;
+  sticky?: InputMaybe<Scalars['Boolean']['input']>;
+  noCompression?: InputMaybe<Scalars['Boolean']['input']>;
+  requestGrace?: InputMaybe<Scalars['Duration']['input']>;
 };
 
 export type UntranslatedInput = {
@@ -1134,6 +1160,7 @@ export type RemoveHostCertificateInput = {
 
 export type RenewHostCertificateInput = {
   name: Scalars['String']['input'];
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type SetConsoleHostInput = {
@@ -1149,6 +1176,7 @@ export type ReportIngressInput = {
   problem: Scalars['String']['input'];
   unreachable?: InputMaybe<Array<Scalars['String']['input']>>;
   requests?: InputMaybe<Array<RequestCountInput>>;
+  outages?: InputMaybe<Array<HostOutageInput>>;
 };
 
 export type RequestCountInput = {
@@ -1188,6 +1216,7 @@ export type FillFileInput = {
 export type ImportVolumeInput = {
   name: Scalars['String']['input'];
   nodeId?: InputMaybe<Scalars['ID']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type CheckoutInput = {
@@ -1239,6 +1268,7 @@ export type SetSecretInput = {
   value?: InputMaybe<Scalars['Bytes']['input']>;
   generate?: InputMaybe<Scalars['Boolean']['input']>;
   ifMissing?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type RemoveSecretInput = {
@@ -1336,6 +1366,63 @@ export type HardwareInput = {
   diskUsedMb: Scalars['Int']['input'];
 };
 
+export type ProjectFilter = {
+  project?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type IsolateProjectInput = {
+  name: Scalars['String']['input'];
+  isolated?: Scalars['Boolean']['input'];
+};
+
+export type HostOutageInput = {
+  host: Scalars['String']['input'];
+  app: Scalars['ID']['input'];
+  cause: Scalars['String']['input'];
+  replica: Scalars['String']['input'];
+  partial: Scalars['Boolean']['input'];
+};
+
+export type SetUpBackupsInput = {
+  place: Scalars['String']['input'];
+  accessKeyId?: Scalars['String']['input'];
+  secretAccessKey?: Scalars['String']['input'];
+};
+
+export type RecoveryPhase = 'STARTING' | 'NODE' | 'VOLUMES' | 'APPS' | 'DONE';
+
+export type RetryRecoveryInput = {
+  reason?: Scalars['String']['input'];
+};
+
+export type BackupReportQueryVariables = Exact<{ [key: string]: never }>;
+
+export type BackupReportQuery = {
+  backupStatus?: {
+    place: string;
+    activity: string;
+    failure: string;
+    filesSize: number;
+    room?: number | null;
+    warnings: Array<string>;
+    server?: { at: string; size: number } | null;
+    volumes: Array<{
+      name: string;
+      scheduled: boolean;
+      at?: string | null;
+      size: number;
+      paused: string;
+      failure: string;
+    }>;
+  } | null;
+};
+
+export type SetUpBackupsMutationVariables = Exact<{
+  input: SetUpBackupsInput;
+}>;
+
+export type SetUpBackupsMutation = { setUpBackups?: { key?: string | null } | null };
+
 export type EntryFragment = {
   revision: number;
   at: string;
@@ -1350,6 +1437,7 @@ export type EntryFragment = {
 };
 
 export type ExplanationFragment = {
+  code: string;
   kind: ChangeKind;
   id: string;
   name: string;
@@ -1371,6 +1459,7 @@ export type ExplanationFragment = {
 };
 
 export type AccountFragment = {
+  code: string;
   kind: ChangeKind;
   id: string;
   name: string;
@@ -1416,6 +1505,7 @@ export type LineFragment = {
   appId: string;
   image: string;
   address: string;
+  audience: string;
   release: number;
   ready: number;
   count: number;
@@ -1429,9 +1519,30 @@ export type ProblemsFragment = {
   state: string;
   severity: Severity;
   summary: string;
-  because: Array<string>;
   problemCount: number;
+  notices: Array<{
+    code: string;
+    kind: ChangeKind;
+    id: string;
+    name: string;
+    state: string;
+    severity: Severity;
+    stale: boolean;
+    summary: string;
+    because: Array<string>;
+    remedies: Array<{
+      title: string;
+      text: string;
+      command: string;
+      host: string;
+      mutation: string;
+      requires?: Role | null;
+      affects: string;
+      object: string;
+    }>;
+  }>;
   problems: Array<{
+    code: string;
     kind: ChangeKind;
     id: string;
     name: string;
@@ -1480,6 +1591,7 @@ export type OverviewSubscription = {
       appId: string;
       image: string;
       address: string;
+      audience: string;
       release: number;
       ready: number;
       count: number;
@@ -1494,9 +1606,30 @@ export type OverviewSubscription = {
       state: string;
       severity: Severity;
       summary: string;
-      because: Array<string>;
       problemCount: number;
+      notices: Array<{
+        code: string;
+        kind: ChangeKind;
+        id: string;
+        name: string;
+        state: string;
+        severity: Severity;
+        stale: boolean;
+        summary: string;
+        because: Array<string>;
+        remedies: Array<{
+          title: string;
+          text: string;
+          command: string;
+          host: string;
+          mutation: string;
+          requires?: Role | null;
+          affects: string;
+          object: string;
+        }>;
+      }>;
       problems: Array<{
+        code: string;
         kind: ChangeKind;
         id: string;
         name: string;
@@ -1527,9 +1660,30 @@ export type ClusterProblemsQuery = {
     state: string;
     severity: Severity;
     summary: string;
-    because: Array<string>;
     problemCount: number;
+    notices: Array<{
+      code: string;
+      kind: ChangeKind;
+      id: string;
+      name: string;
+      state: string;
+      severity: Severity;
+      stale: boolean;
+      summary: string;
+      because: Array<string>;
+      remedies: Array<{
+        title: string;
+        text: string;
+        command: string;
+        host: string;
+        mutation: string;
+        requires?: Role | null;
+        affects: string;
+        object: string;
+      }>;
+    }>;
     problems: Array<{
+      code: string;
       kind: ChangeKind;
       id: string;
       name: string;
@@ -1645,6 +1799,7 @@ export type MachinePageQuery = {
     drain?: { since: string } | null;
   } | null;
   why?: {
+    code: string;
     kind: ChangeKind;
     id: string;
     name: string;
@@ -1700,6 +1855,7 @@ export type InstancePageQuery = {
     usage?: { diskMb?: number | null } | null;
     volumes: Array<{ name: string; hostPath: string; path: string; readOnly: boolean }>;
     why: {
+      code: string;
       kind: ChangeKind;
       id: string;
       name: string;
@@ -1756,6 +1912,7 @@ export type ServicePageQuery = {
     node?: { publishAddress: string } | null;
     checkResults: Array<{ name: string; status: CheckStatus; since?: string | null; output: string }>;
     why: {
+      code: string;
       kind: ChangeKind;
       id: string;
       name: string;
@@ -1824,7 +1981,7 @@ export type VolumeRecordsQuery = {
         app: string;
         every: string;
         failure: string;
-        backups: Array<{ id: string; at: string; size: number }>;
+        backups: Array<{ id: string; at: string; size: number; foreign: boolean; former: boolean }>;
         verification?: {
           restorable: boolean;
           checked: boolean;
@@ -2294,6 +2451,7 @@ export type AppPageQuery = {
     createdAt: string;
     member?: { oneShot: boolean } | null;
     why: {
+      code: string;
       kind: ChangeKind;
       id: string;
       name: string;
@@ -2395,6 +2553,9 @@ export type AppSettingsQuery = {
       redirects: Array<string>;
       rateLimit: string;
       rateBurst: number;
+      sticky: boolean;
+      noCompression: boolean;
+      requestGrace: string;
       forwardAuth: string;
       authHeaders: Array<string>;
       pinned: boolean;
@@ -2575,6 +2736,7 @@ export type ProjectPageQuery = {
     apps: Array<{
       desired: DesiredStatus;
       statusReason: string;
+      reasonCode: string;
       targetRelease: number;
       latestRelease: number;
       id: string;
@@ -2601,6 +2763,7 @@ export type ProjectPageQuery = {
 };
 
 export type ProjectVolumesQueryVariables = Exact<{
+  name: Scalars['String']['input'];
   after?: InputMaybe<Scalars['String']['input']>;
 }>;
 
@@ -2912,6 +3075,9 @@ export type HostListQuery = {
         redirects: Array<string>;
         rateLimit: string;
         rateBurst: number;
+        sticky: boolean;
+        noCompression: boolean;
+        requestGrace: string;
         forwardAuth: string;
         authHeaders: Array<string>;
         withheld: Array<string>;
@@ -3283,14 +3449,24 @@ export type ChartReleasesQuery = {
   app?: { releases: Array<{ number: number; status: ReleaseStatus; createdAt: string }> } | null;
 };
 
+export const BackupReport: Operation<BackupReportQuery, BackupReportQueryVariables> = {
+  text: 'query BackupReport {\n  backupStatus {\n    place\n    activity\n    failure\n    filesSize\n    room\n    warnings\n    server {\n      at\n      size\n    }\n    volumes {\n      name\n      scheduled\n      at\n      size\n      paused\n      failure\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const SetUpBackups: Operation<SetUpBackupsMutation, SetUpBackupsMutationVariables> = {
+  text: 'mutation SetUpBackups($input: SetUpBackupsInput!) {\n  setUpBackups(input: $input) {\n    key\n  }\n}',
+  past: null,
+  role: 'ADMIN',
+};
 export const Overview: Operation<OverviewSubscription, OverviewSubscriptionVariables> = {
-  text: 'fragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Line on Summary {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  reason\n  nodeId\n  instanceId\n  appId\n  image\n  address\n  release\n  ready\n  count\n  cpuPercent\n  cpuCapacity\n  memoryMb\n  memoryCapacityMb\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  because\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nsubscription Overview($after: Cursor, $at: Time) {\n  overview(after: $after, at: $at) {\n    at\n    reset\n    cursor\n    gap\n    accessChanged\n    updated {\n      ...Line\n    }\n    removed {\n      kind\n      id\n    }\n    changes {\n      revision\n      kind\n      objectId\n      objectName\n    }\n    why {\n      ...Problems\n    }\n  }\n}',
+  text: 'fragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Line on Summary {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  reason\n  nodeId\n  instanceId\n  appId\n  image\n  address\n  audience\n  release\n  ready\n  count\n  cpuPercent\n  cpuCapacity\n  memoryMb\n  memoryCapacityMb\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nsubscription Overview($after: Cursor, $at: Time) {\n  overview(after: $after, at: $at) {\n    at\n    reset\n    cursor\n    gap\n    accessChanged\n    updated {\n      ...Line\n    }\n    removed {\n      kind\n      id\n    }\n    changes {\n      revision\n      kind\n      objectId\n      objectName\n    }\n    why {\n      ...Problems\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
 export const ClusterProblems: Operation<ClusterProblemsQuery, ClusterProblemsQueryVariables> = {
-  text: 'fragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  because\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nquery ClusterProblems {\n  why {\n    ...Problems\n  }\n}',
-  past: 'fragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  because\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nquery ClusterProblems($at: Time!) {\n  stateAt(time: $at) {\n    why {\n      ...Problems\n    }\n  }\n}',
+  text: 'fragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nquery ClusterProblems {\n  why {\n    ...Problems\n  }\n}',
+  past: 'fragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  notices {\n    ...Explanation\n  }\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nquery ClusterProblems($at: Time!) {\n  stateAt(time: $at) {\n    why {\n      ...Problems\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const AppList: Operation<AppListQuery, AppListQueryVariables> = {
@@ -3314,18 +3490,18 @@ export const ServiceList: Operation<ServiceListQuery, ServiceListQueryVariables>
   role: 'VIEWER',
 };
 export const MachinePage: Operation<MachinePageQuery, MachinePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery MachinePage($id: ID!) {\n  node(id: $id) {\n    id\n    uid\n    hostname\n    addr\n    role\n    version\n    cpuCount\n    memoryMb\n    labels\n    schedulable\n    status\n    registeredAt\n    drain {\n      since\n    }\n  }\n  why(id: $id) {\n    ...Account\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery MachinePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    node(id: $id) {\n      id\n      uid\n      hostname\n      addr\n      role\n      version\n      cpuCount\n      memoryMb\n      labels\n      schedulable\n      status\n      registeredAt\n      drain {\n        since\n      }\n    }\n    why(id: $id) {\n      ...Account\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery MachinePage($id: ID!) {\n  node(id: $id) {\n    id\n    uid\n    hostname\n    addr\n    role\n    version\n    cpuCount\n    memoryMb\n    labels\n    schedulable\n    status\n    registeredAt\n    drain {\n      since\n    }\n  }\n  why(id: $id) {\n    ...Account\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery MachinePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    node(id: $id) {\n      id\n      uid\n      hostname\n      addr\n      role\n      version\n      cpuCount\n      memoryMb\n      labels\n      schedulable\n      status\n      registeredAt\n      drain {\n        since\n      }\n    }\n    why(id: $id) {\n      ...Account\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const InstancePage: Operation<InstancePageQuery, InstancePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    ownsInstance\n    command\n    port\n    ports {\n      address\n    }\n    node {\n      publishAddress\n    }\n    restarts\n    envNames\n    createdAt\n    checkResults {\n      name\n      status\n      since\n      output\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      ownsInstance\n      command\n      port\n      ports {\n        address\n      }\n      node {\n        publishAddress\n      }\n      restarts\n      envNames\n      createdAt\n      checkResults {\n        name\n        status\n        since\n        output\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($id: ID!) {\n  service(id: $id) {\n    id\n    name\n    status\n    desired\n    instanceId\n    announced\n    ownsInstance\n    command\n    port\n    ports {\n      address\n    }\n    node {\n      publishAddress\n    }\n    restarts\n    envNames\n    createdAt\n    checkResults {\n      name\n      status\n      since\n      output\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery ServicePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    service(id: $id) {\n      id\n      name\n      status\n      desired\n      instanceId\n      announced\n      ownsInstance\n      command\n      port\n      ports {\n        address\n      }\n      node {\n        publishAddress\n      }\n      restarts\n      envNames\n      createdAt\n      checkResults {\n        name\n        status\n        since\n        output\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const Volumes: Operation<VolumesQuery, VolumesQueryVariables> = {
@@ -3334,8 +3510,8 @@ export const Volumes: Operation<VolumesQuery, VolumesQueryVariables> = {
   role: 'VIEWER',
 };
 export const VolumeRecords: Operation<VolumeRecordsQuery, VolumeRecordsQueryVariables> = {
-  text: 'query VolumeRecords($after: String) {\n  volumeRecords(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        app\n        every\n        failure\n        backups {\n          id\n          at\n          size\n        }\n        verification {\n          restorable\n          checked\n          dataAt\n          at\n          took\n          reason\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query VolumeRecords($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumeRecords(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          app\n          every\n          failure\n          backups {\n            id\n            at\n            size\n          }\n          verification {\n            restorable\n            checked\n            dataAt\n            at\n            took\n            reason\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query VolumeRecords($after: String) {\n  volumeRecords(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        app\n        every\n        failure\n        backups {\n          id\n          at\n          size\n          foreign\n          former\n        }\n        verification {\n          restorable\n          checked\n          dataAt\n          at\n          took\n          reason\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query VolumeRecords($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumeRecords(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          app\n          every\n          failure\n          backups {\n            id\n            at\n            size\n            foreign\n            former\n          }\n          verification {\n            restorable\n            checked\n            dataAt\n            at\n            took\n            reason\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const VolumeJobs: Operation<VolumeJobsQuery, VolumeJobsQueryVariables> = {
@@ -3559,8 +3735,8 @@ export const HomeDeployments: Operation<HomeDeploymentsQuery, HomeDeploymentsQue
   role: 'VIEWER',
 };
 export const AppPage: Operation<AppPageQuery, AppPageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($id: ID!) {\n  app(id: $id) {\n    id\n    project\n    name\n    domainName\n    replicas\n    readyReplicas\n    updatedReplicas\n    status\n    desired\n    paused\n    targetRelease\n    currentRelease\n    createdAt\n    member {\n      oneShot\n    }\n    why {\n      ...Account\n    }\n    services {\n      id\n      node {\n        publishAddress\n      }\n      name\n      status\n      health\n      reportedHealth\n      instanceId\n      replica {\n        number\n        release\n        serving\n      }\n    }\n    releases {\n      id\n      number\n      restartOf\n      status\n      statusReason\n      output\n      actor\n      createdAt\n      envNames\n      reservation {\n        cpuPercent\n        memoryMb\n      }\n      spec {\n        image\n        command\n        user\n        port\n        cpuLimit\n        memLimitMb\n        ports {\n          port\n          target\n          count\n          protocol\n          address\n        }\n        volumes {\n          name\n          hostPath\n          path\n        }\n      }\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      id\n      project\n      name\n      domainName\n      replicas\n      readyReplicas\n      updatedReplicas\n      status\n      desired\n      paused\n      targetRelease\n      currentRelease\n      createdAt\n      member {\n        oneShot\n      }\n      why {\n        ...Account\n      }\n      services {\n        id\n        node {\n          publishAddress\n        }\n        name\n        status\n        health\n        reportedHealth\n        instanceId\n        replica {\n          number\n          release\n          serving\n        }\n      }\n      releases {\n        id\n        number\n        restartOf\n        status\n        statusReason\n        output\n        actor\n        createdAt\n        envNames\n        reservation {\n          cpuPercent\n          memoryMb\n        }\n        spec {\n          image\n          command\n          user\n          port\n          cpuLimit\n          memLimitMb\n          ports {\n            port\n            target\n            count\n            protocol\n            address\n          }\n          volumes {\n            name\n            hostPath\n            path\n          }\n        }\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($id: ID!) {\n  app(id: $id) {\n    id\n    project\n    name\n    domainName\n    replicas\n    readyReplicas\n    updatedReplicas\n    status\n    desired\n    paused\n    targetRelease\n    currentRelease\n    createdAt\n    member {\n      oneShot\n    }\n    why {\n      ...Account\n    }\n    services {\n      id\n      node {\n        publishAddress\n      }\n      name\n      status\n      health\n      reportedHealth\n      instanceId\n      replica {\n        number\n        release\n        serving\n      }\n    }\n    releases {\n      id\n      number\n      restartOf\n      status\n      statusReason\n      output\n      actor\n      createdAt\n      envNames\n      reservation {\n        cpuPercent\n        memoryMb\n      }\n      spec {\n        image\n        command\n        user\n        port\n        cpuLimit\n        memLimitMb\n        ports {\n          port\n          target\n          count\n          protocol\n          address\n        }\n        volumes {\n          name\n          hostPath\n          path\n        }\n      }\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery AppPage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      id\n      project\n      name\n      domainName\n      replicas\n      readyReplicas\n      updatedReplicas\n      status\n      desired\n      paused\n      targetRelease\n      currentRelease\n      createdAt\n      member {\n        oneShot\n      }\n      why {\n        ...Account\n      }\n      services {\n        id\n        node {\n          publishAddress\n        }\n        name\n        status\n        health\n        reportedHealth\n        instanceId\n        replica {\n          number\n          release\n          serving\n        }\n      }\n      releases {\n        id\n        number\n        restartOf\n        status\n        statusReason\n        output\n        actor\n        createdAt\n        envNames\n        reservation {\n          cpuPercent\n          memoryMb\n        }\n        spec {\n          image\n          command\n          user\n          port\n          cpuLimit\n          memLimitMb\n          ports {\n            port\n            target\n            count\n            protocol\n            address\n          }\n          volumes {\n            name\n            hostPath\n            path\n          }\n        }\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const AppTraffic: Operation<AppTrafficQuery, AppTrafficQueryVariables> = {
@@ -3569,7 +3745,7 @@ export const AppTraffic: Operation<AppTrafficQuery, AppTrafficQueryVariables> = 
   role: 'VIEWER',
 };
 export const AppSettings: Operation<AppSettingsQuery, AppSettingsQueryVariables> = {
-  text: 'query AppSettings($id: ID!) {\n  appSettings(id: $id) {\n    version\n    given\n    effective\n    envNames\n    hosts {\n      name\n      path\n      port\n      protocol\n      stripPath\n      redirectTo\n      allowHttp\n      users\n      allowFrom\n      headers\n      redirects\n      rateLimit\n      rateBurst\n      forwardAuth\n      authHeaders\n      pinned\n    }\n  }\n}',
+  text: 'query AppSettings($id: ID!) {\n  appSettings(id: $id) {\n    version\n    given\n    effective\n    envNames\n    hosts {\n      name\n      path\n      port\n      protocol\n      stripPath\n      redirectTo\n      allowHttp\n      users\n      allowFrom\n      headers\n      redirects\n      rateLimit\n      rateBurst\n      sticky\n      noCompression\n      requestGrace\n      forwardAuth\n      authHeaders\n      pinned\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -3620,17 +3796,17 @@ export const SearchNames: Operation<SearchNamesQuery, SearchNamesQueryVariables>
 };
 export const ProjectList: Operation<ProjectListQuery, ProjectListQueryVariables> = {
   text: 'fragment ProjectSummary on Project {\n  name\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($after: String) {\n  projects(first: 20, after: $after) {\n    edges {\n      node {\n        ...ProjectSummary\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: null,
+  past: 'fragment ProjectSummary on Project {\n  name\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 20, after: $after) {\n      edges {\n        node {\n          ...ProjectSummary\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const ProjectPage: Operation<ProjectPageQuery, ProjectPageQueryVariables> = {
-  text: 'fragment ProjectSummary on Project {\n  name\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectPage($name: String!) {\n  project(name: $name) {\n    ...ProjectSummary\n    closed\n    allowed\n    applied {\n      source\n      formerVersion\n      volumes\n      binds {\n        volume\n      }\n    }\n    versions {\n      number\n      rollbackOf\n      completed\n      actor\n      apps {\n        name\n        release\n        replicas\n      }\n    }\n    apps {\n      desired\n      statusReason\n      targetRelease\n      latestRelease\n      member {\n        dependsOn {\n          app\n        }\n      }\n      hosts {\n        url\n        status\n        statusReason\n        redirectTo\n      }\n      releases {\n        number\n        status\n        statusReason\n        output\n        spec {\n          image\n          volumes {\n            name\n            hostPath\n            path\n            readOnly\n          }\n        }\n      }\n      services {\n        id\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n      }\n    }\n  }\n}',
+  text: 'fragment ProjectSummary on Project {\n  name\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectPage($name: String!) {\n  project(name: $name) {\n    ...ProjectSummary\n    closed\n    allowed\n    applied {\n      source\n      formerVersion\n      volumes\n      binds {\n        volume\n      }\n    }\n    versions {\n      number\n      rollbackOf\n      completed\n      actor\n      apps {\n        name\n        release\n        replicas\n      }\n    }\n    apps {\n      desired\n      statusReason\n      reasonCode\n      targetRelease\n      latestRelease\n      member {\n        dependsOn {\n          app\n        }\n      }\n      hosts {\n        url\n        status\n        statusReason\n        redirectTo\n      }\n      releases {\n        number\n        status\n        statusReason\n        output\n        spec {\n          image\n          volumes {\n            name\n            hostPath\n            path\n            readOnly\n          }\n        }\n      }\n      services {\n        id\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n      }\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
 export const ProjectVolumes: Operation<ProjectVolumesQuery, ProjectVolumesQueryVariables> = {
-  text: 'query ProjectVolumes($after: String) {\n  volumes(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        status\n        apps\n        size\n        node {\n          id\n        }\n        lastBackup {\n          at\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query ProjectVolumes($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumes(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          status\n          apps\n          size\n          node {\n            id\n          }\n          lastBackup {\n            at\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query ProjectVolumes($name: String!, $after: String) {\n  volumes(filter: {project: $name}, first: 100, after: $after) {\n    edges {\n      node {\n        name\n        status\n        apps\n        size\n        node {\n          id\n        }\n        lastBackup {\n          at\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query ProjectVolumes($at: Time!, $name: String!, $after: String) {\n  stateAt(time: $at) {\n    volumes(filter: {project: $name}, first: 100, after: $after) {\n      edges {\n        node {\n          name\n          status\n          apps\n          size\n          node {\n            id\n          }\n          lastBackup {\n            at\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const PlanCompose: Operation<PlanComposeQuery, PlanComposeQueryVariables> = {
@@ -3729,8 +3905,8 @@ export const RegistryRemove: Operation<RegistryRemoveMutation, RegistryRemoveMut
   role: 'OPERATOR',
 };
 export const HostList: Operation<HostListQuery, HostListQueryVariables> = {
-  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        headers\n        redirects\n        rateLimit\n        rateBurst\n        forwardAuth\n        authHeaders\n        withheld\n        waived\n        url\n        certificate {\n          notAfter\n        }\n        status\n        statusReason\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: null,
+  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        headers\n        redirects\n        rateLimit\n        rateBurst\n        sticky\n        noCompression\n        requestGrace\n        forwardAuth\n        authHeaders\n        withheld\n        waived\n        url\n        certificate {\n          notAfter\n        }\n        status\n        statusReason\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          path\n          appId\n          appName\n          port\n          protocol\n          stripPath\n          redirectTo\n          allowHttp\n          users\n          allowFrom\n          headers\n          redirects\n          rateLimit\n          rateBurst\n          sticky\n          noCompression\n          requestGrace\n          forwardAuth\n          authHeaders\n          withheld\n          waived\n          url\n          certificate {\n            notAfter\n          }\n          status\n          statusReason\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const HostIngress: Operation<HostIngressQuery, HostIngressQueryVariables> = {
@@ -3775,7 +3951,7 @@ export const CertificateRemove: Operation<CertificateRemoveMutation, Certificate
 };
 export const SecretList: Operation<SecretListQuery, SecretListQueryVariables> = {
   text: 'query SecretList($after: String) {\n  secrets(first: 100, after: $after) {\n    edges {\n      node {\n        project\n        name\n        version\n        updatedAt\n        updatedBy\n        users\n        outdated\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: null,
+  past: 'query SecretList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    secrets(first: 100, after: $after) {\n      edges {\n        node {\n          project\n          name\n          version\n          updatedAt\n          updatedBy\n          users\n          outdated\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const SecretSet: Operation<SecretSetMutation, SecretSetMutationVariables> = {
@@ -3790,7 +3966,7 @@ export const SecretRemove: Operation<SecretRemoveMutation, SecretRemoveMutationV
 };
 export const JobList: Operation<JobListQuery, JobListQueryVariables> = {
   text: 'fragment Run on JobRun {\n  number\n  status\n  statusReason\n  actor\n  dueAt\n  attempts\n  startedAt\n  endedAt\n  nodeId\n}\n\nquery JobList($after: String) {\n  jobs(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        project\n        app\n        image\n        command\n        schedule\n        timeZone\n        nextAt\n        overlap\n        lastRun {\n          ...Run\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: null,
+  past: 'fragment Run on JobRun {\n  number\n  status\n  statusReason\n  actor\n  dueAt\n  attempts\n  startedAt\n  endedAt\n  nodeId\n}\n\nquery JobList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    jobs(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          project\n          app\n          image\n          command\n          schedule\n          timeZone\n          nextAt\n          overlap\n          lastRun {\n            ...Run\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const JobFacts: Operation<JobFactsQuery, JobFactsQueryVariables> = {

@@ -85,7 +85,7 @@ func (t *term) admit(ctx context.Context, r joinRequest) (answer joinAnswer, err
 	if answer.Member, err = g.Add(r.Peer); err != nil || r.Peer.ID.VoteOnly() {
 		return answer, err
 	}
-	authority, err := t.authority.current().Encode()
+	authority, err := t.authority.Current().Encode()
 	key, _ := keyfile.Read(AdminKeyFile(t.options.DataDir)) // operators may have deleted it
 	answer.Authority, answer.AdminKey = string(authority), string(key)
 	answer.Replaced = t.groups.Replaced

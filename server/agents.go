@@ -15,6 +15,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
+	"github.com/muster-cloud/muster/server/internal/authority"
 )
 
 const (
@@ -26,12 +27,12 @@ const (
 
 // agents calls agents over HTTP. The registry limits the number of concurrent calls.
 type agents struct {
-	client       *http.Client // for agents without TLS
-	authority    *authority   // nil if the server has no TLS
+	client       *http.Client         // for agents without TLS
+	authority    *authority.Authority // nil if the server has no TLS
 	sent, failed atomic.Int64
 }
 
-func newAgents(a *authority) *agents {
+func newAgents(a *authority.Authority) *agents {
 	return &agents{authority: a, client: agentClient(&http.Transport{MaxIdleConns: 256, MaxIdleConnsPerHost: 1, IdleConnTimeout: 30 * time.Second})}
 }
 
@@ -65,7 +66,7 @@ func (a *agents) reach(t target) (client *http.Client, scheme string, err error)
 	case a.authority == nil:
 		return nil, "", fmt.Errorf("call the agent at %s: it requires TLS, but this server has none", t.address())
 	}
-	return agentClient(&http.Transport{DisableKeepAlives: true, TLSClientConfig: a.authority.party().CallNode(t.uid)}), "https", nil
+	return agentClient(&http.Transport{DisableKeepAlives: true, TLSClientConfig: a.authority.Party().CallNode(t.uid)}), "https", nil
 }
 
 // Nudge tells an agent that the desired revision of its node has changed.

@@ -204,10 +204,7 @@ func readJoinAnswer(response *http.Response, to auth.Join) (*joinAnswer, error) 
 func (s *Server) keepJoined(ctx context.Context, joined *joinAnswer) error {
 	ca, err := auth.DecodeCA([]byte(joined.Authority))
 	if err == nil {
-		err = os.MkdirAll(s.authority.dir, 0o755)
-	}
-	if err == nil {
-		err = s.authority.writeFiles(ca, []byte(joined.Authority))
+		err = s.authority.CreateFiles(ca, []byte(joined.Authority))
 	}
 	if err == nil && joined.EncryptionKey != nil {
 		err = s.store.AcceptKey(ctx, joined.EncryptionKey)

@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+
+	"github.com/muster-cloud/muster/server/internal/authority"
 )
 
 // probe sends a request to the server's own port to find out whether agents can reach it. Each request uses a new
@@ -18,11 +20,11 @@ type probe struct {
 }
 
 // newProbe creates a probe. a is nil if the server has no TLS.
-func newProbe(listening net.Addr, a *authority) *probe {
+func newProbe(listening net.Addr, a *authority.Authority) *probe {
 	p := &probe{addresses: waysTo(listening), scheme: "http"}
 	transport := &http.Transport{DisableKeepAlives: true}
 	if a != nil {
-		p.scheme, transport.TLSClientConfig = "https", a.party().CallServer()
+		p.scheme, transport.TLSClientConfig = "https", a.Party().CallServer()
 	}
 	p.client = &http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

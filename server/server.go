@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"github.com/muster-cloud/muster/registry/images"
 	"github.com/muster-cloud/muster/registry/store"
 	"github.com/muster-cloud/muster/server/internal/acmeclient"
+	"github.com/muster-cloud/muster/server/internal/authority"
 	"github.com/muster-cloud/muster/server/internal/feedcluster"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
@@ -52,9 +52,9 @@ type Server struct {
 	agents       *agents
 	acme         *acmeclient.Client
 	feedHost     *feedcluster.Host
-	repositories backup.Repositories // of volumes; nil: none
-	authority    *authority          // nil: no TLS, or the server only votes
-	given        *givenCertificate   // the operator's own certificate; nil: none
+	repositories backup.Repositories  // of volumes; nil: none
+	authority    *authority.Authority // nil: no TLS, or the server only votes
+	given        *givenCertificate    // the operator's own certificate; nil: none
 	http         *http.Server
 	idle         idleConns
 
@@ -111,7 +111,12 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	}
 	s.closingDown, s.closeDown = context.WithCancel(context.Background())
 	if o.servesTLS() {
-		s.authority = &authority{dir: filepath.Join(o.DataDir, authorityDir), names: o.tlsNames(), log: o.Logger, now: o.Now}
+		s.authority = authority.New(authority.Options{
+			DataDir: o.DataDir,
+			Names:   o.tlsNames(),
+			Logger:  o.Logger,
+			Now:     o.Now,
+		})
 	}
 	s.agents = newAgents(s.authority)
 	s.closing = sync.OnceValue(s.close)
@@ -175,7 +180,7 @@ func (s *Server) openData(ctx context.Context, replica bool) (err error) {
 		return err
 	}
 	if s.authority != nil {
-		s.authority.store = s.store
+		s.authority.SetStore(s.store)
 	}
 	if err := errors.Join(s.removeBackupTemp(), s.openImages(), s.openUploads(), s.openRepositories()); err != nil {
 		return err
@@ -186,7 +191,7 @@ func (s *Server) openData(ctx context.Context, replica bool) (err error) {
 
 // remains lists files that exist only after a first start. If they exist without a database, the database was lost.
 func remains() []string {
-	return []string{adminKeyFile, imagesDir, uploadsDir, feedDir, authorityDir, restoreDir}
+	return []string{adminKeyFile, imagesDir, uploadsDir, feedDir, authority.Dir, restoreDir}
 }
 
 // Addr returns the listening address with the actual port.

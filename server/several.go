@@ -137,7 +137,7 @@ func (s *Server) openReplica(ctx context.Context, m *quorum.Member, joined *join
 	if err := s.openGivenCertificate(); err != nil {
 		return err
 	}
-	return s.authority.follow(ctx, m.Cluster)
+	return s.authority.Follow(ctx, m.Cluster)
 }
 
 // become makes the server one of several. After an error it is one too, but has no port for NATS.
@@ -191,7 +191,7 @@ func (s *Server) runMember(ctx context.Context) error {
 
 // lead runs a term. A take-over is a restart that happens on another machine.
 func (s *Server) lead(ctx context.Context, r *quorum.Leadership) error {
-	if err := errors.Join(s.store.TakeOver(r), s.authority.follow(r, s.cluster)); err != nil {
+	if err := errors.Join(s.store.TakeOver(r), s.authority.Follow(r, s.cluster)); err != nil {
 		return err
 	}
 	if !s.feedHost.Listens() {
@@ -215,7 +215,7 @@ func (s *Server) followAuthority(ctx context.Context, g *quorum.Group) {
 			return
 		}
 		seen = s.store.Applied()
-		err := s.authority.follow(ctx, s.cluster)
+		err := s.authority.Follow(ctx, s.cluster)
 		if err != nil && !failed && ctx.Err() == nil {
 			s.log.Warn("the certificate authority was not read again; retrying", "err", err)
 		}

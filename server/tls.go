@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"net"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/internal/textfile"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
+	"github.com/muster-cloud/muster/server/internal/authority"
 	"github.com/muster-cloud/muster/server/internal/feedcluster"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
@@ -106,17 +106,17 @@ func addressesHere() []string {
 // openTLS loads the certificate authority and the operator's certificate, if the server uses TLS.
 func (s *Server) openTLS(ctx context.Context, cluster string) error {
 	if s.authority == nil {
-		dir := filepath.Join(s.options.DataDir, authorityDir)
-		unused := &authority{store: s.store, dir: dir, log: s.log, now: s.options.Now}
-		return unused.reserve(ctx, cluster)
+		unused := authority.New(authority.Options{DataDir: s.options.DataDir, Logger: s.log, Now: s.options.Now})
+		unused.SetStore(s.store)
+		return unused.Reserve(ctx, cluster)
 	}
 	if err := s.openGivenCertificate(); err != nil {
 		return err
 	}
-	if err := s.authority.open(ctx, cluster, s.options.NewAuthority); err != nil {
+	if err := s.authority.Open(ctx, cluster, s.options.NewAuthority); err != nil {
 		return err
 	}
-	_, err := s.authority.certificate()
+	_, err := s.authority.Certificate()
 	return err
 }
 
@@ -137,7 +137,7 @@ func (s *Server) CAFile() string {
 	if s.authority == nil {
 		return ""
 	}
-	return filepath.Join(s.authority.dir, bundleFile)
+	return s.authority.BundlePath()
 }
 
 // serverTLS returns the TLS configuration of the listener. Members of the cluster request auth.ServerName and get a
@@ -162,7 +162,7 @@ func (s *Server) serverTLS() *tls.Config {
 			if s.given != nil && hello.ServerName != auth.ServerName {
 				return s.given.current(), nil
 			}
-			return s.authority.certificate()
+			return s.authority.Certificate()
 		},
 	}
 }

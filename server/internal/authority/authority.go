@@ -1,4 +1,4 @@
-package server
+package authority
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -13,10 +14,10 @@ import (
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
-// authority manages the certificate authority of the cluster, which the database stores. It issues the certificates of
+// Authority manages the certificate authority of the cluster, which the database stores. It issues the certificates of
 // the server and of nodes. It is safe for concurrent use.
-type authority struct {
-	store authorityStore
+type Authority struct {
+	store Store
 	dir   string
 	names []string // names and addresses of the server
 	log   *slog.Logger
@@ -28,9 +29,25 @@ type authority struct {
 	renewAt time.Time        // when to replace own
 }
 
+// Options are the settings of an Authority. All but Names are required.
+type Options struct {
+	DataDir string
+	Names   []string // names and addresses in the server's certificate
+	Logger  *slog.Logger
+	Now     func() time.Time
+}
+
+// New returns an Authority that is usable after SetStore and either Open or Follow.
+func New(o Options) *Authority {
+	return &Authority{dir: filepath.Join(o.DataDir, Dir), names: o.Names, log: o.Logger, now: o.Now}
+}
+
+// SetStore sets the database. It must not be called concurrently with other methods.
+func (a *Authority) SetStore(store Store) { a.store = store }
+
 // Rotate replaces the certificate authority with one that has a new key. Existing certificates remain valid. It returns
 // CONFLICT if pin is set and is not that of the current authority.
-func (a *authority) Rotate(pin string) error {
+func (a *Authority) Rotate(pin string) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if now := a.ca.Pin().String(); pin != "" && pin != now {
@@ -48,20 +65,20 @@ func (a *authority) Rotate(pin string) error {
 	return nil
 }
 
-// current returns the current certificate authority.
-func (a *authority) current() *auth.CA {
+// Current returns the current certificate authority.
+func (a *Authority) Current() *auth.CA {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.ca
 }
 
 // Pin returns the pin of the current authority for join tokens.
-func (a *authority) Pin() auth.Pin { return a.current().Pin() }
+func (a *Authority) Pin() auth.Pin { return a.Current().Pin() }
 
 // Authorities returns the trusted authorities, newest first.
-func (a *authority) Authorities() []*model.CertificateAuthority {
+func (a *Authority) Authorities() []*model.CertificateAuthority {
 	var all []*model.CertificateAuthority
-	for i, root := range a.current().Roots() {
+	for i, root := range a.Current().Roots() {
 		all = append(all, &model.CertificateAuthority{
 			Pin: auth.PinOf(root).String(), NotBefore: root.NotBefore, NotAfter: root.NotAfter, Issues: i == 0,
 			Certificate: string(auth.EncodeBundle([]*x509.Certificate{root})),
@@ -71,15 +88,15 @@ func (a *authority) Authorities() []*model.CertificateAuthority {
 }
 
 // trust returns the authorities whose certificates the server accepts.
-func (a *authority) trust() auth.Trust { return auth.Trust{Roots: a.current().Roots()} }
+func (a *Authority) trust() auth.Trust { return auth.Trust{Roots: a.Current().Roots()} }
 
 // Issue signs the certificate request of a node. An invalid request returns INVALID for the field csr.
-func (a *authority) Issue(csr string, node model.NodeUID) (certificate, ca string, err error) {
+func (a *Authority) Issue(csr string, node model.NodeUID) (certificate, ca string, err error) {
 	public, err := auth.ParseRequest(csr)
 	if err != nil {
 		return "", "", err
 	}
-	by := a.current()
+	by := a.Current()
 	c, err := by.Issue(auth.Wish{Public: public, Identity: auth.NodeIdentity(by.ClusterUID(), node)}, a.now())
 	if err != nil {
 		return "", "", err
@@ -87,9 +104,9 @@ func (a *authority) Issue(csr string, node model.NodeUID) (certificate, ca strin
 	return string(auth.EncodeBundle([]*x509.Certificate{c})), string(auth.EncodeBundle(by.Roots())), nil
 }
 
-// certificate returns the server's own certificate for serving and for calling agents. It issues a new one after two
+// Certificate returns the server's own certificate for serving and for calling agents. It issues a new one after two
 // thirds of the validity. Existing connections are not affected.
-func (a *authority) certificate() (*tls.Certificate, error) {
+func (a *Authority) Certificate() (*tls.Certificate, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := a.now()
@@ -110,7 +127,7 @@ func (a *authority) certificate() (*tls.Certificate, error) {
 	return a.own, nil
 }
 
-// party returns the TLS identity of the server.
-func (a *authority) party() auth.Party {
-	return auth.Party{Trust: a.trust, Certificate: a.certificate, Now: a.now}
+// Party returns the TLS identity of the server.
+func (a *Authority) Party() auth.Party {
+	return auth.Party{Trust: a.trust, Certificate: a.Certificate, Now: a.now}
 }

@@ -1,4 +1,4 @@
-package server
+package authority
 
 import (
 	"bytes"
@@ -19,27 +19,29 @@ import (
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
+// Dir is the directory of the authority's files, in the data directory.
+const Dir = "ca"
+
 const (
-	authorityDir  = "ca"     // in the data directory
 	authorityFile = "ca.pem" // copy of the private key and the certificates in the database
 	bundleFile    = "ca.crt" // certificates for clients, without the key
 	// endWarning is the remaining validity below which the server logs a warning.
 	endWarning = 365 * 24 * time.Hour
 )
 
-// authorityStore stores the certificate authority in the database.
-type authorityStore interface {
+// Store stores the certificate authority in the database.
+type Store interface {
 	// Authority returns nil if there is none.
 	Authority(ctx context.Context) ([]byte, error)
 	SaveAuthority(ctx context.Context, pem []byte) error
 }
 
-// open loads the certificate authority from the database. It creates a new one at the first start, or if replace is
+// Open loads the certificate authority from the database. It creates a new one at the first start, or if replace is
 // true.
 //
 // Older versions of muster stored it only in ca.pem. That file is imported and retained, so that such a version finds
 // the same authority after a downgrade.
-func (a *authority) open(ctx context.Context, cluster string, replace bool) error {
+func (a *Authority) Open(ctx context.Context, cluster string, replace bool) error {
 	if err := os.MkdirAll(a.dir, 0o755); err != nil {
 		return fmt.Errorf("make the directory of the certificate authority: %w", err)
 	}
@@ -62,9 +64,9 @@ func (a *authority) open(ctx context.Context, cluster string, replace bool) erro
 	return a.save(ctx, ca)
 }
 
-// follow activates the authority in the database of one of several servers, or that in the file until there is one.
+// Follow activates the authority in the database of one of several servers, or that in the file until there is one.
 // It does not write to the database.
-func (a *authority) follow(ctx context.Context, cluster string) error {
+func (a *Authority) Follow(ctx context.Context, cluster string) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	ca, err := a.stored(ctx, cluster)
@@ -92,7 +94,7 @@ func (a *authority) follow(ctx context.Context, cluster string) error {
 }
 
 // find returns the authority of the cluster, or nil if there is none yet.
-func (a *authority) find(ctx context.Context, cluster string) (*auth.CA, error) {
+func (a *Authority) find(ctx context.Context, cluster string) (*auth.CA, error) {
 	stored, err := a.stored(ctx, cluster)
 	if err != nil {
 		return nil, err
@@ -109,9 +111,9 @@ func (a *authority) find(ctx context.Context, cluster string) (*auth.CA, error) 
 	return newerAuthority(stored, inFile), nil
 }
 
-// reserve stores an authority in the database of a server without TLS: the one in ca.pem, or a new one. Every backup
+// Reserve stores an authority in the database of a server without TLS: the one in ca.pem, or a new one. Every backup
 // then has the authority that nodes will trust once the server uses TLS.
-func (a *authority) reserve(ctx context.Context, cluster string) error {
+func (a *Authority) Reserve(ctx context.Context, cluster string) error {
 	ca, err := a.find(ctx, cluster)
 	if err != nil {
 		a.log.Warn("the certificate authority cannot be read; backups may lack it", "err", err)
@@ -128,10 +130,10 @@ func (a *authority) reserve(ctx context.Context, cluster string) error {
 	return a.save(ctx, ca)
 }
 
-func (a *authority) path() string { return filepath.Join(a.dir, authorityFile) }
+func (a *Authority) path() string { return filepath.Join(a.dir, authorityFile) }
 
 // stored returns the authority in the database, or nil if there is none.
-func (a *authority) stored(ctx context.Context, cluster string) (*auth.CA, error) {
+func (a *Authority) stored(ctx context.Context, cluster string) (*auth.CA, error) {
 	text, err := a.store.Authority(ctx)
 	if err != nil || text == nil {
 		return nil, err
@@ -150,7 +152,7 @@ func (a *authority) stored(ctx context.Context, cluster string) (*auth.CA, error
 
 // inFile returns the authority in ca.pem, or nil if the file does not exist. If spare is true, the database has the
 // authority as well.
-func (a *authority) inFile(cluster string, spare bool) (*auth.CA, error) {
+func (a *Authority) inFile(cluster string, spare bool) (*auth.CA, error) {
 	text, err := keyfile.Read(a.path())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -192,7 +194,7 @@ func newerAuthority(stored, inFile *auth.CA) *auth.CA {
 }
 
 // save stores an authority and then activates it. The database is written first because it is authoritative.
-func (a *authority) save(ctx context.Context, ca *auth.CA) error {
+func (a *Authority) save(ctx context.Context, ca *auth.CA) error {
 	text, err := ca.Encode()
 	if err != nil {
 		return err
@@ -210,14 +212,25 @@ func (a *authority) save(ctx context.Context, ca *auth.CA) error {
 	return a.writeFiles(ca, text)
 }
 
+// BundlePath returns the path of the file with the certificates for clients.
+func (a *Authority) BundlePath() string { return filepath.Join(a.dir, bundleFile) }
+
+// CreateFiles writes the authority that a joining server has received, for Follow to read. text is its encoding.
+func (a *Authority) CreateFiles(ca *auth.CA, text []byte) error {
+	if err := os.MkdirAll(a.dir, 0o755); err != nil {
+		return err
+	}
+	return a.writeFiles(ca, text)
+}
+
 // writeFiles writes ca.pem for older versions and ca.crt for clients.
-func (a *authority) writeFiles(ca *auth.CA, text []byte) error {
+func (a *Authority) writeFiles(ca *auth.CA, text []byte) error {
 	if before, err := keyfile.Read(a.path()); err != nil || !bytes.Equal(before, text) {
 		if err := keyfile.Write(a.path(), text); err != nil {
 			return fmt.Errorf("write the copy of the certificate authority: %w", err)
 		}
 	}
-	path, bundle := filepath.Join(a.dir, bundleFile), auth.EncodeBundle(ca.Roots())
+	path, bundle := a.BundlePath(), auth.EncodeBundle(ca.Roots())
 	if before, _ := os.ReadFile(path); bytes.Equal(before, bundle) {
 		return nil // the disk may be full
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/takeover"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/internal/listener"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
@@ -47,13 +48,7 @@ func fromMember(r *http.Request) bool {
 // handshakeOf returns the TLS state of a request's connection, which is zero without TLS.
 func handshakeOf(r *http.Request) tls.ConnectionState {
 	conn, _ := r.Context().Value(connKey{}).(net.Conn)
-	if either, ok := conn.(*tlsOrPlainConn); ok {
-		conn = either.through()
-	}
-	if secure, ok := conn.(*tls.Conn); ok {
-		return secure.ConnectionState()
-	}
-	return tls.ConnectionState{}
+	return listener.TLSState(conn)
 }
 
 // serveClient answers a request, or has the leader answer it.

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"net"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
@@ -28,11 +27,4 @@ var (
 	_ interface {
 		Inspect(ctx context.Context, reference string, login model.RegistryLogin, archs []string) (model.Image, error)
 	} = imageSource{}
-)
-
-// Wrapped connections can still be half-closed, and give access to their socket.
-var (
-	_ interface{ CloseWrite() error } = (*peekedConn)(nil)
-	_ interface{ CloseWrite() error } = (*tlsOrPlainConn)(nil)
-	_ interface{ NetConn() net.Conn } = (*tlsOrPlainConn)(nil)
 )

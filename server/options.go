@@ -3,12 +3,14 @@ package server
 import (
 	"cmp"
 	"log/slog"
+	"net"
 	"net/netip"
 	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/loopback"
 	"github.com/muster-cloud/muster/internal/upload"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
@@ -289,4 +291,13 @@ func (o Options) numbers() []number {
 		{"max-websockets-each", float64(o.Limits.ConnectionsPerPrincipal)},
 		{"max-streams", float64(o.Limits.Streams)},
 	}
+}
+
+// checkKeyless refuses to serve without access keys on an address other than loopback.
+func checkKeyless(o Options) error {
+	host, _, err := net.SplitHostPort(o.Listen) // listener.Open reports invalid addresses
+	if err == nil && o.Keyless && !loopback.IsHost(host) {
+		return model.InvalidField("keyless", "%s is not a loopback address, and without access keys everyone who can connect has full control: remove --keyless, or listen on %s", o.Listen, DefaultListen)
+	}
+	return nil
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/muster-cloud/muster/server/internal/acmeclient"
 	"github.com/muster-cloud/muster/server/internal/authority"
 	"github.com/muster-cloud/muster/server/internal/feedcluster"
+	"github.com/muster-cloud/muster/server/internal/listener"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
@@ -40,7 +41,7 @@ const (
 type Server struct {
 	options      Options
 	log          *slog.Logger
-	listener     *cappedListener
+	listener     *listener.Capped
 	dns          *dnsSockets  // nil: none
 	cluster      string       // its uid
 	drill        bool         // the cluster was recovered for practice, and must not affect the real one
@@ -56,7 +57,7 @@ type Server struct {
 	authority    *authority.Authority // nil: no TLS, or the server only votes
 	given        *givenCertificate    // the operator's own certificate; nil: none
 	http         *http.Server
-	idle         idleConns
+	idle         listener.IdleConns
 
 	first   *term                // nil: the server has started as one of several
 	current atomic.Pointer[term] // the newest that has begun
@@ -101,13 +102,13 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	listener, err := listen(o.Listen)
+	socket, err := listener.Open(o.Listen, DefaultListen, o.MaxConnections)
 	if err != nil {
 		return nil, err
 	}
 	s := &Server{
 		options: o, log: o.Logger, serving: make(chan struct{}), grouped: make(chan struct{}),
-		listener: newCappedListener(listener, o.MaxConnections), feedHost: feedHost, acme: acme,
+		listener: socket, feedHost: feedHost, acme: acme,
 	}
 	s.closingDown, s.closeDown = context.WithCancel(context.Background())
 	if o.servesTLS() {
@@ -127,7 +128,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
-		ConnState:         s.idle.note,
+		ConnState:         s.idle.TrackState,
 		ConnContext:       withConn,
 		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 		TLSNextProto: map[string]func(*http.Server, *tls.Conn, http.Handler){
@@ -288,11 +289,11 @@ func (s *Server) begin() (running chan struct{}, err error) {
 }
 
 func (s *Server) serve() error {
-	var listener net.Listener = s.listener
+	var socket net.Listener = s.listener
 	if s.options.servesTLS() {
-		listener = &tlsOrPlainListener{Listener: listener, config: s.serverTLS(), divert: s.serveFeed}
+		socket = &listener.TLSOrPlain{Listener: socket, Config: s.serverTLS(), Divert: s.serveFeed}
 	}
-	err := s.http.Serve(listener)
+	err := s.http.Serve(socket)
 	if s.closingDown.Err() != nil && (errors.Is(err, http.ErrServerClosed) || errors.Is(err, net.ErrClosed)) {
 		return nil
 	}
@@ -309,7 +310,7 @@ func (s *Server) drain(ctx context.Context, t *term) error {
 	if t != nil {
 		err = errors.Join(err, t.endStreams(ctx))
 	}
-	s.idle.close()
+	s.idle.Close()
 	if shutdownErr := s.http.Shutdown(ctx); shutdownErr != nil {
 		s.log.Warn("running requests were aborted after the timeout", "err", shutdownErr)
 		err = errors.Join(err, s.http.Close())

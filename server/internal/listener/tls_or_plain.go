@@ -1,4 +1,4 @@
-package server
+package listener
 
 import (
 	"crypto/tls"
@@ -8,26 +8,37 @@ import (
 	"sync/atomic"
 )
 
-// tlsOrPlainListener accepts TLS connections. Connections over loopback may also be plain, so that local programs need
+// TLSOrPlain accepts TLS connections. Connections over loopback may also be plain, so that local programs need
 // no certificate.
-type tlsOrPlainListener struct {
+type TLSOrPlain struct {
 	net.Listener
-	config *tls.Config
-	// divert serves a connection whose protocol is not HTTP, and otherwise returns false. It stands in for
+	Config *tls.Config
+	// Divert serves a connection whose protocol is not HTTP, and otherwise returns false. It stands in for
 	// TLSNextProto, which package http calls only for a *tls.Conn.
-	divert func(*tls.Conn) bool
+	Divert func(*tls.Conn) bool
 }
 
 // Accept returns the next connection before its TLS handshake.
-func (l *tlsOrPlainListener) Accept() (net.Conn, error) {
+func (l *TLSOrPlain) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
 	if isLocal(conn.LocalAddr()) && isLocal(conn.RemoteAddr()) {
-		return &tlsOrPlainConn{Conn: conn, config: l.config, divert: l.divert}, nil
+		return &tlsOrPlainConn{Conn: conn, config: l.Config, divert: l.Divert}, nil
 	}
-	return tls.Server(conn, l.config), nil
+	return tls.Server(conn, l.Config), nil
+}
+
+// TLSState returns the TLS state of an accepted connection, which is zero without TLS.
+func TLSState(conn net.Conn) tls.ConnectionState {
+	if either, ok := conn.(*tlsOrPlainConn); ok {
+		conn = either.through()
+	}
+	if secure, ok := conn.(*tls.Conn); ok {
+		return secure.ConnectionState()
+	}
+	return tls.ConnectionState{}
 }
 
 func isLocal(addr net.Addr) bool {
@@ -112,3 +123,10 @@ func (c *peekedConn) CloseWrite() error {
 	}
 	return nil
 }
+
+// Wrapped connections can still be half-closed, and give access to their socket.
+var (
+	_ interface{ CloseWrite() error } = (*peekedConn)(nil)
+	_ interface{ CloseWrite() error } = (*tlsOrPlainConn)(nil)
+	_ interface{ NetConn() net.Conn } = (*tlsOrPlainConn)(nil)
+)

@@ -1,4 +1,4 @@
-package server
+package listener
 
 import (
 	"errors"
@@ -8,15 +8,14 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/loopback"
 	"github.com/muster-cloud/muster/model"
 )
 
-// listen opens the listening socket.
-func listen(address string) (*net.TCPListener, error) {
+// Open opens a socket that accepts up to most connections at a time. The error for an invalid address shows example.
+func Open(address, example string, most int) (*Capped, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		return nil, model.InvalidField("listen",
-			"%q is not an address; write host:port such as %s", address, DefaultListen)
+			"%q is not an address; write host:port such as %s", address, example)
 	}
 	l, err := net.Listen("tcp", address)
 	switch {
@@ -30,21 +29,12 @@ func listen(address string) (*net.TCPListener, error) {
 		return nil, model.Errorf(model.Invalid,
 			"cannot listen on %s: %w; choose another address with --listen", address, err)
 	}
-	return l.(*net.TCPListener), nil
+	return &Capped{TCPListener: l.(*net.TCPListener), most: int64(most), close: sync.OnceValue(l.Close)}, nil
 }
 
-// checkKeyless refuses to serve without access keys on an address other than loopback.
-func checkKeyless(o Options) error {
-	host, _, err := net.SplitHostPort(o.Listen) // listen reports invalid addresses
-	if err == nil && o.Keyless && !loopback.IsHost(host) {
-		return model.InvalidField("keyless", "%s is not a loopback address, and without access keys everyone who can connect has full control: remove --keyless, or listen on %s", o.Listen, DefaultListen)
-	}
-	return nil
-}
-
-// cappedListener limits the number of connections, so that the process does not run out of file descriptors. It
+// Capped limits the number of connections, so that the process does not run out of file descriptors. It
 // responds to further ones with 503.
-type cappedListener struct {
+type Capped struct {
 	*net.TCPListener
 	most    int64
 	open    atomic.Int64
@@ -52,18 +42,20 @@ type cappedListener struct {
 	close   func() error
 }
 
-func newCappedListener(l *net.TCPListener, most int) *cappedListener {
-	return &cappedListener{TCPListener: l, most: int64(most), close: sync.OnceValue(l.Close)}
-}
+// Connections returns the number of open connections.
+func (l *Capped) Connections() int64 { return l.open.Load() }
+
+// Refused returns the number of connections that were refused because of the limit.
+func (l *Capped) Refused() int64 { return l.refused.Load() }
 
 // Close stops accepting connections. Repeated calls return the first result.
-func (l *cappedListener) Close() error { return l.close() }
+func (l *Capped) Close() error { return l.close() }
 
 const fullAnswer = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nRetry-After: 1\r\nContent-Type: text/plain; charset=utf-8\r\n\r\n" +
 	"too many connections; try again in a moment, or raise --max-connections\n"
 
 // Accept returns the next connection within the limit.
-func (l *cappedListener) Accept() (net.Conn, error) {
+func (l *Capped) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.AcceptTCP()
 		if err != nil {

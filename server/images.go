@@ -19,6 +19,7 @@ import (
 	"github.com/muster-cloud/muster/internal/imageref"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/images"
+	"github.com/muster-cloud/muster/server/internal/exec"
 )
 
 const (
@@ -136,7 +137,7 @@ func (u *incoming) refused() error {
 		return model.Errorf(model.Unavailable, "the server is stopping: retry in a moment")
 	}
 	if !u.s.registry.Admitted(u.by) {
-		return errCallerExpelled
+		return exec.ErrCallerExpelled
 	}
 	return nil
 }
@@ -251,7 +252,7 @@ func (d *download) Write(p []byte) (int, error) {
 		return 0, http.ErrServerClosed
 	}
 	if !d.s.registry.Admitted(d.by) {
-		return 0, errCallerExpelled
+		return 0, exec.ErrCallerExpelled
 	}
 	if err := d.control.SetWriteDeadline(time.Now().Add(imageStall)); err != nil {
 		return 0, err

@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/console"
+	"github.com/muster-cloud/muster/server/internal/exec"
 )
 
 // route is an HTTP route with its access level.
@@ -32,11 +33,11 @@ func (t *term) routes() []route {
 		{"/volume-backups/{job}/{name}/{path...}", model.ForNode, t.volumeBackups()},
 		{"POST /volume-copies/{job}", model.ForNode, t.volumeCopies()},
 		{"GET /backup", model.ForAdmin, t.getBackup()},
-		{"GET /exec/{instance}", model.ForOperator, t.exec(inInstance)},
-		{"GET /exec/services/{service}", model.ForOperator, t.exec(inService)},
-		{"GET /exec/volumes/{volume}", model.ForOperator, t.exec(toVolume)},
-		{"GET /forward/{instance}", model.ForOperator, t.exec(toPort)},
-		{"GET /exec/sessions/{session}", model.ForNode, t.execAgent()},
+		{"GET /exec/{instance}", model.ForOperator, t.execs.CallerHandler(exec.InInstance)},
+		{"GET /exec/services/{service}", model.ForOperator, t.execs.CallerHandler(exec.InService)},
+		{"GET /exec/volumes/{volume}", model.ForOperator, t.execs.CallerHandler(exec.ToVolume)},
+		{"GET /forward/{instance}", model.ForOperator, t.execs.CallerHandler(exec.ToPort)},
+		{"GET /exec/sessions/{session}", model.ForNode, t.execs.AgentHandler()},
 		{"POST " + joinPath, model.ForJoining, t.admitServer()},
 		{"GET /healthz", public, healthz()},
 		{"GET /readyz", public, readyz(t.ready)},

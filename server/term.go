@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/internal/notify/sender"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/watch"
+	"github.com/muster-cloud/muster/server/internal/exec"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 	"github.com/muster-cloud/muster/server/internal/zone"
 )
@@ -29,7 +30,7 @@ type term struct {
 	registry  *registry.Registry
 	transport *transport.Handler
 	auth      *authenticator
-	execs     execs
+	execs     *exec.Sessions
 	discovery *discovery
 	backups   *backups
 	zone      *zone.Zone
@@ -82,6 +83,13 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 	t.auth = newAuthenticator(t)
 	t.zone = zone.New(t.feedEntries)
 	t.transport = t.graphql()
+	t.execs = exec.New(exec.Options{
+		Registry:     t.registry,
+		Ping:         o.ping(),
+		CheckOrigin:  t.transport.SameOrigin,
+		RefuseCaller: refuseCaller,
+		WriteError:   writeError,
+	})
 	t.handler = ownPages(o.AllowedOrigins, t.mux())
 	return t, nil
 }
@@ -151,7 +159,7 @@ func (t *term) serve(w http.ResponseWriter, r *http.Request) {
 
 // endStreams ends commands and subscriptions.
 func (t *term) endStreams(ctx context.Context) error {
-	t.execs.close()
+	t.execs.Close()
 	return t.transport.Shutdown(ctx)
 }
 
@@ -186,7 +194,7 @@ func (t *term) welcome(ctx context.Context) error {
 // expel ends the streams and commands of callers whose access keys became invalid.
 func (t *term) expel() {
 	t.transport.Expel()
-	t.execs.expel(t.registry.Admitted)
+	t.execs.Expel()
 }
 
 // heard returns the probe, which always succeeds during the shutdown: a port that was closed on purpose is no reason to

@@ -1,4 +1,4 @@
-package server
+package exec
 
 import (
 	"context"
@@ -54,7 +54,7 @@ func join(ctx context.Context, caller, agent *execPeer, ping time.Duration) {
 	ctx, cancel := context.WithCancel(ctx)
 	hangUp := context.AfterFunc(ctx, func() {
 		switch ended := endedByKey(ctx); { // do not wait for a caller that accepts no data
-		case errors.Is(ended, errCallerExpelled):
+		case errors.Is(ended, ErrCallerExpelled):
 			caller.leave(execExpelled, ended.Error(), time.Now().Add(dismissTime))
 		case ended != nil:
 			caller.leave(websocket.CloseGoingAway, ended.Error(), time.Now().Add(dismissTime))

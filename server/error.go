@@ -2,6 +2,7 @@ package server
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 	"net/http"
 	"strconv"
@@ -36,4 +37,15 @@ func writeErrorStatus(w http.ResponseWriter, status int, e *model.Error) {
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)+1))
 	w.WriteHeader(status)
 	_, _ = w.Write(append(body, '\n'))
+}
+
+func refuseDiscovery(w http.ResponseWriter, err error) {
+	known, ok := errors.AsType[*model.Error](err)
+	if !ok {
+		known = model.Errorf(model.Internal, "internal error: see the server's log")
+	}
+	if known.Code == model.Unavailable {
+		w.Header().Set("Retry-After", "5")
+	}
+	writeError(w, known)
 }

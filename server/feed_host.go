@@ -39,6 +39,17 @@ func newFeedHost(o Options) (*feedcluster.Host, error) {
 	return feedcluster.NewHost(host), nil
 }
 
+// openFeed connects the registry with the discovery feed.
+func (t *term) openFeed(ctx context.Context) error {
+	settings := t.options.Feed.feed(filepath.Join(t.options.DataDir, feedDir))
+	settings.Logger, settings.Permit = t.options.Logger, t.members.awaitLease
+	settings.Embedded.Listen = ""
+	if t.feedHost.Listens() {
+		settings.Connect.Host = t.feedHost
+	}
+	return t.discovery.Open(ctx, t.registry, settings)
+}
+
 // serveFeed relays a connection of another server to the built-in NATS server, and reports whether it was one.
 func (s *Server) serveFeed(conn *tls.Conn) bool {
 	if conn.ConnectionState().NegotiatedProtocol != feedcluster.Protocol {

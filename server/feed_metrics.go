@@ -2,17 +2,17 @@ package server
 
 import "github.com/muster-cloud/muster/registration"
 
-// metrics returns the metrics of publishing to and reading from the discovery feed.
-func (d *discovery) metrics() []metric {
+// feedMetrics returns the metrics of publishing to and reading from the discovery feed.
+func feedMetrics(feed *registration.Feed) []metric {
 	ours := func(pick func(registration.KeeperCounts) int) func() int64 {
-		return func() int64 { return int64(pick(d.feed.Counts())) }
+		return func() int64 { return int64(pick(feed.Counts())) }
 	}
 	read := func(pick func(registration.MirrorCounts) int) func() int64 {
-		return func() int64 { return int64(pick(d.feed.MirrorCounts())) }
+		return func() int64 { return int64(pick(feed.MirrorCounts())) }
 	}
 	return []metric{
 		gauge("muster_registration_up", "Whether the discovery feed can be reached.", func() int64 {
-			if d.feed.State().Up {
+			if feed.State().Up {
 				return 1
 			}
 			return 0

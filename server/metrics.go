@@ -47,7 +47,9 @@ func (t *term) metrics() http.Handler {
 
 // metricList returns all metrics of muster, except those of apps.
 func (t *term) metricList() []metric {
-	return slices.Concat(t.ownMetrics(), t.discovery.metrics(), t.members.metrics(), authorityMetrics(t.authority))
+	return slices.Concat(
+		t.ownMetrics(), feedMetrics(t.discovery.Feed()), t.members.metrics(), authorityMetrics(t.authority),
+	)
 }
 
 func (t *term) ownMetrics() []metric {

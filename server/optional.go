@@ -6,6 +6,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
+	"github.com/muster-cloud/muster/server/internal/feed"
 )
 
 // The registry finds these abilities by type assertions.
@@ -15,7 +16,7 @@ var (
 	_ registry.DiskChecker       = (*store.Store)(nil)
 	_ registry.SilenceKeeper     = (*store.Store)(nil)
 	_ registry.VolumeKeyKeeper   = (*store.Store)(nil)
-	_ registry.FeedUpdater       = (*discovery)(nil)
+	_ registry.FeedUpdater       = (*feed.Discovery)(nil)
 	_ registry.MountedFileWriter = mountedFiles{}
 )
 

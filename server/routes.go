@@ -41,7 +41,7 @@ func (t *term) routes() []route {
 		{"POST " + joinPath, model.ForJoining, t.admitServer()},
 		{"GET /healthz", public, healthz()},
 		{"GET /readyz", public, readyz(t.ready)},
-		{"GET /discovery/prometheus", model.ForLookup, t.prometheus()},
+		{"GET /discovery/prometheus", model.ForLookup, t.discovery.PrometheusHandler(refuseDiscovery)},
 		{"GET /metrics", model.ForViewer, t.metrics()},
 		{"GET /debug/pprof/", model.ForAdmin, http.HandlerFunc(pprof.Index)},
 		{"GET /debug/pprof/profile", model.ForAdmin, http.HandlerFunc(pprof.Profile)},

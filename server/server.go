@@ -21,6 +21,7 @@ import (
 	"github.com/muster-cloud/muster/registry/store"
 	"github.com/muster-cloud/muster/server/internal/acmeclient"
 	"github.com/muster-cloud/muster/server/internal/authority"
+	"github.com/muster-cloud/muster/server/internal/feed"
 	"github.com/muster-cloud/muster/server/internal/feedcluster"
 	"github.com/muster-cloud/muster/server/internal/listener"
 	"github.com/muster-cloud/muster/server/internal/quorum"
@@ -42,11 +43,11 @@ type Server struct {
 	options      Options
 	log          *slog.Logger
 	listener     *listener.Capped
-	dns          *dnsSockets  // nil: none
-	cluster      string       // its uid
-	drill        bool         // the cluster was recovered for practice, and must not affect the real one
-	store        *store.Store // nil: the server only votes
-	unlock       func()       // frees the data directory of such a server
+	dns          *feed.DNSSockets // nil: none
+	cluster      string           // its uid
+	drill        bool             // the cluster was recovered for practice, and must not affect the real one
+	store        *store.Store     // nil: the server only votes
+	unlock       func()           // frees the data directory of such a server
 	images       *images.Store
 	uploads      *upload.Store
 	folders      []*scrub.Folder // of images and uploads
@@ -142,7 +143,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 }
 
 func (s *Server) assemble(ctx context.Context) (err error) {
-	if s.dns, err = listenForDNS(s.options.DNSListen); err != nil {
+	if s.dns, err = feed.ListenForDNS(s.options.DNSListen); err != nil {
 		return err
 	}
 	m, joined, err := s.membership(ctx)
@@ -331,7 +332,7 @@ func (s *Server) close() error {
 		<-running
 	}
 	s.agents.close()
-	s.dns.close()
+	s.dns.Close()
 	err := s.listener.Close()
 	if s.first != nil {
 		err = errors.Join(err, s.first.close())

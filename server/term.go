@@ -15,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/watch"
 	"github.com/muster-cloud/muster/server/internal/exec"
+	"github.com/muster-cloud/muster/server/internal/feed"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 	"github.com/muster-cloud/muster/server/internal/zone"
 )
@@ -31,7 +32,7 @@ type term struct {
 	transport *transport.Handler
 	auth      *authenticator
 	execs     *exec.Sessions
-	discovery *discovery
+	discovery *feed.Discovery
 	backups   *backups
 	zone      *zone.Zone
 	members   members
@@ -50,7 +51,7 @@ type term struct {
 // close the term, also after an error.
 func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 	o := s.options
-	t = &term{Server: s, hub: watch.New(s.store, watch.Options{}), discovery: &discovery{}}
+	t = &term{Server: s, hub: watch.New(s.store, watch.Options{}), discovery: &feed.Discovery{}}
 	t.deposed = make(chan struct{})
 	t.lostFiles.folders = s.folders
 	t.members.t, t.backups = t, &backups{s: t}
@@ -77,7 +78,7 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 	if t.registry, err = registry.Open(ctx, deps, rules); err != nil {
 		return t, err
 	}
-	if err := t.discovery.open(ctx, t); err != nil {
+	if err := t.openFeed(ctx); err != nil {
 		return t, err
 	}
 	t.auth = newAuthenticator(t)
@@ -116,7 +117,7 @@ func (t *term) run(stop context.Context, begun func(), drain func(context.Contex
 	group.Go(func() error { return t.updateZone(background) })
 	publishing, stopPublishing := context.WithCancel(background)
 	defer stopPublishing()
-	group.Go(func() error { return t.discovery.run(publishing) })
+	group.Go(func() error { return t.discovery.Run(publishing) })
 	group.Go(func() error { return t.backups.run(background) })
 	group.Go(func() error { return t.members.watch(background) })
 	group.Go(func() error { return t.moveFeed(publishing) })
@@ -175,7 +176,7 @@ func (t *term) awaitRequests(ctx context.Context) {
 
 // close releases the term after run. It can be called repeatedly.
 func (t *term) close() (err error) {
-	t.released.Do(func() { err = t.discovery.close() })
+	t.released.Do(func() { err = t.discovery.Close() })
 	return err
 }
 

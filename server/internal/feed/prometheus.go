@@ -1,9 +1,8 @@
-package server
+package feed
 
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -12,15 +11,15 @@ import (
 	"github.com/muster-cloud/muster/registration"
 )
 
-// prometheus serves the discovery feed as targets for Prometheus' http_sd: GET
+// PrometheusHandler serves the discovery feed as targets for Prometheus' http_sd: GET
 // /discovery/prometheus?cluster=&protocol=&service=&address=. With include=unhealthy it adds services that are not
 // stable and gives every target the label muster_health. While the feed cannot be read, it has the entries that
-// the database has.
-func (t *term) prometheus() http.Handler {
+// the database has. refuse responds with an error.
+func (d *Discovery) PrometheusHandler(refuse func(http.ResponseWriter, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, err := t.targets(r)
+		body, err := d.targets(r)
 		if err != nil {
-			refuseDiscovery(w, err)
+			refuse(w, err)
 			return
 		}
 		sum := sha256.Sum256(body)
@@ -54,7 +53,7 @@ func discoveryParameters() []string {
 	return []string{"cluster", "protocol", "service", "address", "include"}
 }
 
-func (t *term) targets(r *http.Request) ([]byte, error) {
+func (d *Discovery) targets(r *http.Request) ([]byte, error) {
 	q := r.URL.Query()
 	for name := range q {
 		if !slices.Contains(discoveryParameters(), name) {
@@ -67,7 +66,7 @@ func (t *term) targets(r *http.Request) ([]byte, error) {
 		return nil, model.InvalidField("include", "%q is not supported; use unhealthy, or omit the parameter", include)
 	}
 	f := model.RegistrationFilter{Cluster: q.Get("cluster"), Protocol: q.Get("protocol"), Service: q.Get("service"), Address: q.Get("address")}
-	found, err := t.registry.Registrations(f, false)
+	found, err := d.registry.Registrations(f, false)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +83,7 @@ func (t *term) targets(r *http.Request) ([]byte, error) {
 		targets = append(targets, t)
 	}
 	if all {
-		withheld, err := t.registry.Withheld(f)
+		withheld, err := d.registry.Withheld(f)
 		if err != nil {
 			return nil, err
 		}
@@ -93,15 +92,4 @@ func (t *term) targets(r *http.Request) ([]byte, error) {
 		}
 	}
 	return registration.Prometheus(targets)
-}
-
-func refuseDiscovery(w http.ResponseWriter, err error) {
-	known, ok := errors.AsType[*model.Error](err)
-	if !ok {
-		known = model.Errorf(model.Internal, "internal error: see the server's log")
-	}
-	if known.Code == model.Unavailable {
-		w.Header().Set("Retry-After", "5")
-	}
-	writeError(w, known)
 }

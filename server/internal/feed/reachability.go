@@ -1,4 +1,4 @@
-package server
+package feed
 
 import (
 	"sync"
@@ -7,9 +7,9 @@ import (
 	"github.com/muster-cloud/muster/registry"
 )
 
-// feedReachability tells the registry whether the feed works. It combines two sources: the check of the stream, and
+// reachability tells the registry whether the feed works. It combines two sources: the check of the stream, and
 // the subscription that follows it. The check's reason wins, because the subscription sees only its effects.
-type feedReachability struct {
+type reachability struct {
 	registry *registry.Registry
 
 	mu       sync.Mutex
@@ -18,7 +18,7 @@ type feedReachability struct {
 	current  bool   // all of the stream is committed
 }
 
-func (r *feedReachability) setStream(state registration.State) {
+func (r *reachability) setStream(state registration.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.stream = ""
@@ -29,7 +29,7 @@ func (r *feedReachability) setStream(state registration.State) {
 }
 
 // setFollower records why the stream cannot be followed. An empty reason means that all of it is committed.
-func (r *feedReachability) setFollower(reason string) {
+func (r *reachability) setFollower(reason string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.follower, r.current = reason, reason == ""
@@ -37,13 +37,13 @@ func (r *feedReachability) setFollower(reason string) {
 }
 
 // streamFault returns why the stream cannot be used, or "".
-func (r *feedReachability) streamFault() string {
+func (r *reachability) streamFault() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.stream
 }
 
-func (r *feedReachability) reportLocked() {
+func (r *reachability) reportLocked() {
 	switch {
 	case r.stream != "":
 		r.registry.FeedLost(r.stream)

@@ -2,11 +2,11 @@ package server
 
 import (
 	"context"
-	"net"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
+	"github.com/muster-cloud/muster/server/internal/feed"
 )
 
 // The registry finds these abilities by type assertions.
@@ -16,7 +16,7 @@ var (
 	_ registry.DiskChecker       = (*store.Store)(nil)
 	_ registry.SilenceKeeper     = (*store.Store)(nil)
 	_ registry.VolumeKeyKeeper   = (*store.Store)(nil)
-	_ registry.FeedUpdater       = (*discovery)(nil)
+	_ registry.FeedUpdater       = (*feed.Discovery)(nil)
 	_ registry.MountedFileWriter = mountedFiles{}
 )
 
@@ -28,11 +28,4 @@ var (
 	_ interface {
 		Inspect(ctx context.Context, reference string, login model.RegistryLogin, archs []string) (model.Image, error)
 	} = imageSource{}
-)
-
-// Wrapped connections can still be half-closed, and give access to their socket.
-var (
-	_ interface{ CloseWrite() error } = (*peekedConn)(nil)
-	_ interface{ CloseWrite() error } = (*tlsOrPlainConn)(nil)
-	_ interface{ NetConn() net.Conn } = (*tlsOrPlainConn)(nil)
 )

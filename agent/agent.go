@@ -18,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/internal/apporder"
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/internal/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
@@ -80,7 +81,7 @@ type Options struct {
 type Agent struct {
 	o Options
 
-	fetchDue, passDue, reportDue, registerDue, attendDue, routeDue, tasksDue, storeDue, pathsDue signal
+	fetchDue, passDue, reportDue, registerDue, attendDue, routeDue, tasksDue, storeDue, pathsDue loop.Signal
 
 	services  *deploy.Manager
 	directory *directoryCopy
@@ -172,9 +173,9 @@ func New(o Options) (*Agent, error) {
 	}
 	a := &Agent{
 		o: o, ports: make(chan port, 1),
-		fetchDue: newSignal(), passDue: newSignal(), reportDue: newSignal(),
-		registerDue: newSignal(), attendDue: newSignal(), routeDue: newSignal(), tasksDue: newSignal(),
-		storeDue: newSignal(), pathsDue: newSignal(),
+		fetchDue: loop.NewSignal(), passDue: loop.NewSignal(), reportDue: loop.NewSignal(),
+		registerDue: loop.NewSignal(), attendDue: loop.NewSignal(), routeDue: loop.NewSignal(), tasksDue: loop.NewSignal(),
+		storeDue: loop.NewSignal(), pathsDue: loop.NewSignal(),
 		state: state{
 			interval: o.Interval,
 			busy:     map[string]step{}, failed: map[string]string{},
@@ -334,8 +335,8 @@ func (a *Agent) identity() (is identity, ok bool) {
 // watch triggers a reconciliation and a report whenever the driver reports a change.
 func (a *Agent) watch(ctx context.Context) error {
 	for range a.o.Driver.Watch(ctx) {
-		a.passDue.raise()
-		a.reportDue.raise()
+		a.passDue.Raise()
+		a.reportDue.Raise()
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func (a *Agent) setConditions(part string, found []model.NodeConditionInput) {
 		a.state.conditions = map[string][]model.NodeConditionInput{}
 	}
 	if slices.ContainsFunc(found, runsNothing) != slices.ContainsFunc(a.state.conditions[part], runsNothing) {
-		a.registerDue.raise() // a registered node then sends its heartbeat at once
+		a.registerDue.Raise() // a registered node then sends its heartbeat at once
 	}
 	a.state.conditions[part] = found
 }

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/internal/loop"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/directory"
 	"github.com/muster-cloud/muster/model"
 )
@@ -39,7 +41,7 @@ type directoryConsumer interface {
 // directoryCopy is the node's copy of the directory.
 type directoryCopy struct {
 	consumers                []directoryConsumer
-	due, retryDue, reportDue signal
+	due, retryDue, reportDue loop.Signal
 
 	mu       sync.Mutex
 	records  *directory.Directory // nil: the node has never had any
@@ -54,8 +56,8 @@ type directoryCopy struct {
 }
 
 func newDirectoryCopy(o Options) *directoryCopy {
-	c := &directoryCopy{due: newSignal(), retryDue: newSignal(), upToDate: map[int]bool{}, changed: make(chan struct{})}
-	c.reportDue = newSignal()
+	c := &directoryCopy{due: loop.NewSignal(), retryDue: loop.NewSignal(), upToDate: map[int]bool{}, changed: make(chan struct{})}
+	c.reportDue = loop.NewSignal()
 	c.drainedAt = map[string]time.Time{}
 	c.journal.Path = filepath.Join(o.StateDir, directoryName)
 	for _, part := range []any{o.Router, o.Driver} {
@@ -163,12 +165,12 @@ func (a *Agent) passOnDirectory(ctx context.Context, u *directory.Update, failur
 	if failure == nil {
 		if c.receivedMark != "" {
 			c.appliedMark, c.receivedMark = c.receivedMark, ""
-			c.reportDue.raise()
+			c.reportDue.Raise()
 		}
 		a.setConditions("directory", nil)
 		return
 	}
-	c.retryDue.raise()
+	c.retryDue.Raise()
 	a.setConditions("directory", []model.NodeConditionInput{{
 		Code:    model.DirectoryNotApplied,
 		Message: "names, addresses of apps or the filter may be out of date: " + model.Printable(failure.Error(), 300),
@@ -179,7 +181,7 @@ func (a *Agent) passOnDirectory(ctx context.Context, u *directory.Update, failur
 // retryDirectory repeats what has failed, also while no updates arrive.
 func (a *Agent) retryDirectory(ctx context.Context) error {
 	c := a.directory
-	for c.retryDue.wait(ctx) && sleep(ctx, directoryRetry, nil) {
+	for c.retryDue.Wait(ctx) && delay.Sleep(ctx, directoryRetry) {
 		c.mu.Lock()
 		nothing := &directory.Update{}
 		a.passOnDirectory(ctx, nothing, c.storeUpdate(nothing, false))

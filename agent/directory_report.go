@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/directory"
 	"github.com/muster-cloud/muster/model"
 )
@@ -15,7 +16,7 @@ type directoryReporter interface {
 // reportDirectory confirms the newest applied mark, at most once in a heartbeat interval, until ctx ends.
 func (a *Agent) reportDirectory(ctx context.Context) error {
 	reporter, ok := a.o.Registry.(directoryReporter)
-	for c := a.directory; ok && c.reportDue.wait(ctx); {
+	for c := a.directory; ok && c.reportDue.Wait(ctx); {
 		c.mu.Lock()
 		mark, path := c.appliedMark, c.journal.Path
 		c.mu.Unlock()
@@ -26,9 +27,9 @@ func (a *Agent) reportDirectory(ctx context.Context) error {
 		}
 		if err != nil {
 			a.o.Logger.Debug("the directory was not confirmed", "node", a.o.ID, "err", err)
-			c.reportDue.raise()
+			c.reportDue.Raise()
 		}
-		ok = sleep(ctx, a.jittered(a.interval()), nil)
+		ok = delay.Sleep(ctx, a.jittered(a.interval()))
 	}
 	return nil
 }

@@ -8,39 +8,17 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
-const (
-	// The pause between two measurements grows from diskFirstPause to diskPause, because programs write much just after
-	// their start.
-	diskFirstPause, diskPause = 5 * time.Second, 2 * time.Minute
-	// Large disks are measured less often: the pause is at least diskRest times as long as the last measurement took.
-	diskRest = 20
-	// diskWalks is the maximum number of disks that are measured at a time.
-	diskWalks = 2
-)
-
-// diskSchedule decides when a disk or a volume is measured. The zero value is due at once.
-type diskSchedule struct {
-	first, next time.Time
-}
-
-func (s diskSchedule) due(now time.Time) bool { return !now.Before(s.next) }
-
-// measured schedules the next measurement. Call it when a measurement ends.
-func (s *diskSchedule) measured(began time.Time) {
-	if s.first.IsZero() {
-		s.first = began
-	}
-	now := time.Now()
-	s.next = now.Add(max(diskFirstPause, min(now.Sub(s.first), diskPause), diskRest*now.Sub(began)))
-}
+// diskWalks is the maximum number of disks that are measured at a time.
+const diskWalks = 2
 
 // diskFigure is the last measurement of a disk.
 type diskFigure struct {
-	diskSchedule
+	loop.DiskSchedule
 	bytes int64
 	at    time.Time // zero: not measured yet
 	busy  bool      // a measurement is waiting or in progress
@@ -84,7 +62,7 @@ func (a *Agent) dueDisks(ctx context.Context) (due []string) {
 			continue
 		}
 		f := a.state.disks[m.Spec.Machine]
-		if !f.busy && f.due(now) {
+		if !f.busy && f.Due(now) {
 			f.busy = true
 			due = append(due, m.Spec.Machine)
 		}
@@ -102,7 +80,7 @@ func (a *Agent) measureDisk(ctx context.Context, disks driver.Disks, machine str
 	}
 	a.setDisk(machine, func(f *diskFigure) {
 		f.busy = false
-		f.measured(began)
+		f.ScheduleNext(began)
 		if err == nil {
 			f.bytes, f.at = bytes, time.Now()
 		}

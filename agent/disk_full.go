@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/diskreserve"
 	"github.com/muster-cloud/muster/model"
@@ -56,15 +57,15 @@ func (a *Agent) keepDiskReserve(ctx context.Context) error {
 	if _, ok := a.o.Driver.(driver.Disks); !ok {
 		return nil
 	}
-	var schedule diskSchedule
+	var schedule loop.DiskSchedule
 	for pause := time.Second; delay.Sleep(ctx, pause); pause = delay.Aligned(a.interval()) {
 		diskreserve.Fill(a.o.StateDir)
 		if began := time.Now(); !a.isDiskFull("disks") && !a.isDiskFull("volumes") {
-			schedule = diskSchedule{}
+			schedule = loop.DiskSchedule{}
 			a.ranking.update(nil)
-		} else if schedule.due(began) {
+		} else if schedule.Due(began) {
 			a.ranking.update(a.rankDiskUsers(ctx))
-			schedule.measured(began)
+			schedule.ScheduleNext(began)
 		}
 	}
 	return nil
@@ -174,7 +175,7 @@ func (a *Agent) awaitTurn(ctx context.Context, s step) bool {
 		if !largest || left <= 0 {
 			return true
 		}
-		if !sleep(ctx, left, nil) {
+		if !delay.Sleep(ctx, left) {
 			return false
 		}
 	}

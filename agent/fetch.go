@@ -31,14 +31,14 @@ func (a *Agent) fetchOnce(ctx context.Context) error {
 		a.renewLeases(ctx, desired, asked)
 	}
 	a.mu.Unlock()
-	a.tasksDue.raise()
-	a.storeDue.raise()
+	a.tasksDue.Raise()
+	a.storeDue.Raise()
 	if before == nil || before.Epoch != desired.Epoch || before.DesiredRevision != desired.DesiredRevision {
 		a.o.Logger.Info("the desired state changed", "node", a.o.ID,
 			"revision", desired.DesiredRevision, "instances", len(desired.Instances))
 	}
-	a.passDue.raise()
-	a.reportDue.raise()
+	a.passDue.Raise()
+	a.reportDue.Raise()
 	return nil
 }
 
@@ -66,6 +66,6 @@ func (a *Agent) named(machines []string) {
 	}
 	a.giveUpPullsLocked()
 	a.mu.Unlock()
-	a.fetchDue.raise() // the present assignments may still contain them
-	a.passDue.raise()
+	a.fetchDue.Raise() // the present assignments may still contain them
+	a.passDue.Raise()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -25,9 +26,9 @@ func (a *Agent) beat(ctx context.Context) error {
 // register registers the node, and retries until the registry accepts it. It returns an error if retries are useless,
 // and nil when ctx ends.
 func (a *Agent) register(ctx context.Context, first bool) error {
-	p, away := a.newPauses(), a.complaint("the node is not registered yet")
+	p, away := a.newPauses(), a.newFailureLog("the node is not registered yet")
 	for {
-		if a.atOtherCluster() && !sleep(ctx, a.jittered(otherClusterPause), nil) {
+		if a.atOtherCluster() && !delay.Sleep(ctx, a.jittered(otherClusterPause)) {
 			return nil
 		}
 		a.relocate(ctx)
@@ -38,13 +39,13 @@ func (a *Agent) register(ctx context.Context, first bool) error {
 		case final(err) || first && a.hopeless(err):
 			return err
 		case a.refusedByOther(err):
-			a.routeDue.raise()
+			a.routeDue.Raise()
 			continue
 		}
-		a.routeDue.raise() // repairs of the network do not need the registry
+		a.routeDue.Raise() // repairs of the network do not need the registry
 		pause := p.next(a.interval())
-		away.log(ctx, err, pause)
-		if !sleep(ctx, pause, nil) {
+		away.LogFailure(ctx, err, pause)
+		if !delay.Sleep(ctx, pause) {
 			return nil
 		}
 	}
@@ -89,15 +90,15 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 	a.mu.Unlock()
 	a.o.Logger.Info("the node is registered", "node", a.o.ID, "uid", answer.Node.UID, "incarnation", is.Incarnation)
 	a.named(answer.Remove)
-	a.fetchDue.raise()
-	a.reportDue.raise()
-	a.attendDue.raise()
-	a.directory.due.raise()
-	a.pathsDue.raise()
+	a.fetchDue.Raise()
+	a.reportDue.Raise()
+	a.attendDue.Raise()
+	a.directory.due.Raise()
+	a.pathsDue.Raise()
 	if a.ingress != nil {
-		a.ingress.followDue.raise()
+		a.ingress.followDue.Raise()
 	}
-	a.routeDue.raise()
+	a.routeDue.Raise()
 	return nil
 }
 
@@ -117,8 +118,8 @@ func (a *Agent) remember(uid model.NodeUID, cluster, epoch string) {
 // beatWhileKnown sends heartbeats. It returns nil when the node has to register again, and an error when the agent must
 // stop.
 func (a *Agent) beatWhileKnown(ctx context.Context) error {
-	p, away := a.newPauses(), a.complaint("a heartbeat failed")
-	for wait := a.jittered(a.interval()); sleep(ctx, wait, a.registerDue); {
+	p, away := a.newPauses(), a.newFailureLog("a heartbeat failed")
+	for wait := a.jittered(a.interval()); a.registerDue.Sleep(ctx, wait); {
 		if a.relocate(ctx) || !a.isRegistered() {
 			return nil
 		}
@@ -126,7 +127,7 @@ func (a *Agent) beatWhileKnown(ctx context.Context) error {
 		switch {
 		case err == nil:
 			p.reset()
-			away.end()
+			away.LogRecovery()
 			wait = a.jittered(a.interval())
 			continue
 		case ctx.Err() != nil:
@@ -139,9 +140,9 @@ func (a *Agent) beatWhileKnown(ctx context.Context) error {
 			a.forgotten()
 			return nil
 		}
-		a.routeDue.raise()
+		a.routeDue.Raise()
 		wait = p.next(a.interval())
-		away.log(ctx, err, wait)
+		away.LogFailure(ctx, err, wait)
 	}
 	return nil
 }
@@ -168,11 +169,11 @@ func (a *Agent) beatOnce(ctx context.Context) error {
 	a.mu.Unlock()
 	if desired == nil || desired.Epoch != beat.Epoch || desired.DesiredRevision != beat.DesiredRevision ||
 		hasLeases(desired) {
-		a.fetchDue.raise()
+		a.fetchDue.Raise()
 	}
-	a.passDue.raise() // in case the driver has missed a change
-	a.reportDue.raise()
-	a.routeDue.raise()
+	a.passDue.Raise() // in case the driver has missed a change
+	a.reportDue.Raise()
+	a.routeDue.Raise()
 	return nil
 }
 
@@ -204,7 +205,7 @@ func (a *Agent) forgotten() {
 // unknown handles UNKNOWN_NODE from calls other than heartbeats.
 func (a *Agent) unknown() {
 	a.forgotten()
-	a.registerDue.raise()
+	a.registerDue.Raise()
 }
 
 func (a *Agent) isRegistered() bool {

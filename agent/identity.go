@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/replace"
 	"github.com/muster-cloud/muster/model"
 )
@@ -151,7 +152,7 @@ func AtWork(dir string) bool {
 func waitForLock(ctx context.Context, lock *os.File) error {
 	for deadline := time.Now().Add(lockWait); ; {
 		err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if err == nil || !time.Now().Before(deadline) || !sleep(ctx, 20*time.Millisecond, nil) {
+		if err == nil || !time.Now().Before(deadline) || !delay.Sleep(ctx, 20*time.Millisecond) {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/internal/ingress"
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 )
@@ -42,7 +43,7 @@ type ingressState struct {
 	client               *ingress.Client
 	source               routeSource
 	settings             ingress.Settings
-	followDue, reportDue signal
+	followDue, reportDue loop.Signal
 
 	mu       sync.Mutex
 	status   ingress.Status
@@ -79,8 +80,8 @@ func (a *Agent) prepareIngress() {
 		client:    client,
 		source:    source,
 		settings:  settings,
-		followDue: newSignal(),
-		reportDue: newSignal(),
+		followDue: loop.NewSignal(),
+		reportDue: loop.NewSignal(),
 		requests:  map[model.AppID]*model.RequestCountInput{},
 	}
 }
@@ -142,10 +143,10 @@ func (a *Agent) observeIngress(now ingress.Status) {
 	}
 	if now.Table != before.Table || now.Problem != before.Problem ||
 		!slices.Equal(now.Unreachable, before.Unreachable) || !slices.Equal(now.Outages, before.Outages) {
-		s.reportDue.raise()
+		s.reportDue.Raise()
 	}
 	if now.HasHosts != before.HasHosts {
-		a.storeDue.raise()
+		a.storeDue.Raise()
 	}
 	for _, more := range now.Requests {
 		sum := s.requests[more.App]

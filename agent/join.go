@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/keyfile"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
@@ -133,7 +134,7 @@ func (o JoinOptions) joinBy(ctx context.Context, is joined, key *ecdsa.PrivateKe
 		}
 		pause := p.next(10 * time.Second)
 		o.Logger.Warn("the node has not joined yet", "node", is.ID, "err", err, "again_in", pause)
-		if !sleep(ctx, pause, nil) {
+		if !delay.Sleep(ctx, pause) {
 			return nil, err
 		}
 	}

@@ -57,7 +57,7 @@ func (a *Agent) provision(w http.ResponseWriter, r *http.Request) {
 	stale := a.state.desired != nil && a.state.desired.DesiredRevision == n.DesiredRevision
 	a.mu.Unlock()
 	if !stale {
-		a.fetchDue.raise()
+		a.fetchDue.Raise()
 	}
 	w.WriteHeader(http.StatusAccepted)
 }

@@ -154,7 +154,7 @@ func (a *Agent) restoreRoutes(path string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.state.offline = plan
-	a.routeDue.raise()
+	a.routeDue.Raise()
 }
 
 // startOffline makes the stored plan the desired state, unless a server has sent assignments in this boot. It starts
@@ -183,7 +183,7 @@ func (a *Agent) startOffline(ctx context.Context, path string) error {
 	a.state.desired, a.state.fetched = desired, time.Now()
 	a.o.Logger.Warn("no server has answered since the boot; starting what the node ran",
 		"node", a.o.ID, "instances", len(desired.Instances))
-	a.routeDue.raise()
-	a.passDue.raise()
+	a.routeDue.Raise()
+	a.passDue.Raise()
 	return nil
 }

@@ -28,7 +28,7 @@ func (a *Agent) refusedByOther(err error) bool {
 	a.mu.Unlock()
 	if first {
 		a.o.Logger.Warn(otherClusterWarning, "node", a.o.ID, "err", err)
-		a.registerDue.raise()
+		a.registerDue.Raise()
 	}
 	return true
 }

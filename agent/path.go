@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/muster-cloud/muster/agent/internal/loop"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/mesh"
 	"github.com/muster-cloud/muster/model"
 )
@@ -34,7 +36,7 @@ type pathExchange struct {
 	agent     *Agent
 	router    pathRouter
 	planner   pathPlanner
-	reportDue signal
+	reportDue loop.Signal
 }
 
 // newPathExchange returns nil if the router or the registry lacks the ability.
@@ -44,7 +46,7 @@ func (a *Agent) newPathExchange() *pathExchange {
 	if !routes || !plans || !router.HasPaths() {
 		return nil
 	}
-	return &pathExchange{a, router, planner, newSignal()}
+	return &pathExchange{a, router, planner, loop.NewSignal()}
 }
 
 // keepPaths keeps the paths to other nodes until ctx ends.
@@ -58,7 +60,7 @@ func (a *Agent) keepPaths(ctx context.Context) error {
 	following.Go(func() { a.followStream(ctx, "paths", a.pathsDue, x.runConnection) })
 	x.router.RunPaths(ctx, func(found []model.NodeConditionInput) {
 		a.setConditions("paths", found)
-		x.reportDue.raise()
+		x.reportDue.Raise()
 	})
 	return nil
 }
@@ -71,7 +73,7 @@ func (x *pathExchange) runConnection(ctx context.Context, is identity) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return x.planner.FollowPathPlans(ctx, is.UID, is.Incarnation, x.applyPlan) })
 	group.Go(func() (err error) {
-		for err == nil && sleep(ctx, pathReportRest, nil) && x.reportDue.wait(ctx) {
+		for err == nil && delay.Sleep(ctx, pathReportRest) && x.reportDue.Wait(ctx) {
 			err = x.sendReport(ctx, is)
 		}
 		return err
@@ -99,7 +101,7 @@ func (x *pathExchange) applyPlan(text []byte) error {
 	defer a.mu.Unlock()
 	a.state.peersTag = plan.Peers
 	if a.state.peers == nil || a.state.peers.Tag != plan.Peers {
-		a.routeDue.raise()
+		a.routeDue.Raise()
 	}
 	return nil
 }

@@ -65,7 +65,7 @@ func (a *Agent) vacatePort(ctx context.Context, own int) error {
 	}
 	a.o.Logger.Info("a service needs the agent's port; the agent moved",
 		"node", a.o.ID, "from", own, "to", next.address)
-	a.registerDue.raise()
+	a.registerDue.Raise()
 	return nil
 }
 

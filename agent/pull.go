@@ -42,7 +42,7 @@ func (a *Agent) downloadFor(ctx context.Context, s step, note string, download f
 	if !wanted {
 		return false
 	}
-	a.reportDue.raise()
+	a.reportDue.Raise()
 	err := download(pulling)
 	a.mu.Lock()
 	delete(a.state.pulls, s.machine)
@@ -123,7 +123,7 @@ func (a *Agent) retire(machines []driver.Status) (remove func() error) {
 	if counter, ok := a.o.Images.(interface{ Removed() int64 }); ok {
 		defer func(before int64) {
 			if counter.Removed() != before {
-				a.reportDue.raise()
+				a.reportDue.Raise()
 			}
 		}(counter.Removed())
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/delay"
 )
 
 const (
@@ -40,17 +41,17 @@ func (a *Agent) reconcile(ctx context.Context) error {
 	defer abandon()
 	var steps sync.WaitGroup
 	slots := make(chan struct{}, a.o.Parallel)
-	drained := time.AfterFunc(longestWait, a.passDue.raise)
+	drained := time.AfterFunc(longestWait, a.passDue.Raise)
 	drained.Stop() // until a machine drains
 	defer drained.Stop()
 	p := a.newPauses()
-	for a.passDue.wait(ctx) {
+	for a.passDue.Wait(ctx) {
 		due, drain, unused, err := a.pass(ctx)
 		if err != nil {
 			pause := p.next(longestWait)
 			a.o.Logger.Warn("the instances could not be listed", "node", a.o.ID, "err", err, "again_in", pause)
-			if sleep(ctx, pause, nil) {
-				a.passDue.raise()
+			if delay.Sleep(ctx, pause) {
+				a.passDue.Raise()
 			}
 			continue
 		}
@@ -102,7 +103,7 @@ func (a *Agent) pass(ctx context.Context) (due map[string]step, drain time.Durat
 	}
 	_ = a.state.file.flush() // the first failure has been logged
 	if len(due) > 0 {
-		a.reportDue.raise()
+		a.reportDue.Raise()
 	}
 	return due, drain, unused, nil
 }
@@ -121,12 +122,12 @@ func (a *Agent) beginsToLook() bool {
 
 // lookAgain triggers a pass and a report after launchLook.
 func (a *Agent) lookAgain(ctx context.Context) {
-	sleep(ctx, launchLook, nil)
+	delay.Sleep(ctx, launchLook)
 	a.mu.Lock()
 	a.state.looking = false
 	a.mu.Unlock()
-	a.passDue.raise()
-	a.reportDue.raise()
+	a.passDue.Raise()
+	a.reportDue.Raise()
 }
 
 // choose returns the steps that are due. drain is the time until the next machine has drained; 0: none drains. settled
@@ -211,8 +212,8 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 		a.mu.Lock()
 		delete(a.state.busy, disk)
 		a.mu.Unlock()
-		a.passDue.raise()
-		a.reportDue.raise()
+		a.passDue.Raise()
+		a.reportDue.Raise()
 	}()
 	defer a.discardSecrets(s)
 	// Before taking a slot, so that other steps need not wait.
@@ -251,7 +252,7 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 		a.o.Logger.Info("done", "step", s.verb, "machine", s.machine, "took", time.Since(began))
 	case ctx.Err() == nil:
 		a.o.Logger.Warn("a step failed", "step", s.verb, "machine", s.machine, "err", err)
-		sleep(ctx, stepPause, nil)
+		delay.Sleep(ctx, stepPause)
 	}
 }
 

@@ -2,10 +2,10 @@ package agent
 
 import (
 	"context"
-	"log/slog"
-	"time"
 
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
@@ -41,45 +41,21 @@ func (a *Agent) hopeless(err error) bool {
 	return final(err)
 }
 
-// complaint logs failures of a repeated operation, and when it works again.
-type complaint struct {
-	*slog.Logger
-	text string
-	last string // the last error; empty: none
-}
-
-func (a *Agent) complaint(text string) *complaint {
-	return &complaint{Logger: a.o.Logger.With("node", a.o.ID), text: text}
-}
-
-// log logs a new error as a warning, and repetitions for debugging only: a server can be down for days.
-func (c *complaint) log(ctx context.Context, err error, pause time.Duration) {
-	level := slog.LevelWarn
-	if err.Error() == c.last {
-		level = slog.LevelDebug
-	}
-	c.last = err.Error()
-	c.Log(ctx, level, c.text, "err", err, "again_in", pause)
-}
-
-func (c *complaint) end() {
-	if c.last != "" {
-		c.Info("the server answers again", "over", c.text)
-	}
-	c.last = ""
+func (a *Agent) newFailureLog(text string) *loop.FailureLog {
+	return loop.NewFailureLog(a.o.Logger.With("node", a.o.ID), text)
 }
 
 // whenever calls ask each time that due is raised, and retries until it succeeds. It returns an error when the agent
 // must stop.
-func (a *Agent) whenever(ctx context.Context, due signal, failure string, ask func(context.Context) error) error {
-	p, unknown, away := a.newPauses(), 0, a.complaint(failure)
-	for due.wait(ctx) {
+func (a *Agent) whenever(ctx context.Context, due loop.Signal, failure string, ask func(context.Context) error) error {
+	p, unknown, away := a.newPauses(), 0, a.newFailureLog(failure)
+	for due.Wait(ctx) {
 		err := ask(ctx)
 		switch {
 		case err == nil:
 			p.reset()
 			unknown = 0
-			away.end()
+			away.LogRecovery()
 			continue
 		case ctx.Err() != nil:
 			return nil
@@ -94,11 +70,11 @@ func (a *Agent) whenever(ctx context.Context, due signal, failure string, ask fu
 			}
 		}
 		pause := p.next(a.interval())
-		away.log(ctx, err, pause)
-		if !sleep(ctx, pause, nil) {
+		away.LogFailure(ctx, err, pause)
+		if !delay.Sleep(ctx, pause) {
 			return nil
 		}
-		due.raise()
+		due.Raise()
 	}
 	return nil
 }

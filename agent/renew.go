@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
@@ -30,7 +31,7 @@ func (a *Agent) renew(ctx context.Context) error {
 		return nil
 	}
 	p := a.newPauses()
-	for wait := a.untilRenewal(); sleep(ctx, wait, nil); {
+	for wait := a.untilRenewal(); delay.Sleep(ctx, wait); {
 		if wait = a.untilRenewal(); wait > 0 {
 			continue
 		}

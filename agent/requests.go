@@ -68,7 +68,7 @@ func (a *Agent) attendOnce(ctx context.Context, registry Requests, logs driver.L
 	a.mu.Unlock()
 	err := registry.AgentRequests(connected, is.UID, is.Incarnation, func(request model.AgentRequest) {
 		if request.ID == agentport.NudgeID {
-			a.fetchDue.raise()
+			a.fetchDue.Raise()
 			return
 		}
 		work.Go(func() error {
@@ -85,7 +85,7 @@ func (a *Agent) attendOnce(ctx context.Context, registry Requests, logs driver.L
 		return nil // the node registers again, which raises attendDue
 	}
 	if ctx.Err() == nil && model.CodeOf(err) == model.Unavailable && time.Since(began) > a.interval() {
-		a.attendDue.raise()
+		a.attendDue.Raise()
 		return nil
 	}
 	if model.CodeOf(err) == model.Forbidden {

@@ -48,7 +48,7 @@ func (a *Agent) fetchPeers(ctx context.Context, is identity, known *model.Peers)
 // watchNetwork triggers a repair as soon as the node's network has been changed.
 func (a *Agent) watchNetwork(ctx context.Context) error {
 	if w, ok := a.o.Router.(watcher); ok {
-		w.Watch(ctx, a.routeDue.raise)
+		w.Watch(ctx, a.routeDue.Raise)
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (a *Agent) routeOnce(ctx context.Context) error {
 		a.mu.Lock()
 		a.state.peers = peers
 		a.mu.Unlock()
-		a.storeDue.raise()
+		a.storeDue.Raise()
 	}
 	return a.o.Router.Route(ctx, peers)
 }

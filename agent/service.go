@@ -13,7 +13,7 @@ import (
 // deployment returns the options for the manager of services.
 func (a *Agent) deployment() deploy.Options {
 	o := a.o.Deploy
-	o.Driver, o.Logger, o.Changed = a.o.Driver, a.o.Logger, a.reportDue.raise
+	o.Driver, o.Logger, o.Changed = a.o.Driver, a.o.Logger, a.reportDue.Raise
 	o.StopGrace = cmp.Or(o.StopGrace, a.o.Grace)
 	o.HasRequests = a.hasIngressConnections
 	o.IsLastReplica = a.isLastReplica
@@ -59,7 +59,7 @@ func (a *Agent) wantServices(machines []driver.Status) {
 	a.mu.Unlock()
 	if news {
 		a.storeRecords(desired)
-		a.reportDue.raise()
+		a.reportDue.Raise()
 	}
 }
 

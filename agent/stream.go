@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -13,9 +14,9 @@ type streamReceiver func(ctx context.Context, is identity) error
 
 // followStream keeps a subscription open until ctx ends. Each registration has to raise due. It leaves errors that
 // concern the whole agent to the heartbeats.
-func (a *Agent) followStream(ctx context.Context, name string, due signal, receive streamReceiver) {
+func (a *Agent) followStream(ctx context.Context, name string, due loop.Signal, receive streamReceiver) {
 	var warned sync.Once
-	for more := due.wait(ctx); more; {
+	for more := due.Wait(ctx); more; {
 		pause := directoryRetry
 		if a.isRegistered() {
 			err := a.receiveStream(ctx, due, receive)
@@ -27,21 +28,21 @@ func (a *Agent) followStream(ctx context.Context, name string, due signal, recei
 				pause = a.interval()
 			}
 		}
-		more = sleep(ctx, time.Duration(float64(pause)*(1+a.o.Random())/2), due)
+		more = due.Sleep(ctx, time.Duration(float64(pause)*(1+a.o.Random())/2))
 	}
 }
 
 // receiveStream ends the connection when the node registers again, perhaps from another address.
-func (a *Agent) receiveStream(ctx context.Context, due signal, receive streamReceiver) error {
+func (a *Agent) receiveStream(ctx context.Context, due loop.Signal, receive streamReceiver) error {
 	is, _ := a.identity()
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	connected, hangUp := context.WithCancel(ctx)
 	defer hangUp()
 	watching.Go(func() {
-		if due.wait(connected) {
+		if due.Wait(connected) {
 			hangUp()
-			due.raise()
+			due.Raise()
 		}
 	})
 	return receive(connected, is)

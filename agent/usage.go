@@ -40,7 +40,7 @@ func (a *Agent) measure(ctx context.Context) error {
 		if usage == nil || len(usage.Machines) == 0 || len(usage.Machines) < len(m.machines) {
 			pause /= 2 // a new machine has its first figure after two readings
 		}
-		if !sleep(ctx, max(delay.Aligned(pause), time.Second), nil) {
+		if !delay.Sleep(ctx, max(delay.Aligned(pause), time.Second)) {
 			return nil
 		}
 	}

@@ -84,7 +84,7 @@ func (a *Agent) removeVolumes(ctx context.Context) (remove func()) {
 		a.mu.Lock()
 		a.state.removing = false
 		a.mu.Unlock()
-		a.reportDue.raise()
+		a.reportDue.Raise()
 	}
 }
 

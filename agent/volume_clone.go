@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/internal/restic"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/reflink"
 	"github.com/muster-cloud/muster/internal/replace"
 )
@@ -88,7 +89,7 @@ func awaitLowRoom(ctx context.Context, dir string) error {
 		if unix.Statfs(dir, &disk) == nil && int64(disk.Bavail)*disk.Bsize < cloneRoom {
 			return fmt.Errorf("%w: their disk has less than %d MiB free", errNoClones, cloneRoom>>20)
 		}
-		if !sleep(ctx, 100*time.Millisecond, nil) {
+		if !delay.Sleep(ctx, 100*time.Millisecond) {
 			return nil
 		}
 	}

@@ -159,7 +159,7 @@ func (a *Agent) oweCommand(ctx context.Context, t *volumeTask, hook model.Backup
 		watching.Go(func() {
 			select {
 			case <-t.agentEnds:
-				sleep(last, lastCommandLimit, nil)
+				delay.Sleep(last, lastCommandLimit)
 				cancel()
 			case <-last.Done():
 			}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/volumedir"
 	"github.com/muster-cloud/muster/model"
 )
@@ -73,11 +74,11 @@ func (a *Agent) awaitVolumes(ctx context.Context, s step) bool {
 		if confirmed {
 			return true
 		}
-		a.reportDue.raise()
+		a.reportDue.Raise()
 		a.mu.Lock()
 		wanted := a.wantedLocked(s.machine)
 		a.mu.Unlock()
-		if !wanted || !sleep(ctx, pause, nil) {
+		if !wanted || !delay.Sleep(ctx, pause) {
 			return false
 		}
 	}
@@ -88,7 +89,7 @@ func (a *Agent) awaitVolumes(ctx context.Context, s step) bool {
 func (a *Agent) fetchConfirmedIDs(reported []model.VolumeDirectory) {
 	for _, d := range reported {
 		if w := a.volumeAssignment(d.Name); d.ID != "" && w != nil && w.ID == "" {
-			a.fetchDue.raise()
+			a.fetchDue.Raise()
 			return
 		}
 	}

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
 // volumeSize is the last measurement of a volume.
 type volumeSize struct {
-	diskSchedule
+	loop.DiskSchedule
 	id    string // of the directory
 	bytes *int64 // nil: it has failed
 }
@@ -33,19 +34,19 @@ func (a *Agent) measureVolumes(ctx context.Context) error {
 		measured := false
 		for _, d := range a.readDirectories(names) {
 			began := time.Now()
-			size := volumeSize{diskSchedule: a.volumes.sizeOf(d).diskSchedule, id: d.ID}
-			if !size.due(began) {
+			size := volumeSize{DiskSchedule: a.volumes.sizeOf(d).DiskSchedule, id: d.ID}
+			if !size.Due(began) {
 				continue
 			}
 			if bytes, err := host.VolumeUsage(ctx, d.Name); err == nil {
 				size.bytes = &bytes
 			}
-			size.measured(began)
+			size.ScheduleNext(began)
 			a.volumes.sizes.Store(d.Name, size)
 			measured = true
 		}
 		if measured {
-			a.reportDue.raise()
+			a.reportDue.Raise()
 		}
 	}
 	return nil

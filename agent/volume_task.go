@@ -16,6 +16,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/restic"
 	"github.com/muster-cloud/muster/internal/agentport"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/volumedir"
 	"github.com/muster-cloud/muster/model"
 )
@@ -64,7 +65,7 @@ func (a *Agent) runVolumeTasks(ctx context.Context) error {
 	copies := &volumeCopies{}
 	backups <- struct{}{}
 	work.Go(func() { a.finishInterruptedBackups(ctx, backups) })
-	for a.tasksDue.wait(ctx) {
+	for a.tasksDue.Wait(ctx) {
 		a.mu.Lock()
 		tasks, fetched := a.state.desired.VolumeTasks, a.state.fetched
 		for id, cancel := range begun {
@@ -130,7 +131,7 @@ func (a *Agent) noteResult(ctx context.Context, t *volumeTask) {
 	defer a.mu.Unlock()
 	if ctx.Err() == nil {
 		a.state.results[taskID{t.Job, t.Kind}] = t.result
-		a.reportDue.raise()
+		a.reportDue.Raise()
 	}
 }
 
@@ -193,12 +194,12 @@ func (t *volumeTask) note(name, used string, backups []model.VolumeBackup) {
 
 // renameVolumes carries out a RenameTask. It reports each obstacle, and retries until it works.
 func (a *Agent) renameVolumes(ctx context.Context, t *volumeTask) error {
-	away := a.complaint("a volume cannot be renamed yet")
+	away := a.newFailureLog("a volume cannot be renamed yet")
 	for _, o := range t.Volumes {
 		for err := a.renameVolume(ctx, t, o); err != nil; err = a.renameVolume(ctx, t, o) {
 			t.result.Failure = model.Printable(err.Error(), model.MaxReasonBytes)
 			a.noteResult(ctx, t)
-			if away.log(ctx, err, time.Second); !sleep(ctx, time.Second, nil) {
+			if away.LogFailure(ctx, err, time.Second); !delay.Sleep(ctx, time.Second) {
 				return ctx.Err()
 			}
 		}

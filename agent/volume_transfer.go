@@ -40,7 +40,7 @@ func (a *Agent) serveTransfer(ctx context.Context, t model.VolumeTransfer, s cli
 		return a.exportVolume(ctx, t, s)
 	}
 	defer a.volumes.imports.Delete(t.Job)
-	a.fetchDue.raise()
+	a.fetchDue.Raise()
 	stream := importStream{s, make(chan error, 1)}
 	select {
 	case a.importChannel(t.Job) <- stream:

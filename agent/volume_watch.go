@@ -85,17 +85,17 @@ func (a *Agent) watchVolumes(ctx context.Context) error {
 		return nil
 	}
 	var last []model.VolumeDirectory
-	unmarked := a.complaint("a volume cannot be given an id")
+	unmarked := a.newFailureLog("a volume cannot be given an id")
 	for delay.Sleep(ctx, delay.Aligned(volumeLook)) {
 		names, _ := host.Volumes(ctx) // a report fails with the same error
 		found := a.readDirectories(names)
 		for k := range found {
 			if err := a.markExisting(host, &found[k]); err != nil {
-				unmarked.log(ctx, err, volumeLook)
+				unmarked.LogFailure(ctx, err, volumeLook)
 			}
 		}
 		if !slices.Equal(found, last) || a.isUnreported(found) {
-			a.reportDue.raise()
+			a.reportDue.Raise()
 		}
 		last = found
 	}

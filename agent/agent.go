@@ -19,6 +19,7 @@ import (
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/internal/apporder"
 	"github.com/muster-cloud/muster/agent/internal/loop"
+	"github.com/muster-cloud/muster/agent/internal/part/volumes"
 	"github.com/muster-cloud/muster/internal/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
@@ -81,9 +82,10 @@ type Options struct {
 type Agent struct {
 	o Options
 
-	fetchDue, passDue, reportDue, registerDue, attendDue, routeDue, tasksDue, storeDue, pathsDue loop.Signal
+	fetchDue, passDue, reportDue, registerDue, attendDue, routeDue, storeDue, pathsDue loop.Signal
 
 	services  *deploy.Manager
+	volumes   *volumes.Part
 	directory *directoryCopy
 	order     *apporder.Tracker
 	ranking   diskRanking
@@ -94,9 +96,8 @@ type Agent struct {
 	port   port       // for nudges
 	ports  chan port  // to serve, one after the other
 
-	mu      sync.Mutex
-	state   state
-	volumes volumeState
+	mu    sync.Mutex
+	state state
 }
 
 // state is shared by the agent's goroutines. mu guards all of it.
@@ -119,7 +120,6 @@ type state struct {
 	past         map[string]bool             // machines that had ended before this agent started and stay ended
 	preparing    bool                        // a launch by an earlier agent is still in progress
 	looking      bool                        // lookAgain runs
-	removing     bool                        // volumes are being removed
 	disks        map[string]diskFigure       // of running machines
 	accepted     *model.ReportInstancesInput // the last report that the registry accepted; nil: unknown
 	reportedAt   time.Time                   // when the last report was sent
@@ -131,9 +131,8 @@ type state struct {
 	hangUp       func()            // closes the connection for the registry's requests; nil: there is none
 	// conditions are the node's problems, by the part of the agent that has found them.
 	conditions map[string][]model.NodeConditionInput
-	results    map[taskID]model.VolumeTaskResult // of the assigned tasks that have ended
-	records    serviceRecords                    // from the last assignments, or from an earlier agent
-	offline    *offlinePlan                      // stored in an earlier boot; nil: none
+	records    serviceRecords // from the last assignments, or from an earlier agent
+	offline    *offlinePlan   // stored in an earlier boot; nil: none
 }
 
 // New returns an agent. Run starts its work. INVALID: a required option is missing.
@@ -174,16 +173,17 @@ func New(o Options) (*Agent, error) {
 	a := &Agent{
 		o: o, ports: make(chan port, 1),
 		fetchDue: loop.NewSignal(), passDue: loop.NewSignal(), reportDue: loop.NewSignal(),
-		registerDue: loop.NewSignal(), attendDue: loop.NewSignal(), routeDue: loop.NewSignal(), tasksDue: loop.NewSignal(),
+		registerDue: loop.NewSignal(), attendDue: loop.NewSignal(), routeDue: loop.NewSignal(),
 		storeDue: loop.NewSignal(), pathsDue: loop.NewSignal(),
 		state: state{
 			interval: o.Interval,
 			busy:     map[string]step{}, failed: map[string]string{},
-			pulls: map[string]pull{}, results: map[taskID]model.VolumeTaskResult{},
+			pulls:  map[string]pull{},
 			remove: map[string]bool{}, revive: map[string]bool{},
 		},
 	}
 	a.services = deploy.New(a.deployment())
+	a.volumes = a.newVolumes()
 	a.directory = newDirectoryCopy(o)
 	host, _ := o.Driver.(apporder.Host)
 	a.order = apporder.NewTracker(apporder.Options{
@@ -254,9 +254,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.reportDirectory(ctx) })
 	group.Go(func() error { return a.runIngress(ctx) })
 	group.Go(func() error { return a.reconcile(ctx) })
-	group.Go(func() error { return a.runVolumeTasks(ctx) })
-	group.Go(func() error { return a.watchVolumes(ctx) })
-	group.Go(func() error { return a.measureVolumes(ctx) })
+	group.Go(func() error { return a.volumes.Run(ctx) })
 	group.Go(func() error { return a.services.Run(ctx) })
 	group.Go(func() error { return a.order.Run(ctx) })
 	err = group.Wait()

@@ -21,7 +21,7 @@ func (a *Agent) run(ctx context.Context, request model.ExecRequest) {
 		var err error
 		switch {
 		case request.Transfer != nil:
-			exit, err = a.serveTransfer(ctx, *request.Transfer, s)
+			exit, err = a.volumes.ServeTransfer(ctx, *request.Transfer, s)
 		case request.Port != 0:
 			err = a.forwardPort(ctx, request, s)
 		default:

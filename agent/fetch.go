@@ -31,7 +31,7 @@ func (a *Agent) fetchOnce(ctx context.Context) error {
 		a.renewLeases(ctx, desired, asked)
 	}
 	a.mu.Unlock()
-	a.tasksDue.Raise()
+	a.volumes.NoteAssignments()
 	a.storeDue.Raise()
 	if before == nil || before.Epoch != desired.Epoch || before.DesiredRevision != desired.DesiredRevision {
 		a.o.Logger.Info("the desired state changed", "node", a.o.ID,

@@ -15,9 +15,8 @@ const unitsInterval = time.Minute
 // examine looks for problems of the host until ctx ends. The heartbeats report them.
 func (a *Agent) examine(ctx context.Context) error {
 	if host, ok := a.o.Driver.(driver.Health); ok {
-		fills := withheldFills{}
 		a.repeat(ctx, "host", a.interval, func(ctx context.Context) []model.NodeConditionInput {
-			return append(a.ranking.addTo(host.Problems(ctx)), fills.find(a)...)
+			return append(a.ranking.addTo(host.Problems(ctx)), a.volumes.FindWithheld()...)
 		})
 	}
 	return nil

@@ -158,7 +158,7 @@ func bare(addr string) string {
 func (a *Agent) inventory(ctx context.Context) (*model.ReportInstancesInput, error) {
 	is, _ := a.identity()
 	a.mu.Lock() // before listing: later changes trigger another report
-	told, results := a.state.fromServer(a.state.told), a.resultsLocked()
+	told, results := a.state.fromServer(a.state.told), a.volumes.TaskResults()
 	v := view{
 		desired: a.state.fromServer(a.state.desired), fetched: a.state.fetched,
 		busy: maps.Clone(a.state.busy), notes: a.notesLocked(), former: is.Former,
@@ -187,7 +187,7 @@ func (a *Agent) inventory(ctx context.Context) (*model.ReportInstancesInput, err
 		}
 		r.Images = r.Images[:min(len(r.Images), model.MaxImages)] // the registry would reject the whole report
 	}
-	return r, a.inventoryVolumes(ctx, r, machines)
+	return r, a.volumes.AddToReport(ctx, r, machines)
 }
 
 // maxOutputs is the maximum length of all console output in a report, in bytes of JSON. Released servers accept

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"github.com/muster-cloud/muster/agent/artifact"
-	"github.com/muster-cloud/muster/agent/internal/restic"
 	"github.com/muster-cloud/muster/client"
 )
 
@@ -12,12 +11,10 @@ var (
 	_ Requests          = (*client.Client)(nil)
 	_ Sessions          = (*client.Client)(nil)
 	_ artifact.Uploads  = (*client.Client)(nil)
-	_ copyRelay         = (*client.Client)(nil)
 	_ directoryReporter = (*client.Client)(nil)
 	_ directorySource   = (*client.Client)(nil)
 	_ pathPlanner       = (*client.Client)(nil)
 	_ peerFollower      = (*client.Client)(nil)
-	_ restic.Transport  = (*client.Client)(nil)
 	_ routeSource       = (*client.Client)(nil)
 	_ secretSource      = (*client.Client)(nil)
 )

@@ -60,6 +60,12 @@ type pull struct {
 	note   string
 }
 
+func (a *Agent) wants(machine string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.wantedLocked(machine)
+}
+
 // wantedLocked reports whether a machine should run, according to the last assignments.
 func (a *Agent) wantedLocked(machine string) bool {
 	if a.state.remove[machine] || a.state.desired == nil {

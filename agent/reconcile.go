@@ -64,7 +64,7 @@ func (a *Agent) reconcile(ctx context.Context) error {
 				a.o.Logger.Warn("an unused image could not be deleted", "node", a.o.ID, "err", err)
 			}
 		})
-		steps.Go(a.removeVolumes(working))
+		steps.Go(a.volumes.PlanRemoval(working))
 		for disk, s := range due {
 			steps.Go(func() { a.work(ctx, working, slots, disk, s) })
 		}
@@ -223,7 +223,7 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 	if !a.order.AwaitDependencies(ctx, s.wanted) || !a.awaitTurn(ctx, s) || !a.awaitConfinement(ctx, s) {
 		return
 	}
-	leave, err := a.volumes.pauses.enter(ctx, &gateHolder{volumes: s.volumes})
+	leave, err := a.volumes.HoldOffPauses(ctx, s.volumes)
 	if err != nil {
 		return
 	}
@@ -237,7 +237,7 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 		return
 	}
 	// A disk may have gone while the step waited for its slot. The next pass then finds out.
-	if confirmed, _ := a.prepareVolumes(ctx, s); !confirmed || ctx.Err() != nil {
+	if confirmed, _ := a.volumes.PrepareLaunch(ctx, s.wanted, s.verb == relaunch); !confirmed || ctx.Err() != nil {
 		<-slots
 		return
 	}

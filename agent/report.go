@@ -44,6 +44,6 @@ func (a *Agent) reportOnce(ctx context.Context) error {
 		return err
 	}
 	a.named(remove)
-	a.fetchConfirmedIDs(report.VolumeDirectories)
+	a.volumes.FetchConfirmedIDs(report.VolumeDirectories)
 	return nil
 }

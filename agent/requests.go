@@ -122,9 +122,9 @@ func (a *Agent) answerTo(ctx context.Context, logs driver.Logs, request model.Ag
 	case request.AppLog != nil:
 		return a.answerAppLog(ctx, *request.AppLog)
 	case request.Fill != nil:
-		return a.answerFill(*request.Fill)
+		return answerOrError(a.volumes.AnswerFill(*request.Fill))
 	case request.FillState != nil:
-		return a.answerFillState(*request.FillState)
+		return answerOrError(a.volumes.AnswerFillState(*request.FillState))
 	case request.Probe != nil:
 		return a.answerProbe(ctx, *request.Probe)
 	case request.Log == nil:
@@ -158,6 +158,14 @@ func (a *Agent) answerExec(ctx context.Context, request model.ExecRequest) model
 	}
 	a.sessions.Go(func() { a.run(ctx, request) })
 	return model.AgentAnswerInput{}
+}
+
+// answerOrError returns the answer, or else one with the code and the message of err.
+func answerOrError(answer model.AgentAnswerInput, err error) model.AgentAnswerInput {
+	if err != nil {
+		return unanswered(model.CodeOf(err), err.Error())
+	}
+	return answer
 }
 
 func unanswered(code model.Code, message string) model.AgentAnswerInput {

@@ -2,12 +2,14 @@ package agent
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/agent/internal/part/volumes"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -223,4 +225,17 @@ func (p *place) newest() *driver.Status {
 		return nil
 	}
 	return &p.machines[len(p.machines)-1]
+}
+
+// writableVolumes returns the volumes to which the instance of a place can write.
+func (p *place) writableVolumes() []string {
+	names := slices.Collect(maps.Keys(volumes.WrittenBy(p.machines)))
+	if p.wanted != nil {
+		for _, m := range p.wanted.Volumes {
+			if m.Name != "" && !m.ReadOnly {
+				names = append(names, m.Name)
+			}
+		}
+	}
+	return names
 }

@@ -86,6 +86,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/internal/outage", []string{"internal/routing"}, "it judges one route, and opens no connection itself"},
 	{"agent/internal/proxy", []string{"agent/internal/outage", "internal/directory", "internal/routing"}, "it forwards requests by the tables that it is given"},
 	{"agent/internal/loop", nil, "it paces loops, and knows none of them"},
+	{"agent/internal/part/volumes", []string{"agent/artifact", "agent/deploy", "agent/driver", "agent/internal/loop", "agent/internal/mountcache", "agent/internal/restic", "agent/internal/volumecopy", "client", "internal/mailbox", "internal/reflink", "internal/replace", "internal/volumedir", "internal/volumefill", "internal/volumetar", "model"}, "a part knows the agent by an interface, and no other part"},
 	{"agent/...", []string{"model", "agent/driver"}, "leaves never import each other: the agent connects them"},
 	{"agent", []string{"model", "internal/mesh", "internal/directory", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog", "internal/mailbox", "internal/routing", "internal/volumefill", "internal/volumetar"}, "a node needs the API and its driver, nothing of the control plane"},
 	{"cli/render", []string{"model", "client", "internal/replace", "internal/textfile", "cli/internal/yamlfile"}, "an output that reads the API"},

@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"context"
@@ -7,22 +7,15 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
-	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/volumedir"
 	"github.com/muster-cloud/muster/model"
 )
 
 // volumeAssignment returns what the server has said about a volume, or nil. An older server says nothing.
-func (a *Agent) volumeAssignment(name string) *model.VolumeAssignment {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.state.desired == nil {
-		return nil
-	}
-	all := a.state.desired.Volumes
+func (p *Part) volumeAssignment(name string) *model.VolumeAssignment {
+	all := p.desired().Volumes
 	if k := slices.IndexFunc(all, func(w *model.VolumeAssignment) bool { return w.Name == name }); k >= 0 {
 		return all[k]
 	}
@@ -47,8 +40,8 @@ func replacedVolume(path string) error {
 }
 
 // checkVolume returns an error unless the directory at path exists and has an id; empty: any or none.
-func (a *Agent) checkVolume(path, id string) error {
-	switch d, err := a.readVolume(path); {
+func (p *Part) checkVolume(path, id string) error {
+	switch d, err := p.readVolume(path); {
 	case errors.Is(err, fs.ErrNotExist):
 		return missingVolume(path)
 	case err != nil:
@@ -61,62 +54,39 @@ func (a *Agent) checkVolume(path, id string) error {
 	return nil
 }
 
-// awaitVolumes prepares the volumes of a step that starts a machine, and reports whether the step can continue. It
-// waits until the server has stored their ids, so that no data is written to a volume that could be created again. If a
-// volume is missing, the launch has failed.
-func (a *Agent) awaitVolumes(ctx context.Context, s step) bool {
-	for pause := 5 * time.Millisecond; ; pause = min(pause*3/2, time.Second) {
-		confirmed, err := a.prepareVolumes(ctx, s)
-		if err != nil {
-			_ = a.launched(ctx, s.machine, err) // records err, and returns an error only if ctx has ended
-			return false
-		}
-		if confirmed {
-			return true
-		}
-		a.reportDue.Raise()
-		a.mu.Lock()
-		wanted := a.wantedLocked(s.machine)
-		a.mu.Unlock()
-		if !wanted || !delay.Sleep(ctx, pause) {
-			return false
-		}
-	}
-}
-
-// fetchConfirmedIDs triggers a fetch if an accepted report has the id of a new volume. Launches wait for that id, and
+// FetchConfirmedIDs triggers a fetch if an accepted report has the id of a new volume. Launches wait for that id, and
 // the server sends no nudge for it.
-func (a *Agent) fetchConfirmedIDs(reported []model.VolumeDirectory) {
+func (p *Part) FetchConfirmedIDs(reported []model.VolumeDirectory) {
 	for _, d := range reported {
-		if w := a.volumeAssignment(d.Name); d.ID != "" && w != nil && w.ID == "" {
-			a.fetchDue.Raise()
+		if w := p.volumeAssignment(d.Name); d.ID != "" && w != nil && w.ID == "" {
+			p.node.TriggerFetch()
 			return
 		}
 	}
 }
 
-// prepareVolumes checks the volumes of a step that starts a machine, and creates the new ones. It reports whether the
-// server has confirmed all of their ids.
-func (a *Agent) prepareVolumes(ctx context.Context, s step) (confirmed bool, err error) {
-	host, ok := a.o.Driver.(volumeHost)
-	if !ok || s.wanted == nil || len(s.wanted.Volumes) == 0 {
+// PrepareLaunch checks the volumes of an instance that is about to start, and creates the new ones. It reports whether the
+// server has confirmed all of their ids. instance may be nil.
+func (p *Part) PrepareLaunch(ctx context.Context, instance *model.Assignment, relaunch bool) (confirmed bool, err error) {
+	host, ok := p.o.Driver.(volumeHost)
+	if !ok || instance == nil || len(instance.Volumes) == 0 {
 		return true, nil
 	}
 	var unconfirmed []*model.VolumeAssignment
-	for _, m := range s.wanted.Volumes {
+	for _, m := range instance.Volumes {
 		if m.Name == "" {
 			continue
 		}
 		path, err := volumePath(host, m.Name)
-		switch w := a.volumeAssignment(m.Name); {
+		switch w := p.volumeAssignment(m.Name); {
 		case err != nil:
-		case w == nil && s.verb == relaunch:
-			err = a.checkVolume(path, "")
+		case w == nil && relaunch:
+			err = p.checkVolume(path, "")
 		case w == nil: // the driver creates it
 		case w.Superseded:
 			err = fmt.Errorf("a restore or recovery has replaced the volume %s: see muster volume jobs", m.Name)
 		case w.ID != "":
-			err = a.checkVolume(path, w.ID)
+			err = p.checkVolume(path, w.ID)
 		default:
 			unconfirmed = append(unconfirmed, w)
 		}
@@ -125,14 +95,11 @@ func (a *Agent) prepareVolumes(ctx context.Context, s step) (confirmed bool, err
 		}
 	}
 	// After the assignments of the volumes were read: newer ones may lack the machine, and with it its volumes.
-	a.mu.Lock()
-	wanted := a.wantedLocked(s.machine)
-	a.mu.Unlock()
-	if !wanted {
+	if !p.node.Wants(instance.Machine) {
 		return false, nil
 	}
 	for _, w := range unconfirmed { // last, so that nothing is created while a disk is missing
-		if err := a.identifyVolume(ctx, host, w); err != nil {
+		if err := p.identifyVolume(ctx, host, w); err != nil {
 			return false, err
 		}
 	}
@@ -140,9 +107,9 @@ func (a *Agent) prepareVolumes(ctx context.Context, s step) (confirmed bool, err
 }
 
 // identifyVolume gives a volume that is about to be used an id. It creates the directory only for a new volume.
-func (a *Agent) identifyVolume(ctx context.Context, host volumeHost, w *model.VolumeAssignment) error {
-	a.volumes.changes.Lock()
-	defer a.volumes.changes.Unlock()
+func (p *Part) identifyVolume(ctx context.Context, host volumeHost, w *model.VolumeAssignment) error {
+	p.changes.Lock()
+	defer p.changes.Unlock()
 	path, err := volumePath(host, w.Name)
 	if err != nil {
 		return err
@@ -172,16 +139,16 @@ func (a *Agent) identifyVolume(ctx context.Context, host volumeHost, w *model.Vo
 
 // checkBackupSources refuses to back up anything but the volumes that a task means, because such backups would displace
 // those with the data.
-func (a *Agent) checkBackupSources(t *volumeTask) error {
+func (p *Part) checkBackupSources(t *volumeTask) error {
 	for _, o := range t.Volumes {
 		path, id := filepath.Join(t.dir, o.Name), o.VolumeID
-		if w := a.volumeAssignment(o.Name); id == "" && w != nil { // the job is older than the id
+		if w := p.volumeAssignment(o.Name); id == "" && w != nil { // the job is older than the id
 			if d, err := volumedir.Read(path); err == nil && d.Empty && !w.MayBeEmpty {
 				return replacedVolume(path)
 			}
 			id = w.ID
 		}
-		if err := a.checkVolume(path, id); err != nil {
+		if err := p.checkVolume(path, id); err != nil {
 			return err
 		}
 	}
@@ -189,7 +156,7 @@ func (a *Agent) checkBackupSources(t *volumeTask) error {
 }
 
 // removeVolume deletes a volume, unless another directory is in its place.
-func (a *Agent) removeVolume(ctx context.Context, volumes driver.Volumes, name string) error {
+func (p *Part) removeVolume(ctx context.Context, volumes driver.Volumes, name string) error {
 	host, ok := volumes.(volumeHost)
 	if !ok {
 		return volumes.RemoveVolume(ctx, name)
@@ -198,8 +165,8 @@ func (a *Agent) removeVolume(ctx context.Context, volumes driver.Volumes, name s
 	if err != nil {
 		return err
 	}
-	d, err := a.readVolume(path)
-	switch w := a.volumeAssignment(name); {
+	d, err := p.readVolume(path)
+	switch w := p.volumeAssignment(name); {
 	case errors.Is(err, fs.ErrNotExist): // its deletion may have been interrupted
 	case err != nil:
 		return err

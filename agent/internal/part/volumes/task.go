@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"cmp"
@@ -15,7 +15,6 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/restic"
-	"github.com/muster-cloud/muster/internal/agentport"
 	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/volumedir"
 	"github.com/muster-cloud/muster/model"
@@ -35,47 +34,27 @@ type taskID struct {
 	kind model.VolumeTaskKind
 }
 
-// features returns the features of this agent on its node.
-func (a *Agent) features() []string {
-	features := append(model.Features(), a.networkFeatures()...)
-	if _, ok := a.o.Driver.(volumeHost); ok {
-		features = append(features, model.FeatureVolumeIDs, model.FeatureProjectData, model.FeatureVolumeFiles)
-		if restic.Installed() {
-			features = append(features, model.FeatureRestic)
-		}
-	}
-	if s := a.ingress; s != nil {
-		features = append(features, model.IngressFeature(s.settings.HTTPPort, s.settings.HTTPSPort))
-	}
-	if a.newPathExchange() != nil {
-		features = append(features, model.FeaturePaths)
-	}
-	if a.movedPort() != 0 {
-		features = append(features, agentport.Moved)
-	}
-	return features
-}
-
 // runVolumeTasks runs each assigned task once, and cancels it when it is no longer assigned. An agent that restarts
 // runs them again.
-func (a *Agent) runVolumeTasks(ctx context.Context) error {
+func (p *Part) runVolumeTasks(ctx context.Context) {
 	var work sync.WaitGroup
 	defer work.Wait()
 	begun, backups := map[taskID]context.CancelFunc{}, make(chan struct{}, 1)
 	copies := &volumeCopies{}
 	backups <- struct{}{}
-	work.Go(func() { a.finishInterruptedBackups(ctx, backups) })
-	for a.tasksDue.Wait(ctx) {
-		a.mu.Lock()
-		tasks, fetched := a.state.desired.VolumeTasks, a.state.fetched
+	work.Go(func() { p.finishInterruptedBackups(ctx, backups) })
+	for p.tasksDue.Wait(ctx) {
+		desired, fetched := p.node.Assignments()
+		tasks := desired.VolumeTasks
+		p.mu.Lock()
 		for id, cancel := range begun {
 			if !slices.ContainsFunc(tasks, func(t *model.VolumeTask) bool { return id == taskID{t.Job, t.Kind} }) {
 				cancel()
 				delete(begun, id)
-				delete(a.state.results, id)
+				delete(p.results, id)
 			}
 		}
-		a.mu.Unlock()
+		p.mu.Unlock()
 		copies.forgetRemoved()
 		for _, t := range tasks {
 			id := taskID{t.Job, t.Kind}
@@ -85,10 +64,9 @@ func (a *Agent) runVolumeTasks(ctx context.Context) error {
 			task := &volumeTask{VolumeTask: t, fetched: fetched, agentEnds: ctx.Done(), copies: copies}
 			ctx, cancel := context.WithCancel(ctx)
 			begun[id] = cancel
-			work.Go(func() { a.runVolumeTask(ctx, task, backups) })
+			work.Go(func() { p.runVolumeTask(ctx, task, backups) })
 		}
 	}
-	return nil
 }
 
 // volumeTask is a task in progress.
@@ -104,7 +82,7 @@ type volumeTask struct {
 }
 
 // runVolumeTask runs a task and records its result, unless ctx ends. backups lets one backup run at a time.
-func (a *Agent) runVolumeTask(ctx context.Context, t *volumeTask, backups chan struct{}) {
+func (p *Part) runVolumeTask(ctx context.Context, t *volumeTask, backups chan struct{}) {
 	if t.Kind == model.BackupTask {
 		select {
 		case backups <- struct{}{}:
@@ -115,29 +93,29 @@ func (a *Agent) runVolumeTask(ctx context.Context, t *volumeTask, backups chan s
 	}
 	began := time.Now()
 	t.result = model.VolumeTaskResult{Job: t.Job, Kind: t.Kind}
-	err := a.doVolumeTask(ctx, t)
+	err := p.doVolumeTask(ctx, t)
 	if err != nil {
 		t.result.Failure = model.Printable(err.Error(), model.MaxReasonBytes)
-		a.o.Logger.Warn("a volume task failed", "job", t.Job, "task", t.Kind, "err", withoutOutput(err))
+		p.o.Logger.Warn("a volume task failed", "job", t.Job, "task", t.Kind, "err", withoutOutput(err))
 	} else {
-		a.o.Logger.Info("a volume task is done", "job", t.Job, "task", t.Kind, "took", time.Since(began))
+		p.o.Logger.Info("a volume task is done", "job", t.Job, "task", t.Kind, "took", time.Since(began))
 	}
-	a.noteResult(ctx, t)
+	p.noteResult(ctx, t)
 }
 
 // noteResult has the result of a task reported, unless the task was cancelled.
-func (a *Agent) noteResult(ctx context.Context, t *volumeTask) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (p *Part) noteResult(ctx context.Context, t *volumeTask) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if ctx.Err() == nil {
-		a.state.results[taskID{t.Job, t.Kind}] = t.result
-		a.reportDue.Raise()
+		p.results[taskID{t.Job, t.Kind}] = t.result
+		p.node.TriggerReport()
 	}
 }
 
-func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
+func (p *Part) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
 	var able bool
-	if t.host, able = a.o.Driver.(volumeHost); !able {
+	if t.host, able = p.o.Driver.(volumeHost); !able {
 		return errNoVolumeTasks
 	}
 	if err := t.checkNames(); err != nil {
@@ -148,13 +126,13 @@ func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
 	}
 	switch t.Kind {
 	case model.RenameTask:
-		return a.renameVolumes(ctx, t)
+		return p.renameVolumes(ctx, t)
 	case model.ImportTask:
-		return a.importVolume(ctx, t)
+		return p.importVolume(ctx, t)
 	case model.SendTask, model.ReceiveTask, model.ReceiveRestTask:
-		return a.doMoveTask(ctx, t)
+		return p.doMoveTask(ctx, t)
 	}
-	transport, connected := a.o.Registry.(restic.Transport)
+	transport, connected := p.o.Registry.(restic.Transport)
 	if !connected {
 		return errNoVolumeTasks
 	}
@@ -164,10 +142,10 @@ func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
 	defer t.session.Close()
 	switch t.Kind {
 	case model.BackupTask:
-		if err := a.checkBackupSources(t); err != nil {
+		if err := p.checkBackupSources(t); err != nil {
 			return err
 		}
-		return a.backUp(ctx, t)
+		return p.backUp(ctx, t)
 	case model.FetchTask, model.ListTask:
 		return t.fetch(ctx)
 	}
@@ -193,12 +171,12 @@ func (t *volumeTask) note(name, used string, backups []model.VolumeBackup) {
 }
 
 // renameVolumes carries out a RenameTask. It reports each obstacle, and retries until it works.
-func (a *Agent) renameVolumes(ctx context.Context, t *volumeTask) error {
-	away := a.newFailureLog("a volume cannot be renamed yet")
+func (p *Part) renameVolumes(ctx context.Context, t *volumeTask) error {
+	away := p.newFailureLog("a volume cannot be renamed yet")
 	for _, o := range t.Volumes {
-		for err := a.renameVolume(ctx, t, o); err != nil; err = a.renameVolume(ctx, t, o) {
+		for err := p.renameVolume(ctx, t, o); err != nil; err = p.renameVolume(ctx, t, o) {
 			t.result.Failure = model.Printable(err.Error(), model.MaxReasonBytes)
-			a.noteResult(ctx, t)
+			p.noteResult(ctx, t)
 			if away.LogFailure(ctx, err, time.Second); !delay.Sleep(ctx, time.Second) {
 				return ctx.Err()
 			}
@@ -209,23 +187,23 @@ func (a *Agent) renameVolumes(ctx context.Context, t *volumeTask) error {
 }
 
 // renameVolume skips the steps that an earlier attempt has taken.
-func (a *Agent) renameVolume(ctx context.Context, t *volumeTask, o model.JobVolume) error {
+func (p *Part) renameVolume(ctx context.Context, t *volumeTask, o model.JobVolume) error {
 	if o.Temporary != "" {
 		if _, err := os.Lstat(filepath.Join(t.dir, o.Temporary)); errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
 		if _, err := os.Lstat(refillNote(t.dir, o.Temporary)); err == nil {
-			return a.finishRefill(ctx, t, o) // without the lock, because it can take long
+			return p.finishRefill(ctx, t, o) // without the lock, because it can take long
 		}
 	}
-	a.volumes.changes.Lock()
-	defer a.volumes.changes.Unlock()
+	p.changes.Lock()
+	defer p.changes.Unlock()
 	have, err := t.host.Volumes(ctx)
 	if err != nil {
 		return err
 	}
 	if slices.Contains(have, o.As) && !slices.Contains(have, o.KeptAs) {
-		d, err := a.readVolume(filepath.Join(t.dir, o.As))
+		d, err := p.readVolume(filepath.Join(t.dir, o.As))
 		if err != nil || o.VolumeID != "" && d.ID != o.VolumeID { // the job is about another copy
 			return err
 		}
@@ -248,9 +226,11 @@ func (t *volumeTask) moveVolume(ctx context.Context, from, to string) error {
 		func() error { return t.host.RenameVolume(ctx, from, to) })
 }
 
-// resultsLocked returns the results of the tasks that have ended.
-func (a *Agent) resultsLocked() []model.VolumeTaskResult {
-	return slices.SortedFunc(maps.Values(a.state.results), func(x, y model.VolumeTaskResult) int {
+// TaskResults returns the results of the tasks that have ended.
+func (p *Part) TaskResults() []model.VolumeTaskResult {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.SortedFunc(maps.Values(p.results), func(x, y model.VolumeTaskResult) int {
 		return cmp.Or(cmp.Compare(x.Job, y.Job), cmp.Compare(x.Kind, y.Kind))
 	})
 }

@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"context"
@@ -48,8 +48,8 @@ func (c *volumeCopies) forgetRemoved() {
 	}
 }
 
-func (a *Agent) doMoveTask(ctx context.Context, t *volumeTask) error {
-	relay, ok := a.o.Registry.(copyRelay)
+func (p *Part) doMoveTask(ctx context.Context, t *volumeTask) error {
+	relay, ok := p.o.Registry.(copyRelay)
 	if !ok {
 		return errors.New("this node cannot copy volumes")
 	}
@@ -58,7 +58,7 @@ func (a *Agent) doMoveTask(ctx context.Context, t *volumeTask) error {
 	}
 	if t.Kind == model.SendTask {
 		locate := func(ctx context.Context, name string, unused bool) (string, error) {
-			return a.locateOriginal(ctx, t, name, unused)
+			return p.locateOriginal(ctx, t, name, unused)
 		}
 		source := &volumecopy.Source{Locate: locate, Now: time.Now}
 		if err := mailbox.Serve(ctx, post, source.Answer); ctx.Err() == nil {
@@ -66,14 +66,14 @@ func (a *Agent) doMoveTask(ctx context.Context, t *volumeTask) error {
 		}
 		return nil // the server ends this task by withdrawing it
 	}
-	if err := a.pullAhead(ctx, t.Images); err != nil {
+	if err := p.pullAhead(ctx, t.Images); err != nil {
 		return err
 	}
 	caller := mailbox.NewCaller(post)
 	for range mostPasses {
 		began := time.Now()
 		for _, o := range t.Volumes {
-			if err := a.receiveVolume(ctx, t, o, caller); err != nil {
+			if err := p.receiveVolume(ctx, t, o, caller); err != nil {
 				return fmt.Errorf("the volume %s: %w", o.Name, err)
 			}
 		}
@@ -85,13 +85,13 @@ func (a *Agent) doMoveTask(ctx context.Context, t *volumeTask) error {
 }
 
 // locateOriginal returns the directory of a volume that a task sends. With unused, no machine may run with it.
-func (a *Agent) locateOriginal(ctx context.Context, t *volumeTask, name string, unused bool) (string, error) {
+func (p *Part) locateOriginal(ctx context.Context, t *volumeTask, name string, unused bool) (string, error) {
 	k := slices.IndexFunc(t.Volumes, func(o model.JobVolume) bool { return o.Name == name })
 	if k < 0 {
 		return "", fmt.Errorf("%s does not send a volume %.80q", t.Job, name)
 	}
 	if unused {
-		writers, err := a.writers(ctx, t)
+		writers, err := p.writers(ctx, t)
 		if err != nil {
 			return "", err
 		}
@@ -100,17 +100,17 @@ func (a *Agent) locateOriginal(ctx context.Context, t *volumeTask, name string, 
 		}
 	}
 	path := filepath.Join(t.dir, name)
-	return path, a.checkVolume(path, t.Volumes[k].VolumeID)
+	return path, p.checkVolume(path, t.Volumes[k].VolumeID)
 }
 
 // pullAhead downloads images, given as NAME@DIGEST, so that this takes no time while their apps are stopped.
-func (a *Agent) pullAhead(ctx context.Context, images []string) error {
+func (p *Part) pullAhead(ctx context.Context, images []string) error {
 	for _, image := range images {
 		at := strings.LastIndexByte(image, '@')
-		if at < 0 || a.o.Images == nil || a.o.Images.Has(image[at+1:]) {
+		if at < 0 || p.o.Images == nil || p.o.Images.Has(image[at+1:]) {
 			continue
 		}
-		if err := a.o.Images.Pull(ctx, image[:at], image[at+1:]); err != nil {
+		if err := p.o.Images.Pull(ctx, image[:at], image[at+1:]); err != nil {
 			return fmt.Errorf("download the image %s: %w", image[:at], err)
 		}
 	}
@@ -118,7 +118,7 @@ func (a *Agent) pullAhead(ctx context.Context, images []string) error {
 }
 
 // receiveVolume makes one pass over a volume. Only the complete copy gets an id.
-func (a *Agent) receiveVolume(ctx context.Context, t *volumeTask, o model.JobVolume, caller *mailbox.Caller) error {
+func (p *Part) receiveVolume(ctx context.Context, t *volumeTask, o model.JobVolume, caller *mailbox.Caller) error {
 	dir, err := volumePath(t.host, o.Temporary)
 	if err != nil {
 		return err
@@ -132,7 +132,7 @@ func (a *Agent) receiveVolume(ctx context.Context, t *volumeTask, o model.JobVol
 	if err != nil {
 		return err
 	}
-	a.o.Logger.Info("a volume was copied", "job", t.Job, "volume", o.Name, "final", final,
+	p.o.Logger.Info("a volume was copied", "job", t.Job, "volume", o.Name, "final", final,
 		"compared", stats.Compared, "received", stats.Received)
 	if !final {
 		t.copies.byDir.Store(dir, c)

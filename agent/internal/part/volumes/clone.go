@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"bytes"
@@ -34,12 +34,12 @@ const (
 var errNoClones = errors.New("the volumes cannot be cloned")
 
 // backUpClones clones the volumes during the pause, and makes the snapshots of the clones afterwards.
-func (a *Agent) backUpClones(ctx context.Context, t *volumeTask, copies []*volumeCopy) error {
+func (p *Part) backUpClones(ctx context.Context, t *volumeTask, copies []*volumeCopy) error {
 	dir := filepath.Join(t.dir, clonesDir)
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
 		return fmt.Errorf("%w: %w", errNoClones, err)
 	}
-	defer a.removeClones(t.dir)
+	defer p.removeClones(t.dir)
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -59,14 +59,14 @@ func (a *Agent) backUpClones(ctx context.Context, t *volumeTask, copies []*volum
 		}
 	}
 	var at time.Time
-	err := a.whilePaused(ctx, t, func(ctx context.Context) error {
+	err := p.whilePaused(ctx, t, func(ctx context.Context) error {
 		at = t.now()
 		return updateClones(ctx, clones)
 	})
 	for k := 0; err == nil && k < len(copies); k++ {
 		from := t.sourceOf(copies[k], at)
 		from.Dir = dir
-		err = a.snapshotClone(ctx, t, copies[k], clones[k], from)
+		err = p.snapshotClone(ctx, t, copies[k], clones[k], from)
 	}
 	return err
 }
@@ -102,10 +102,10 @@ type cloneIndex struct {
 }
 
 // snapshotClone makes the backup of a clone. It reads only the files that have changed since the last backup.
-func (a *Agent) snapshotClone(
+func (p *Part) snapshotClone(
 	ctx context.Context, t *volumeTask, c *volumeCopy, clone *reflink.Copy, from restic.Source,
 ) error {
-	path := filepath.Join(a.o.StateDir, indexesDir, c.name)
+	path := filepath.Join(p.o.StateDir, indexesDir, c.name)
 	if last := readCloneIndex(path); last.Backup != "" && last.Backup == from.Parent {
 		from.IgnoreInodes = true
 		err := clone.ExposeChanges(last.Files, func() error {
@@ -125,7 +125,7 @@ func (a *Agent) snapshotClone(
 	}
 	c.backup = &b
 	if err := writeCloneIndex(path, cloneIndex{b.ID, clone.Index()}); err != nil {
-		a.o.Logger.Warn("the next backup of a volume will read all files", "volume", c.name, "err", err)
+		p.o.Logger.Warn("the next backup of a volume will read all files", "volume", c.name, "err", err)
 	}
 	return nil
 }
@@ -146,11 +146,11 @@ func writeCloneIndex(path string, index cloneIndex) error {
 }
 
 // removeClones deletes the clones in the directory of the volumes, and the indexes of volumes that are gone.
-func (a *Agent) removeClones(volumes string) {
+func (p *Part) removeClones(volumes string) {
 	if err := os.RemoveAll(filepath.Join(volumes, clonesDir)); err != nil {
-		a.o.Logger.Warn("the clones of a backup were not deleted; the next backup retries", "err", err)
+		p.o.Logger.Warn("the clones of a backup were not deleted; the next backup retries", "err", err)
 	}
-	indexes, _ := filepath.Glob(filepath.Join(a.o.StateDir, indexesDir, "*"))
+	indexes, _ := filepath.Glob(filepath.Join(p.o.StateDir, indexesDir, "*"))
 	for _, path := range indexes {
 		if _, err := os.Lstat(filepath.Join(volumes, filepath.Base(path))); errors.Is(err, fs.ErrNotExist) {
 			_ = os.Remove(path)
@@ -159,8 +159,8 @@ func (a *Agent) removeClones(volumes string) {
 }
 
 // removeLeftClones deletes the clones of an agent that was killed.
-func (a *Agent) removeLeftClones(ctx context.Context) {
-	host, ok := a.o.Driver.(volumeHost)
+func (p *Part) removeLeftClones(ctx context.Context) {
+	host, ok := p.o.Driver.(volumeHost)
 	if !ok {
 		return
 	}
@@ -168,6 +168,6 @@ func (a *Agent) removeLeftClones(ctx context.Context) {
 		return
 	}
 	if dir, err := host.VolumesDir(); err == nil {
-		a.removeClones(dir)
+		p.removeClones(dir)
 	}
 }

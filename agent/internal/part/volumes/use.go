@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"crypto/sha256"
@@ -51,9 +51,9 @@ func (s *volumeUses) get(name string) (volumeUse, bool) {
 }
 
 // readVolume describes the directory at path. A copy that has displaced a directory in use does not pass for it.
-func (a *Agent) readVolume(path string) (model.VolumeDirectory, error) {
+func (p *Part) readVolume(path string) (model.VolumeDirectory, error) {
 	d, err := volumedir.Read(path)
-	use, used := a.volumes.uses.get(d.Name)
+	use, used := p.uses.get(d.Name)
 	if err != nil || !used {
 		return d, err
 	}
@@ -62,30 +62,30 @@ func (a *Agent) readVolume(path string) (model.VolumeDirectory, error) {
 		return d, err
 	}
 	d.ID = use.copyID()
-	if w := a.volumeAssignment(d.Name); w != nil && w.ID == d.ID {
+	if w := p.volumeAssignment(d.Name); w != nil && w.ID == d.ID {
 		err = volumedir.SetID(path, d.ID)
 	}
 	return d, err
 }
 
 // trackVolumeUses describes the directories of volumes for a report, and records those to which machines write.
-func (a *Agent) trackVolumeUses(names []string, machines []driver.Status) []model.VolumeDirectory {
-	host, ok := a.o.Driver.(volumeHost)
+func (p *Part) trackVolumeUses(names []string, machines []driver.Status) []model.VolumeDirectory {
+	host, ok := p.o.Driver.(volumeHost)
 	if !ok {
 		return nil
 	}
-	uses, written := &a.volumes.uses, writtenVolumes(machines)
+	uses, written := &p.uses, WrittenBy(machines)
 	uses.updating.Lock()
 	defer uses.updating.Unlock()
 	if uses.stored == nil {
-		a.loadVolumeUses(written)
+		p.loadVolumeUses(written)
 	}
-	found := a.readDirectories(names)
+	found := p.readDirectories(names)
 	for key, value := range uses.current.Range {
 		name, use := key.(string), value.(volumeUse)
 		k := slices.IndexFunc(found, func(d model.VolumeDirectory) bool { return d.Name == name })
 		use.Displaced = k < 0 || found[k].Swapped
-		if !use.Displaced && !written[name] || k >= 0 && a.hasSuccessor(host, name, use) {
+		if !use.Displaced && !written[name] || k >= 0 && p.hasSuccessor(host, name, use) {
 			uses.current.Delete(name)
 		} else {
 			uses.current.Store(name, use)
@@ -100,13 +100,13 @@ func (a *Agent) trackVolumeUses(names []string, machines []driver.Status) []mode
 			uses.current.Store(d.Name, volumeUse{ID: d.ID, Inode: inode})
 		}
 	}
-	a.storeVolumeUses()
+	p.storeVolumeUses()
 	return found
 }
 
 // hasSuccessor reports whether the directory in the place of a volume has another id, which the server has confirmed.
-func (a *Agent) hasSuccessor(host volumeHost, name string, use volumeUse) bool {
-	w := a.volumeAssignment(name)
+func (p *Part) hasSuccessor(host volumeHost, name string, use volumeUse) bool {
+	w := p.volumeAssignment(name)
 	if w == nil || w.ID == "" || w.ID == use.ID {
 		return false
 	}
@@ -115,8 +115,8 @@ func (a *Agent) hasSuccessor(host volumeHost, name string, use volumeUse) bool {
 	return err == nil && d.ID == w.ID
 }
 
-// writtenVolumes returns the names of the volumes to which running machines can write.
-func writtenVolumes(machines []driver.Status) map[string]bool {
+// WrittenBy returns the names of the volumes to which running machines can write.
+func WrittenBy(machines []driver.Status) map[string]bool {
 	names := map[string]bool{}
 	for _, m := range machines {
 		for _, mount := range m.Spec.Volumes {
@@ -130,15 +130,15 @@ func writtenVolumes(machines []driver.Status) map[string]bool {
 
 // loadVolumeUses reads the records of the previous agent. It drops those of machines that have ended since, because a
 // disk may be exchanged while its host is off.
-func (a *Agent) loadVolumeUses(written map[string]bool) {
-	uses := &a.volumes.uses
+func (p *Part) loadVolumeUses(written map[string]bool) {
+	uses := &p.uses
 	uses.stored = map[string]volumeUse{}
-	text, err := os.ReadFile(filepath.Join(a.o.StateDir, usesName))
+	text, err := os.ReadFile(filepath.Join(p.o.StateDir, usesName))
 	if err == nil {
 		err = json.Unmarshal(text, &uses.stored)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		a.o.Logger.Warn("a volume that was moved while in use may go unnoticed", "file", usesName, "err", err)
+		p.o.Logger.Warn("a volume that was moved while in use may go unnoticed", "file", usesName, "err", err)
 	}
 	for name, use := range uses.stored {
 		if use.Displaced || written[name] {
@@ -149,8 +149,8 @@ func (a *Agent) loadVolumeUses(written map[string]bool) {
 
 // storeVolumeUses writes the records if they have changed. A full disk must not keep the node from reporting, so after
 // a failure the next report tries again.
-func (a *Agent) storeVolumeUses() {
-	uses, all := &a.volumes.uses, map[string]volumeUse{}
+func (p *Part) storeVolumeUses() {
+	uses, all := &p.uses, map[string]volumeUse{}
 	for name, use := range uses.current.Range {
 		all[name.(string)] = use.(volumeUse)
 	}
@@ -159,10 +159,10 @@ func (a *Agent) storeVolumeUses() {
 	}
 	text, err := json.Marshal(all)
 	if err == nil {
-		err = errors.Join(replace.File(filepath.Join(a.o.StateDir, usesName), text), replace.SyncDir(a.o.StateDir))
+		err = errors.Join(replace.File(filepath.Join(p.o.StateDir, usesName), text), replace.SyncDir(p.o.StateDir))
 	}
 	if err != nil {
-		a.o.Logger.Warn("the directories in use cannot be recorded", "file", usesName, "err", err)
+		p.o.Logger.Warn("the directories in use cannot be recorded", "file", usesName, "err", err)
 		return
 	}
 	uses.stored = all

@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"context"
@@ -52,8 +52,8 @@ func (t *volumeTask) downloadToMountPoint(o model.JobVolume, write func(parent s
 
 // finishRefill puts the files in place that downloadToMountPoint has restored. If their disk has gone meanwhile, the
 // server misses the new id, and fails the job.
-func (a *Agent) finishRefill(ctx context.Context, t *volumeTask, o model.JobVolume) error {
-	machines, err := a.o.Driver.List(ctx)
+func (p *Part) finishRefill(ctx context.Context, t *volumeTask, o model.JobVolume) error {
+	machines, err := p.o.Driver.List(ctx)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (a *Agent) finishRefill(ctx context.Context, t *volumeTask, o model.JobVolu
 	if err := t.refillOf(o).Finish(ctx, temporary.ID); err != nil {
 		return err
 	}
-	return a.removeVolume(ctx, t.host, o.Temporary)
+	return p.removeVolume(ctx, t.host, o.Temporary)
 }
 
 // discardRefill deletes what was downloaded to a mount point for a temporary volume, if anything.

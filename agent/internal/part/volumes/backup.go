@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"cmp"
@@ -32,9 +32,9 @@ type volumeCopy struct {
 }
 
 // backUp carries out a BackupTask.
-func (a *Agent) backUp(ctx context.Context, t *volumeTask) error {
-	a.runOwedCommands(ctx, a.hasRunningReplica)
-	after := a.oweAfterBackup(ctx, t)
+func (p *Part) backUp(ctx context.Context, t *volumeTask) error {
+	p.runOwedCommands(ctx, p.hasRunningReplica)
+	after := p.oweAfterBackup(ctx, t)
 	defer func() { _ = after() }() // after an earlier failure, which is the one to report
 	var copies []*volumeCopy
 	var damage error // fails the job after the backup, so that an operator sees it
@@ -57,12 +57,12 @@ func (a *Agent) backUp(ctx context.Context, t *volumeTask) error {
 			c.parent = list.Backups[0].ID // restic's own choice depends on the path, and on the clock
 		}
 	}
-	err := a.runBeforeBackup(ctx, t)
+	err := p.runBeforeBackup(ctx, t)
 	if err == nil {
-		err = a.copyVolumes(ctx, t, copies)
+		err = p.copyVolumes(ctx, t, copies)
 	}
 	if err == nil {
-		err = a.checkBackupSources(t) // a directory may have been replaced meanwhile
+		err = p.checkBackupSources(t) // a directory may have been replaced meanwhile
 	}
 	failures := []error{err, after(), damage}
 	for _, c := range copies {
@@ -91,26 +91,26 @@ func (t *volumeTask) discardBackup(ctx context.Context, c *volumeCopy, cause err
 }
 
 // copyVolumes makes the snapshots, from clones if the file system can make them.
-func (a *Agent) copyVolumes(ctx context.Context, t *volumeTask, copies []*volumeCopy) error {
+func (p *Part) copyVolumes(ctx context.Context, t *volumeTask, copies []*volumeCopy) error {
 	if t.Policy.Pause == 0 || !reflink.Supported(t.dir) {
-		return a.backUpInPlace(ctx, t, copies)
+		return p.backUpInPlace(ctx, t, copies)
 	}
-	err := a.backUpClones(ctx, t, copies)
+	err := p.backUpClones(ctx, t, copies)
 	if !errors.Is(err, errNoClones) {
 		return err
 	}
-	a.o.Logger.Warn("a backup continues without reflinks, so its pause is longer", "job", t.Job, "err", err)
+	p.o.Logger.Warn("a backup continues without reflinks, so its pause is longer", "job", t.Job, "err", err)
 	for _, c := range copies {
 		if err := t.discardBackup(ctx, c, err); err != nil {
 			return err
 		}
 	}
-	return a.backUpInPlace(ctx, t, copies)
+	return p.backUpInPlace(ctx, t, copies)
 }
 
 // backUpInPlace first makes drafts while the instances run. Then it pauses these, and reads only the files that have
 // changed since.
-func (a *Agent) backUpInPlace(ctx context.Context, t *volumeTask, copies []*volumeCopy) (err error) {
+func (p *Part) backUpInPlace(ctx context.Context, t *volumeTask, copies []*volumeCopy) (err error) {
 	for _, c := range copies {
 		if c.since, err = restic.Settle(filepath.Join(t.dir, c.name)); err != nil {
 			return err
@@ -128,7 +128,7 @@ func (a *Agent) backUpInPlace(ctx context.Context, t *volumeTask, copies []*volu
 		}
 		c.parent = draft.ID
 	}
-	return a.whilePaused(ctx, t, func(ctx context.Context) error {
+	return p.whilePaused(ctx, t, func(ctx context.Context) error {
 		for _, c := range copies {
 			if err := restic.MarkChanged(filepath.Join(t.dir, c.name), c.since); err != nil {
 				return err
@@ -139,8 +139,8 @@ func (a *Agent) backUpInPlace(ctx context.Context, t *volumeTask, copies []*volu
 }
 
 // writers returns the running machines that can write to a volume of a task.
-func (a *Agent) writers(ctx context.Context, t *volumeTask) (names []string, err error) {
-	machines, err := a.o.Driver.List(ctx)
+func (p *Part) writers(ctx context.Context, t *volumeTask) (names []string, err error) {
+	machines, err := p.o.Driver.List(ctx)
 	writes := func(m model.VolumeMount) bool {
 		return !m.ReadOnly && slices.ContainsFunc(t.Volumes, func(o model.JobVolume) bool { return o.Name == m.Name })
 	}
@@ -153,17 +153,17 @@ func (a *Agent) writers(ctx context.Context, t *volumeTask) (names []string, err
 }
 
 // whilePaused calls capture while no instance can write to the volumes. Starts and stops of writers wait.
-func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, capture func(context.Context) error) (err error) {
+func (p *Part) whilePaused(ctx context.Context, t *volumeTask, capture func(context.Context) error) (err error) {
 	pause := &gateHolder{pauses: true}
 	for _, o := range t.Volumes {
 		pause.volumes = append(pause.volumes, o.Name)
 	}
-	leave, err := a.volumes.pauses.enter(ctx, pause)
+	leave, err := p.pauses.enter(ctx, pause)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	writers, err := a.writers(ctx, t)
+	writers, err := p.writers(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -179,7 +179,7 @@ func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, capture func(con
 	for _, machine := range writers {
 		resume, failed := t.host.Pause(limited, machine, t.Policy.Pause+pauseMargin)
 		if failed != nil {
-			if left, err := a.writers(ctx, t); err == nil && !slices.Contains(left, machine) {
+			if left, err := p.writers(ctx, t); err == nil && !slices.Contains(left, machine) {
 				continue // it has ended by itself
 			}
 			return fmt.Errorf("%s cannot be paused: %w; --backup-pause 0s backs up without a pause", machine, failed)
@@ -189,7 +189,7 @@ func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, capture func(con
 	if err := capture(limited); err != nil {
 		return err
 	}
-	now, err := a.writers(ctx, t)
+	now, err := p.writers(ctx, t)
 	if slices.ContainsFunc(now, func(machine string) bool { return !slices.Contains(writers, machine) }) {
 		return errors.New("an instance with the volume has started during the backup")
 	}

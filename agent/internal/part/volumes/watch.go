@@ -1,10 +1,9 @@
-package agent
+package volumes
 
 import (
 	"context"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/delay"
@@ -19,21 +18,9 @@ const (
 	volumePatience = 2 * time.Second
 )
 
-// volumeState has the agent's knowledge of the directories of volumes.
-type volumeState struct {
-	changes sync.Mutex // held while a directory is created, marked or renamed
-	stuck   sync.Map   // the paths of the directories that do not answer
-	sizes   sync.Map   // the volumeSize by name
-	fills   sync.Map   // by name, the semaphore that is held during a fill
-	states  sync.Map   // by key, the descriptions that the server reads in pieces
-	imports sync.Map   // by job, the channel of its importStream
-	uses    volumeUses
-	pauses  pauseGate
-}
-
 // readDirectories describes the directories of volumes. It leaves out unreadable directories.
-func (a *Agent) readDirectories(names []string) (found []model.VolumeDirectory) {
-	host, ok := a.o.Driver.(volumeHost)
+func (p *Part) readDirectories(names []string) (found []model.VolumeDirectory) {
+	host, ok := p.o.Driver.(volumeHost)
 	if !ok || len(names) == 0 {
 		return nil
 	}
@@ -42,7 +29,7 @@ func (a *Agent) readDirectories(names []string) (found []model.VolumeDirectory) 
 		return nil
 	}
 	for _, name := range names {
-		if d, ok := a.readInTime(filepath.Join(dir, name)); ok {
+		if d, ok := p.readInTime(filepath.Join(dir, name)); ok {
 			found = append(found, d)
 		}
 	}
@@ -51,12 +38,11 @@ func (a *Agent) readDirectories(names []string) (found []model.VolumeDirectory) 
 
 // readInTime describes a directory. A network file system can block forever, which must not keep the node from
 // reporting. So the read is abandoned, and the directory is skipped until that read has ended.
-func (a *Agent) readInTime(path string) (model.VolumeDirectory, bool) {
-	s := &a.volumes
-	if earlier, stuck := s.stuck.Load(path); stuck {
+func (p *Part) readInTime(path string) (model.VolumeDirectory, bool) {
+	if earlier, stuck := p.stuck.Load(path); stuck {
 		select {
 		case <-earlier.(chan model.VolumeDirectory):
-			s.stuck.Delete(path)
+			p.stuck.Delete(path)
 		default:
 			return model.VolumeDirectory{}, false
 		}
@@ -64,7 +50,7 @@ func (a *Agent) readInTime(path string) (model.VolumeDirectory, bool) {
 	result := make(chan model.VolumeDirectory, 1)
 	go func() {
 		defer close(result)
-		if d, err := a.readVolume(path); err == nil {
+		if d, err := p.readVolume(path); err == nil {
 			result <- d
 		}
 	}()
@@ -72,41 +58,39 @@ func (a *Agent) readInTime(path string) (model.VolumeDirectory, bool) {
 	case d, ok := <-result:
 		return d, ok
 	case <-time.After(volumePatience):
-		s.stuck.Store(path, result)
+		p.stuck.Store(path, result)
 		return model.VolumeDirectory{}, false
 	}
 }
 
 // watchVolumes triggers a report when a directory appears, disappears or is replaced. It also gives an id to the
 // volumes that have none, while their instances run.
-func (a *Agent) watchVolumes(ctx context.Context) error {
-	host, ok := a.o.Driver.(volumeHost)
+func (p *Part) watchVolumes(ctx context.Context) {
+	host, ok := p.o.Driver.(volumeHost)
 	if !ok {
-		return nil
+		return
 	}
 	var last []model.VolumeDirectory
-	unmarked := a.newFailureLog("a volume cannot be given an id")
+	unmarked := p.newFailureLog("a volume cannot be given an id")
 	for delay.Sleep(ctx, delay.Aligned(volumeLook)) {
 		names, _ := host.Volumes(ctx) // a report fails with the same error
-		found := a.readDirectories(names)
+		found := p.readDirectories(names)
 		for k := range found {
-			if err := a.markExisting(host, &found[k]); err != nil {
+			if err := p.markExisting(host, &found[k]); err != nil {
 				unmarked.LogFailure(ctx, err, volumeLook)
 			}
 		}
-		if !slices.Equal(found, last) || a.isUnreported(found) {
-			a.reportDue.Raise()
+		if !slices.Equal(found, last) || p.isUnreported(found) {
+			p.node.TriggerReport()
 		}
 		last = found
 	}
-	return nil
 }
 
 // isUnreported reports whether the last accepted report has other directories, as after a short absence of a disk.
-func (a *Agent) isUnreported(found []model.VolumeDirectory) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.state.accepted != nil && !slices.EqualFunc(a.state.accepted.VolumeDirectories, found,
+func (p *Part) isUnreported(found []model.VolumeDirectory) bool {
+	accepted := p.node.AcceptedReport()
+	return accepted != nil && !slices.EqualFunc(accepted.VolumeDirectories, found,
 		func(reported, now model.VolumeDirectory) bool {
 			reported.Size = nil
 			return reported == now
@@ -115,15 +99,15 @@ func (a *Agent) isUnreported(found []model.VolumeDirectory) bool {
 
 // markExisting gives an id to a directory of which the server has none either. An empty one gets it at its next use,
 // because an operator may be about to mount a disk there.
-func (a *Agent) markExisting(host volumeHost, d *model.VolumeDirectory) error {
+func (p *Part) markExisting(host volumeHost, d *model.VolumeDirectory) error {
 	if d.ID != "" || d.Empty {
 		return nil
 	}
-	if w := a.volumeAssignment(d.Name); w == nil || w.ID != "" || a.unwanted(d.Name) {
+	if w := p.volumeAssignment(d.Name); w == nil || w.ID != "" || p.unwanted(d.Name) {
 		return nil
 	}
-	a.volumes.changes.Lock()
-	defer a.volumes.changes.Unlock()
+	p.changes.Lock()
+	defer p.changes.Unlock()
 	path, err := volumePath(host, d.Name)
 	if err == nil {
 		*d, err = volumedir.Mark(path, false)

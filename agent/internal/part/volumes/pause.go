@@ -1,8 +1,7 @@
-package agent
+package volumes
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
 )
@@ -66,15 +65,8 @@ func (g *pauseGate) leave(h *gateHolder) {
 	g.released = make(chan struct{})
 }
 
-// writableVolumes returns the volumes to which the instance of a place can write.
-func (p *place) writableVolumes() []string {
-	names := slices.Collect(maps.Keys(writtenVolumes(p.machines)))
-	if p.wanted != nil {
-		for _, m := range p.wanted.Volumes {
-			if m.Name != "" && !m.ReadOnly {
-				names = append(names, m.Name)
-			}
-		}
-	}
-	return names
+// HoldOffPauses waits until no backup pauses the writers of these volumes, and keeps backups from doing so until leave
+// is called. It fails only when ctx ends. leave may be called more than once.
+func (p *Part) HoldOffPauses(ctx context.Context, names []string) (leave func(), err error) {
+	return p.pauses.enter(ctx, &gateHolder{volumes: names})
 }

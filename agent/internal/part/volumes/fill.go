@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"context"
@@ -24,33 +24,33 @@ type fillHost interface {
 	driver.MountedFiles
 }
 
-// fillVolumes is pull for the fills of a new machine, whose volumes exist.
-func (a *Agent) fillVolumes(ctx context.Context, s step) bool {
-	host, fills := a.o.Driver.(fillHost)
-	server, serves := a.o.Registry.(artifact.Uploads)
-	if !fills || !serves || s.verb != launch || len(s.wanted.Runtime.VolumeFills) == 0 {
-		return true
+// PlanFill returns a function that fills the volumes of a new machine, which must exist; nil: there is nothing to do.
+func (p *Part) PlanFill(w *model.Assignment) (fill func(context.Context) error) {
+	host, fills := p.o.Driver.(fillHost)
+	server, serves := p.o.Registry.(artifact.Uploads)
+	if !fills || !serves || len(w.Runtime.VolumeFills) == 0 {
+		return nil
 	}
-	return a.downloadFor(ctx, s, "filling its volumes", func(ctx context.Context) error {
-		for _, f := range s.wanted.Runtime.VolumeFills {
+	return func(ctx context.Context) error {
+		for _, f := range w.Runtime.VolumeFills {
 			// The test of a backup has the settings of its app, but mounts copies of the volumes.
-			if !slices.ContainsFunc(s.wanted.Volumes, func(m model.VolumeMount) bool { return m.Name == f.Volume }) {
+			if !slices.ContainsFunc(w.Volumes, func(m model.VolumeMount) bool { return m.Name == f.Volume }) {
 				continue
 			}
-			if err := a.fillVolume(ctx, host, server, f); err != nil {
+			if err := p.fillVolume(ctx, host, server, f); err != nil {
 				return fmt.Errorf("fill the volume %s: %w", f.Volume, err)
 			}
 		}
 		return nil
-	})
+	}
 }
 
-func (a *Agent) fillVolume(ctx context.Context, host fillHost, server mountcache.Server, f model.VolumeFill) error {
+func (p *Part) fillVolume(ctx context.Context, host fillHost, server mountcache.Server, f model.VolumeFill) error {
 	dir, err := volumePath(host, f.Volume)
 	if err != nil {
 		return err
 	}
-	stored, _ := a.volumes.fills.LoadOrStore(f.Volume, semaphore.NewWeighted(1))
+	stored, _ := p.fills.LoadOrStore(f.Volume, semaphore.NewWeighted(1))
 	lock := stored.(*semaphore.Weighted)
 	if err := lock.Acquire(ctx, 1); err != nil {
 		return err
@@ -72,21 +72,21 @@ func (a *Agent) fillVolume(ctx context.Context, host fillHost, server mountcache
 	withheld, err := volumefill.Apply(ctx, dir, volumefill.Node{
 		OpenPart:     open,
 		AfterFailure: f.AfterFailure,
-		AwaitWriters: func() error { return a.awaitWriters(ctx, f) },
+		AwaitWriters: func() error { return p.awaitWriters(ctx, f) },
 	})
 	if len(withheld) > 0 {
-		a.o.Logger.Warn("a volume keeps its files, because it is not safe to change them",
-			"node", a.o.ID, "volume", f.Volume, "files", len(withheld), "first", withheld[0])
+		p.o.Logger.Warn("a volume keeps its files, because it is not safe to change them",
+			"node", p.o.ID, "volume", f.Volume, "files", len(withheld), "first", withheld[0])
 	}
 	return err
 }
 
-// answerFill compares files with a volume.
-func (a *Agent) answerFill(check model.FillCheck) model.AgentAnswerInput {
+// AnswerFill compares files with a volume.
+func (p *Part) AnswerFill(check model.FillCheck) (model.AgentAnswerInput, error) {
 	answer := model.AgentAnswerInput{Data: make([]byte, len(check.Files)), End: int64(len(check.Files))}
-	host, ok := a.o.Driver.(fillHost)
+	host, ok := p.o.Driver.(fillHost)
 	if !ok { // its volumes have no files
-		return answer
+		return answer, nil
 	}
 	dir, err := volumePath(host, check.Volume)
 	var conflicts []bool
@@ -94,38 +94,38 @@ func (a *Agent) answerFill(check model.FillCheck) model.AgentAnswerInput {
 		conflicts, err = volumefill.FindConflicts(dir, check.Files)
 	}
 	if err != nil {
-		return unanswered(model.Internal, model.Printable(err.Error(), 1000))
+		return model.AgentAnswerInput{}, model.Errorf(model.Internal, "%s", model.Printable(err.Error(), 1000))
 	}
 	for n, conflict := range conflicts {
 		if conflict {
 			answer.Data[n] = 1
 		}
 	}
-	return answer
+	return answer, nil
 }
 
-// answerFillState returns a piece of the description of a volume. It keeps a long one for the next requests.
-func (a *Agent) answerFillState(request model.FillStateRequest) model.AgentAnswerInput {
+// AnswerFillState returns a piece of the description of a volume. It keeps a long one for the next requests.
+func (p *Part) AnswerFillState(request model.FillStateRequest) (model.AgentAnswerInput, error) {
 	const keptFor = 2 * time.Minute
-	stored, _ := a.volumes.states.Load(request.Key)
+	stored, _ := p.states.Load(request.Key)
 	whole, _ := stored.([]byte)
 	if request.Offset == 0 {
-		dir, err := a.presentVolume(request.Volume)
+		dir, err := p.presentVolume(request.Volume)
 		if err == nil {
 			whole, err = volumefill.Describe(dir, request.Question)
 		}
 		if err != nil {
-			return unanswered(model.Internal, model.Printable(err.Error(), 1000))
+			return model.AgentAnswerInput{}, model.Errorf(model.Internal, "%s", model.Printable(err.Error(), 1000))
 		}
-		a.volumes.states.Store(request.Key, whole)
-		time.AfterFunc(keptFor, func() { a.volumes.states.Delete(request.Key) })
+		p.states.Store(request.Key, whole)
+		time.AfterFunc(keptFor, func() { p.states.Delete(request.Key) })
 	}
 	if request.Offset < 0 || request.Offset >= len(whole) {
-		return unanswered(model.Unavailable, "the answer has expired; try again")
+		return model.AgentAnswerInput{}, model.Errorf(model.Unavailable, "the answer has expired; try again")
 	}
 	end := min(request.Offset+model.MaxLogData, len(whole))
 	if end == len(whole) {
-		a.volumes.states.Delete(request.Key)
+		p.states.Delete(request.Key)
 	}
-	return model.AgentAnswerInput{Data: whole[request.Offset:end], End: int64(len(whole))}
+	return model.AgentAnswerInput{Data: whole[request.Offset:end], End: int64(len(whole))}, nil
 }

@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"archive/tar"
@@ -29,21 +29,21 @@ type importStream struct {
 }
 
 // importChannel returns the channel on which the session of a job meets its task.
-func (a *Agent) importChannel(job string) chan importStream {
-	stored, _ := a.volumes.imports.LoadOrStore(job, make(chan importStream))
+func (p *Part) importChannel(job string) chan importStream {
+	stored, _ := p.imports.LoadOrStore(job, make(chan importStream))
 	return stored.(chan importStream)
 }
 
-// serveTransfer serves the session of an import or export.
-func (a *Agent) serveTransfer(ctx context.Context, t model.VolumeTransfer, s client.ExecStreams) (driver.Exit, error) {
+// ServeTransfer serves the session of an import or export.
+func (p *Part) ServeTransfer(ctx context.Context, t model.VolumeTransfer, s client.ExecStreams) (driver.Exit, error) {
 	if t.Job == "" {
-		return a.exportVolume(ctx, t, s)
+		return p.exportVolume(ctx, t, s)
 	}
-	defer a.volumes.imports.Delete(t.Job)
-	a.fetchDue.Raise()
+	defer p.imports.Delete(t.Job)
+	p.node.TriggerFetch()
 	stream := importStream{s, make(chan error, 1)}
 	select {
-	case a.importChannel(t.Job) <- stream:
+	case p.importChannel(t.Job) <- stream:
 		return driver.Exit{}, <-stream.result
 	case <-time.After(importPatience):
 		return driver.Exit{}, errors.New("its job does not wait for files: see muster volume jobs")
@@ -53,11 +53,11 @@ func (a *Agent) serveTransfer(ctx context.Context, t model.VolumeTransfer, s cli
 }
 
 // importVolume unpacks the input of a session as the temporary volume of a task.
-func (a *Agent) importVolume(ctx context.Context, t *volumeTask) (err error) {
-	defer a.volumes.imports.Delete(t.Job)
+func (p *Part) importVolume(ctx context.Context, t *volumeTask) (err error) {
+	defer p.imports.Delete(t.Job)
 	var stream importStream
 	select {
-	case stream = <-a.importChannel(t.Job):
+	case stream = <-p.importChannel(t.Job):
 	case <-time.After(importPatience):
 		return errors.New("no files have arrived: run the import again")
 	case <-ctx.Done():
@@ -88,10 +88,10 @@ func printNotes(to io.Writer, summary volumetar.Summary) {
 }
 
 // exportVolume writes a volume as a tar file. If a file changes meanwhile, it completes that, and exits with 1.
-func (a *Agent) exportVolume(
+func (p *Part) exportVolume(
 	ctx context.Context, t model.VolumeTransfer, s client.ExecStreams,
 ) (exit driver.Exit, err error) {
-	dir, err := a.presentVolume(t.Volume)
+	dir, err := p.presentVolume(t.Volume)
 	if err != nil {
 		return exit, err
 	}
@@ -118,8 +118,8 @@ func (a *Agent) exportVolume(
 }
 
 // presentVolume returns the path of a volume, unless another directory is in its place.
-func (a *Agent) presentVolume(name string) (string, error) {
-	host, ok := a.o.Driver.(volumeHost)
+func (p *Part) presentVolume(name string) (string, error) {
+	host, ok := p.o.Driver.(volumeHost)
 	if !ok {
 		return "", errors.New("the volumes of this node have no files")
 	}
@@ -127,5 +127,5 @@ func (a *Agent) presentVolume(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return dir, a.checkVolume(dir, cmp.Or(a.volumeAssignment(name), &model.VolumeAssignment{}).ID)
+	return dir, p.checkVolume(dir, cmp.Or(p.volumeAssignment(name), &model.VolumeAssignment{}).ID)
 }

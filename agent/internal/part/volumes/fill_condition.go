@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"fmt"
@@ -9,15 +9,13 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// withheldFills remembers which running machines lack the changes of a local path, by machine. Only examine uses it.
-type withheldFills map[string][]model.NodeConditionInput
-
-// find returns FILES_WITHHELD. It reads the records of a machine's volumes once, because fills precede its launch.
-func (known withheldFills) find(a *Agent) (found []model.NodeConditionInput) {
-	host, fills := a.o.Driver.(fillHost)
-	a.mu.Lock()
-	desired, reported := a.state.desired, a.state.accepted
-	a.mu.Unlock()
+// FindWithheld returns FILES_WITHHELD for the running machines that lack the changes of a local path. It reads the
+// records of a machine's volumes once, because fills precede its launch. Calls must not overlap.
+func (p *Part) FindWithheld() (found []model.NodeConditionInput) {
+	host, fills := p.o.Driver.(fillHost)
+	known := p.withheld
+	reported := p.node.AcceptedReport()
+	desired, _ := p.node.Assignments()
 	if !fills || desired == nil || reported == nil {
 		return slices.Concat(slices.Collect(maps.Values(known))...)
 	}

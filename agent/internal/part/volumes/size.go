@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"context"
@@ -19,22 +19,22 @@ type volumeSize struct {
 }
 
 // measureVolumes measures the disk usage of one volume after the other, as often as that of disks.
-func (a *Agent) measureVolumes(ctx context.Context) error {
-	host, ok := a.o.Driver.(driver.VolumeSizes)
+func (p *Part) measureVolumes(ctx context.Context) {
+	host, ok := p.o.Driver.(driver.VolumeSizes)
 	if !ok {
-		return nil
+		return
 	}
-	for delay.Sleep(ctx, delay.Aligned(a.interval())) {
+	for delay.Sleep(ctx, delay.Aligned(p.node.Interval())) {
 		names, _ := host.Volumes(ctx) // a report fails with the same error
-		for name := range a.volumes.sizes.Range {
+		for name := range p.sizes.Range {
 			if !slices.Contains(names, name.(string)) {
-				a.volumes.sizes.Delete(name)
+				p.sizes.Delete(name)
 			}
 		}
 		measured := false
-		for _, d := range a.readDirectories(names) {
+		for _, d := range p.readDirectories(names) {
 			began := time.Now()
-			size := volumeSize{DiskSchedule: a.volumes.sizeOf(d).DiskSchedule, id: d.ID}
+			size := volumeSize{DiskSchedule: p.sizeOf(d).DiskSchedule, id: d.ID}
 			if !size.Due(began) {
 				continue
 			}
@@ -42,19 +42,18 @@ func (a *Agent) measureVolumes(ctx context.Context) error {
 				size.bytes = &bytes
 			}
 			size.ScheduleNext(began)
-			a.volumes.sizes.Store(d.Name, size)
+			p.sizes.Store(d.Name, size)
 			measured = true
 		}
 		if measured {
-			a.reportDue.Raise()
+			p.node.TriggerReport()
 		}
 	}
-	return nil
 }
 
 // sizeOf returns the last measurement of a directory, or zero.
-func (s *volumeState) sizeOf(d model.VolumeDirectory) volumeSize {
-	if size, ok := s.sizes.Load(d.Name); ok && size.(volumeSize).id == d.ID {
+func (p *Part) sizeOf(d model.VolumeDirectory) volumeSize {
+	if size, ok := p.sizes.Load(d.Name); ok && size.(volumeSize).id == d.ID {
 		return size.(volumeSize)
 	}
 	return volumeSize{}

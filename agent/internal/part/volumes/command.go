@@ -1,4 +1,4 @@
-package agent
+package volumes
 
 import (
 	"cmp"
@@ -46,11 +46,11 @@ type backupCommand struct {
 func (c backupCommand) absent() bool { return c.Service == "" || len(c.Words) == 0 }
 
 // owedPath returns the file of a command. The next backup of the volume replaces it.
-func (a *Agent) owedPath(c backupCommand) string {
+func (p *Part) owedPath(c backupCommand) string {
 	if c.Joint {
 		c.Volume += "@" + c.Replica
 	}
-	return filepath.Join(a.o.StateDir, strings.TrimSuffix(owedPrefix+"."+c.Volume, ".")+".json")
+	return filepath.Join(p.o.StateDir, strings.TrimSuffix(owedPrefix+"."+c.Volume, ".")+".json")
 }
 
 // commandError is the failure of a backupCommand. Its text ends in the command's output, in which the server hides the
@@ -75,24 +75,21 @@ func withoutOutput(err error) error {
 	return commandError{failed.setting, errors.New(status)}
 }
 
-func (a *Agent) runCommand(ctx context.Context, c backupCommand) error {
+func (p *Part) runCommand(ctx context.Context, c backupCommand) error {
 	if c.absent() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandLimit)
 	defer cancel()
-	if err := a.services.RunBeside(ctx, c.Service, c.Words); err != nil {
+	if err := p.o.Services.RunBeside(ctx, c.Service, c.Words); err != nil {
 		return commandError{c.Setting, err}
 	}
 	return nil
 }
 
 // assignedServices yields the services that are assigned to this node, with their instances.
-func (a *Agent) assignedServices(yield func(*model.Assignment, *model.ServiceAssignment) bool) {
-	a.mu.Lock()
-	desired := cmp.Or(a.state.desired, &model.Assignments{})
-	a.mu.Unlock()
-	for _, i := range desired.Instances {
+func (p *Part) assignedServices(yield func(*model.Assignment, *model.ServiceAssignment) bool) {
+	for _, i := range p.desired().Instances {
 		for _, s := range i.Services {
 			if !yield(i, s) {
 				return
@@ -111,10 +108,10 @@ func (t *volumeTask) hooks() []model.BackupHook {
 	}
 }
 
-func (a *Agent) runBeforeBackup(ctx context.Context, t *volumeTask) error {
+func (p *Part) runBeforeBackup(ctx context.Context, t *volumeTask) error {
 	for _, hook := range t.hooks() {
 		c := backupCommand{Setting: "beforeBackup", Service: hook.Service, Words: hook.Before}
-		if err := a.runCommand(ctx, c); err != nil {
+		if err := p.runCommand(ctx, c); err != nil {
 			return err
 		}
 	}
@@ -122,10 +119,10 @@ func (a *Agent) runBeforeBackup(ctx context.Context, t *volumeTask) error {
 }
 
 // oweAfterBackup is oweCommand for all hooks of a backup. They run in reverse order, also if one fails.
-func (a *Agent) oweAfterBackup(ctx context.Context, t *volumeTask) (after func() error) {
+func (p *Part) oweAfterBackup(ctx context.Context, t *volumeTask) (after func() error) {
 	var commands []func() error
 	for _, hook := range slices.Backward(t.hooks()) {
-		commands = append(commands, a.oweCommand(ctx, t, hook))
+		commands = append(commands, p.oweCommand(ctx, t, hook))
 	}
 	return func() (err error) {
 		for _, run := range commands {
@@ -137,21 +134,21 @@ func (a *Agent) oweAfterBackup(ctx context.Context, t *volumeTask) (after func()
 
 // oweCommand records the command after a backup. The caller must call after, which runs it even if the task was
 // cancelled. Later calls of after only return the same result.
-func (a *Agent) oweCommand(ctx context.Context, t *volumeTask, hook model.BackupHook) (after func() error) {
+func (p *Part) oweCommand(ctx context.Context, t *volumeTask, hook model.BackupHook) (after func() error) {
 	owed := backupCommand{Setting: "afterBackup", Service: hook.Service, Words: hook.After}
 	if owed.absent() {
 		return func() error { return nil }
 	}
 	owed.Volume = hook.Volume
 	owed.Joint = len(t.Hooks) > 0
-	for _, s := range a.assignedServices {
+	for _, s := range p.assignedServices {
 		if s.ID == hook.Service {
 			owed.Replica = s.Name
 		}
 	}
 	text, _ := json.Marshal(owed)                                // cannot fail for strings
-	if err := replace.File(a.owedPath(owed), text); err != nil { // a full disk is no reason to make no backup
-		a.o.Logger.Warn("afterBackup will not run if the agent is killed now", "job", t.Job, "err", err)
+	if err := replace.File(p.owedPath(owed), text); err != nil { // a full disk is no reason to make no backup
+		p.o.Logger.Warn("afterBackup will not run if the agent is killed now", "job", t.Job, "err", err)
 	}
 	return sync.OnceValue(func() error {
 		last, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -166,18 +163,18 @@ func (a *Agent) oweCommand(ctx context.Context, t *volumeTask, hook model.Backup
 		})
 		defer watching.Wait()
 		defer cancel()
-		return a.settleOwed(last, owed)
+		return p.settleOwed(last, owed)
 	})
 }
 
 // runningReplica returns the service of a command or its successor, if that runs; otherwise "".
-func (a *Agent) runningReplica(c backupCommand) model.ServiceID {
-	for i, s := range a.assignedServices {
+func (p *Part) runningReplica(c backupCommand) model.ServiceID {
+	for i, s := range p.assignedServices {
 		mounts := slices.ContainsFunc(i.Volumes, func(m model.VolumeMount) bool { return m.Name == c.Volume })
 		if s.ID != c.Service && (s.Name != c.Replica || !mounts) || s.Desired != model.WantRunning {
 			continue
 		}
-		for _, r := range a.services.Reports(i.Machine) {
+		for _, r := range p.o.Services.Reports(i.Machine) {
 			if r.ID == s.ID && r.Status == model.ServiceRunning {
 				return s.ID
 			}
@@ -187,26 +184,26 @@ func (a *Agent) runningReplica(c backupCommand) model.ServiceID {
 }
 
 // settleOwed runs the command after a backup. It stays owed if ctx ends first, or if its replica does not run.
-func (a *Agent) settleOwed(ctx context.Context, c backupCommand) error {
-	c.Service = cmp.Or(a.runningReplica(c), c.Service)
-	err := a.runCommand(ctx, c)
-	if err != nil && (ctx.Err() != nil || errors.Is(err, deploy.ErrNotRun) || a.runningReplica(c) != c.Service) {
+func (p *Part) settleOwed(ctx context.Context, c backupCommand) error {
+	c.Service = cmp.Or(p.runningReplica(c), c.Service)
+	err := p.runCommand(ctx, c)
+	if err != nil && (ctx.Err() != nil || errors.Is(err, deploy.ErrNotRun) || p.runningReplica(c) != c.Service) {
 		return fmt.Errorf("%w; it runs again when the replica does", err)
 	}
-	_ = os.Remove(a.owedPath(c)) // otherwise it runs once more
+	_ = os.Remove(p.owedPath(c)) // otherwise it runs once more
 	return err
 }
 
 // owedCommands returns the commands after backups that have not run.
-func (a *Agent) owedCommands() (owed []backupCommand) {
-	entries, _ := os.ReadDir(a.o.StateDir) // the next call retries
+func (p *Part) owedCommands() (owed []backupCommand) {
+	entries, _ := os.ReadDir(p.o.StateDir) // the next call retries
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), owedPrefix) {
 			continue
 		}
 		var c backupCommand
-		path := filepath.Join(a.o.StateDir, e.Name())
-		if text, err := os.ReadFile(path); err == nil && json.Unmarshal(text, &c) == nil && a.owedPath(c) == path {
+		path := filepath.Join(p.o.StateDir, e.Name())
+		if text, err := os.ReadFile(path); err == nil && json.Unmarshal(text, &c) == nil && p.owedPath(c) == path {
 			owed = append(owed, c)
 		}
 	}
@@ -214,33 +211,33 @@ func (a *Agent) owedCommands() (owed []backupCommand) {
 }
 
 // runOwedCommands runs those of the owed commands that are due. No backup may run meanwhile.
-func (a *Agent) runOwedCommands(ctx context.Context, due func(backupCommand) bool) {
-	for _, c := range a.owedCommands() {
+func (p *Part) runOwedCommands(ctx context.Context, due func(backupCommand) bool) {
+	for _, c := range p.owedCommands() {
 		if !due(c) {
 			continue
 		}
-		if err := a.settleOwed(ctx, c); err != nil && ctx.Err() == nil {
-			a.o.Logger.Warn("the command after an interrupted backup has failed", "service", c.Service,
+		if err := p.settleOwed(ctx, c); err != nil && ctx.Err() == nil {
+			p.o.Logger.Warn("the command after an interrupted backup has failed", "service", c.Service,
 				"err", withoutOutput(err))
 		}
 	}
 }
 
-func (a *Agent) hasRunningReplica(c backupCommand) bool { return a.runningReplica(c) != "" }
+func (p *Part) hasRunningReplica(c backupCommand) bool { return p.runningReplica(c) != "" }
 
 // finishInterruptedBackups cleans up after an earlier agent, and then runs each owed command as soon as its replica
 // runs, until ctx ends. It holds the turn of backups when it is called.
-func (a *Agent) finishInterruptedBackups(ctx context.Context, turn chan struct{}) {
-	a.removeLeftClones(ctx)
-	a.runOwedCommands(ctx, func(backupCommand) bool { return true }) // it waits until the services are known
+func (p *Part) finishInterruptedBackups(ctx context.Context, turn chan struct{}) {
+	p.removeLeftClones(ctx)
+	p.runOwedCommands(ctx, func(backupCommand) bool { return true }) // it waits until the services are known
 	<-turn
-	if _, able := a.o.Driver.(volumeHost); !able {
+	if _, able := p.o.Driver.(volumeHost); !able {
 		return
 	}
 	for delay.Sleep(ctx, delay.Aligned(owedRetry)) {
 		select {
 		case turn <- struct{}{}:
-			a.runOwedCommands(ctx, a.hasRunningReplica)
+			p.runOwedCommands(ctx, p.hasRunningReplica)
 			<-turn
 		case <-ctx.Done():
 		}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/internal/apporder"
 	"github.com/muster-cloud/muster/agent/internal/loop"
+	"github.com/muster-cloud/muster/agent/internal/part/traffic"
 	"github.com/muster-cloud/muster/agent/internal/part/volumes"
 	"github.com/muster-cloud/muster/internal/diskreserve"
 	"github.com/muster-cloud/muster/model"
@@ -78,19 +80,37 @@ type Options struct {
 	hostname string
 }
 
+// Router connects the node's instances with those of other nodes.
+type Router interface {
+	// Route sets the routes for these peers. It is called when the peers have changed, and with every heartbeat,
+	// because other programs on the host may have changed the routes.
+	Route(ctx context.Context, peers *model.Peers) error
+}
+
+// IngressOptions configure how a node answers for the hosts of apps. The zero value works.
+type IngressOptions struct {
+	Address        string         // IP address to listen on; default all
+	HTTPPort       int            // default 80
+	HTTPSPort      int            // default 443
+	TrustedProxies []netip.Prefix // may name the client, by header or PROXY protocol; default none
+	AnyPorts       bool           // other ports are chosen if these are in use at the agent's start
+	EndsWithAgent  bool           // default: it continues
+}
+
 // Agent is the process on a node. See the package documentation.
 type Agent struct {
 	o Options
 
-	fetchDue, passDue, reportDue, registerDue, attendDue, routeDue, storeDue, pathsDue loop.Signal
+	fetchDue, passDue, reportDue, registerDue, attendDue, storeDue loop.Signal
 
-	services  *deploy.Manager
-	volumes   *volumes.Part
-	directory *directoryCopy
-	order     *apporder.Tracker
-	ranking   diskRanking
-	ingress   *ingressState  // nil: the node has none
-	sessions  sync.WaitGroup // running commands
+	services *deploy.Manager
+	volumes  *volumes.Part
+	traffic  *traffic.Part
+	order    *apporder.Tracker
+	ranking  diskRanking
+	sessions sync.WaitGroup // running commands
+
+	partFailure chan error // ends the agent
 
 	portMu sync.Mutex // guards port; taken before mu
 	port   port       // for nudges
@@ -126,8 +146,6 @@ type state struct {
 	sequence     int64
 	taken        int64             // sequence of accepted; 0: it came with a registration
 	usage        *model.UsageInput // the last measurement; nil: none yet
-	peers        *model.Peers      // the last ones; nil: not fetched yet
-	peersTag     string            // from the answer to the last heartbeat
 	hangUp       func()            // closes the connection for the registry's requests; nil: there is none
 	// conditions are the node's problems, by the part of the agent that has found them.
 	conditions map[string][]model.NodeConditionInput
@@ -171,10 +189,10 @@ func New(o Options) (*Agent, error) {
 		return nil, err
 	}
 	a := &Agent{
-		o: o, ports: make(chan port, 1),
+		o: o, ports: make(chan port, 1), partFailure: make(chan error),
 		fetchDue: loop.NewSignal(), passDue: loop.NewSignal(), reportDue: loop.NewSignal(),
-		registerDue: loop.NewSignal(), attendDue: loop.NewSignal(), routeDue: loop.NewSignal(),
-		storeDue: loop.NewSignal(), pathsDue: loop.NewSignal(),
+		registerDue: loop.NewSignal(), attendDue: loop.NewSignal(),
+		storeDue: loop.NewSignal(),
 		state: state{
 			interval: o.Interval,
 			busy:     map[string]step{}, failed: map[string]string{},
@@ -182,9 +200,9 @@ func New(o Options) (*Agent, error) {
 			remove: map[string]bool{}, revive: map[string]bool{},
 		},
 	}
+	a.traffic = a.newTraffic()
 	a.services = deploy.New(a.deployment())
 	a.volumes = a.newVolumes()
-	a.directory = newDirectoryCopy(o)
 	host, _ := o.Driver.(apporder.Host)
 	a.order = apporder.NewTracker(apporder.Options{
 		Host:    host,
@@ -193,7 +211,7 @@ func New(o Options) (*Agent, error) {
 		Logger:  o.Logger,
 	})
 	if host != nil {
-		a.directory.consumers = append(a.directory.consumers, a.order)
+		a.traffic.AddConsumer(a.order)
 	}
 	return a, nil
 }
@@ -222,14 +240,14 @@ func (a *Agent) Run(ctx context.Context) error {
 	defer func() { _ = a.port.listener.Close() }()
 
 	a.limitTotalMemory(ctx)
-	a.prepareIngress()
-	a.loadDirectory(ctx)
+	a.traffic.Prepare(ctx)
 	if len(file.read().Revive) > 0 {
 		a.order.NoteBoot()
 		a.ranking.update(a.rankDiskUsers(ctx))
 	}
 	whole := ctx
 	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return a.awaitPartFailure(ctx) })
 	group.Go(func() error { return a.serve(ctx) })
 	group.Go(func() error { return a.beat(ctx) })
 	group.Go(func() error { return a.fetch(ctx) })
@@ -243,16 +261,8 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.keepDiskReserve(ctx) })
 	group.Go(func() error { return a.examine(ctx) })
 	group.Go(func() error { return a.examineUnits(ctx) })
-	group.Go(func() error { return a.serveNames(ctx) })
-	group.Go(func() error { return a.updateResolvers(ctx) })
 	group.Go(func() error { return a.renew(ctx) })
-	group.Go(func() error { return a.route(ctx) })
-	group.Go(func() error { return a.keepPaths(ctx) })
-	group.Go(func() error { return a.watchNetwork(ctx) })
-	group.Go(func() error { return a.followDirectory(ctx) })
-	group.Go(func() error { return a.retryDirectory(ctx) })
-	group.Go(func() error { return a.reportDirectory(ctx) })
-	group.Go(func() error { return a.runIngress(ctx) })
+	group.Go(func() error { return a.traffic.Run(ctx) })
 	group.Go(func() error { return a.reconcile(ctx) })
 	group.Go(func() error { return a.volumes.Run(ctx) })
 	group.Go(func() error { return a.services.Run(ctx) })

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/internal/agentport"
@@ -17,28 +18,16 @@ type portReserver interface{ ReservedPorts() []model.ReservedPort }
 
 // features returns the features of this agent on its node.
 func (a *Agent) features() []string {
-	features := append(model.Features(), a.networkFeatures()...)
-	features = append(features, a.volumes.Features()...)
-	if s := a.ingress; s != nil {
-		features = append(features, model.IngressFeature(s.settings.HTTPPort, s.settings.HTTPSPort))
-	}
-	if a.newPathExchange() != nil {
-		features = append(features, model.FeaturePaths)
-	}
+	features := slices.Concat(model.Features(), a.traffic.DirectoryFeatures(), a.portFeatures(),
+		a.volumes.Features(), a.traffic.RouteFeatures())
 	if a.movedPort() != 0 {
 		features = append(features, agentport.Moved)
 	}
 	return features
 }
 
-// networkFeatures returns the features that depend on the node's router and ports.
-func (a *Agent) networkFeatures() (features []string) {
-	if _, ok := a.o.Router.(directoryConsumer); ok {
-		features = append(features, model.FeatureForwarding)
-	}
-	if _, ok := a.o.Registry.(directoryReporter); ok && len(a.directory.consumers) > 0 {
-		features = append(features, model.FeatureDirectoryReports)
-	}
+// portFeatures returns the features that depend on the node's ports.
+func (a *Agent) portFeatures() (features []string) {
 	if ports, ok := a.o.Deploy.Ports.(limitedPorts); ok && ports.DefaultAddress() != "" {
 		features = append(features, model.PublishFeature(ports.DefaultAddress()))
 	}

@@ -39,10 +39,10 @@ func (a *Agent) register(ctx context.Context, first bool) error {
 		case final(err) || first && a.hopeless(err):
 			return err
 		case a.refusedByOther(err):
-			a.routeDue.Raise()
+			a.traffic.TriggerRoutes()
 			continue
 		}
-		a.routeDue.Raise() // repairs of the network do not need the registry
+		a.traffic.TriggerRoutes() // repairs of the network do not need the registry
 		pause := p.next(a.interval())
 		away.LogFailure(ctx, err, pause)
 		if !delay.Sleep(ctx, pause) {
@@ -93,12 +93,7 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 	a.fetchDue.Raise()
 	a.reportDue.Raise()
 	a.attendDue.Raise()
-	a.directory.due.Raise()
-	a.pathsDue.Raise()
-	if a.ingress != nil {
-		a.ingress.followDue.Raise()
-	}
-	a.routeDue.Raise()
+	a.traffic.NoteRegistration()
 	return nil
 }
 
@@ -140,7 +135,7 @@ func (a *Agent) beatWhileKnown(ctx context.Context) error {
 			a.forgotten()
 			return nil
 		}
-		a.routeDue.Raise()
+		a.traffic.TriggerRoutes()
 		wait = p.next(a.interval())
 		away.LogFailure(ctx, err, wait)
 	}
@@ -165,15 +160,15 @@ func (a *Agent) beatOnce(ctx context.Context) error {
 		a.state.accepted = nil // the registry has restarted, or has applied a late report
 	}
 	desired := a.state.desired
-	a.state.peersTag = beat.Peers
 	a.mu.Unlock()
+	a.traffic.SetPeersTag(beat.Peers)
 	if desired == nil || desired.Epoch != beat.Epoch || desired.DesiredRevision != beat.DesiredRevision ||
 		hasLeases(desired) {
 		a.fetchDue.Raise()
 	}
 	a.passDue.Raise() // in case the driver has missed a change
 	a.reportDue.Raise()
-	a.routeDue.Raise()
+	a.traffic.TriggerRoutes()
 	return nil
 }
 

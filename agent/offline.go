@@ -66,13 +66,13 @@ func (a *Agent) keepOfflinePlan(ctx context.Context) error {
 func (a *Agent) storeOfflinePlan(path string) {
 	is, _ := a.identity()
 	a.mu.Lock()
-	desired, peers := a.state.fromServer(a.state.desired), a.state.peers
+	desired, peers := a.state.fromServer(a.state.desired), a.traffic.Peers()
 	a.mu.Unlock()
 	if desired == nil {
 		return
 	}
 	plan := offlinePlan{Node: is.UID, BootID: a.o.BootID, Assignments: offlinePart(desired), Peers: peers}
-	if len(plan.Assignments.Instances) == 0 && !a.hasHosts() {
+	if len(plan.Assignments.Instances) == 0 && !a.traffic.HasHosts() {
 		a.deleteOfflinePlan(path)
 		return
 	}
@@ -154,7 +154,7 @@ func (a *Agent) restoreRoutes(path string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.state.offline = plan
-	a.routeDue.Raise()
+	a.traffic.TriggerRoutes()
 }
 
 // startOffline makes the stored plan the desired state, unless a server has sent assignments in this boot. It starts
@@ -183,7 +183,7 @@ func (a *Agent) startOffline(ctx context.Context, path string) error {
 	a.state.desired, a.state.fetched = desired, time.Now()
 	a.o.Logger.Warn("no server has answered since the boot; starting what the node ran",
 		"node", a.o.ID, "instances", len(desired.Instances))
-	a.routeDue.Raise()
+	a.traffic.TriggerRoutes()
 	a.passDue.Raise()
 	return nil
 }

@@ -7,14 +7,9 @@ import (
 
 // The optional abilities of a Registry. Those of the other parts are in optional_test.go.
 var (
-	_ Renewer           = (*client.Client)(nil)
-	_ Requests          = (*client.Client)(nil)
-	_ Sessions          = (*client.Client)(nil)
-	_ artifact.Uploads  = (*client.Client)(nil)
-	_ directoryReporter = (*client.Client)(nil)
-	_ directorySource   = (*client.Client)(nil)
-	_ pathPlanner       = (*client.Client)(nil)
-	_ peerFollower      = (*client.Client)(nil)
-	_ routeSource       = (*client.Client)(nil)
-	_ secretSource      = (*client.Client)(nil)
+	_ Renewer          = (*client.Client)(nil)
+	_ Requests         = (*client.Client)(nil)
+	_ Sessions         = (*client.Client)(nil)
+	_ artifact.Uploads = (*client.Client)(nil)
+	_ secretSource     = (*client.Client)(nil)
 )

@@ -1,8 +1,11 @@
 package agent
 
 import (
+	"context"
 	"time"
 
+	"github.com/muster-cloud/muster/agent/internal/loop"
+	"github.com/muster-cloud/muster/agent/internal/part/traffic"
 	"github.com/muster-cloud/muster/agent/internal/part/volumes"
 	"github.com/muster-cloud/muster/model"
 )
@@ -22,10 +25,46 @@ func (a *Agent) newVolumes() *volumes.Part {
 	})
 }
 
-func (n partNode) Interval() time.Duration   { return n.a.interval() }
-func (n partNode) Wants(machine string) bool { return n.a.wants(machine) }
-func (n partNode) TriggerFetch()             { n.a.fetchDue.Raise() }
-func (n partNode) TriggerReport()            { n.a.reportDue.Raise() }
+func (a *Agent) newTraffic() *traffic.Part {
+	return traffic.New(partNode{a}, traffic.Options{
+		ID:       a.o.ID,
+		StateDir: a.o.StateDir,
+		Driver:   a.o.Driver,
+		Registry: a.o.Registry,
+		Router:   a.o.Router,
+		Ingress:  (*traffic.IngressOptions)(a.o.Ingress),
+		Random:   a.o.Random,
+		Logger:   a.o.Logger,
+	})
+}
+
+// awaitPartFailure returns the first final error of a part, or nil when ctx ends. As the result of the part's Run, that
+// error would stop the agent only after the part's other loops had ended.
+func (a *Agent) awaitPartFailure(ctx context.Context) error {
+	select {
+	case err := <-a.partFailure:
+		return err
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+func (n partNode) RunWhenDue(ctx context.Context, due loop.Signal, failure string, ask func(context.Context) error) {
+	if err := n.a.whenever(ctx, due, failure, ask); err != nil {
+		select {
+		case n.a.partFailure <- err:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (n partNode) IsRegistered() bool              { return n.a.isRegistered() }
+func (n partNode) JitteredInterval() time.Duration { return n.a.jittered(n.a.interval()) }
+func (n partNode) Interval() time.Duration         { return n.a.interval() }
+func (n partNode) Wants(machine string) bool       { return n.a.wants(machine) }
+func (n partNode) TriggerFetch()                   { n.a.fetchDue.Raise() }
+func (n partNode) TriggerReport()                  { n.a.reportDue.Raise() }
+func (n partNode) TriggerOfflinePlan()             { n.a.storeDue.Raise() }
 
 func (n partNode) Assignments() (*model.Assignments, time.Time) {
 	n.a.mu.Lock()
@@ -48,4 +87,37 @@ func (n partNode) Launches() (all []*model.Assignment) {
 		}
 	}
 	return all
+}
+
+func (n partNode) Identity() (model.NodeUID, int64) {
+	is, _ := n.a.identity()
+	return is.UID, is.Incarnation
+}
+
+func (n partNode) Address() string {
+	n.a.mu.Lock()
+	defer n.a.mu.Unlock()
+	return n.a.state.addr
+}
+
+func (n partNode) OfflinePeers() *model.Peers {
+	n.a.mu.Lock()
+	defer n.a.mu.Unlock()
+	if n.a.state.offline == nil {
+		return nil
+	}
+	return n.a.state.offline.Peers
+}
+
+func (n partNode) ServerRoots() (der []byte) {
+	if c := n.a.o.Credentials; c.Secure() {
+		for _, root := range c.Trust().Roots {
+			der = append(der, root.Raw...)
+		}
+	}
+	return der
+}
+
+func (n partNode) SetConditions(subject string, found []model.NodeConditionInput) {
+	n.a.setConditions(subject, found)
 }

@@ -220,7 +220,7 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 	if !a.pull(ctx, s) || !a.fetchMountedFiles(ctx, s) || !a.fetchSecrets(ctx, s) || !a.awaitVolumes(ctx, s) {
 		return
 	}
-	if !a.order.AwaitDependencies(ctx, s.wanted) || !a.awaitTurn(ctx, s) || !a.awaitConfinement(ctx, s) {
+	if !a.order.AwaitDependencies(ctx, s.wanted) || !a.awaitTurn(ctx, s) || !a.traffic.AwaitConfinement(ctx, s.wanted) {
 		return
 	}
 	leave, err := a.volumes.HoldOffPauses(ctx, s.volumes)
@@ -277,7 +277,7 @@ func (a *Agent) do(ctx, working context.Context, s step) error {
 		defer cancel()
 		return a.o.Driver.Remove(removeCtx, s.machine)
 	case launch:
-		a.awaitDirectory(ctx, s.wanted)
+		a.traffic.AwaitDirectory(ctx, s.wanted)
 		launchCtx, cancel := context.WithTimeout(working, launchLimit)
 		defer cancel()
 		spec, err := specOf(s)

@@ -126,7 +126,7 @@ func (a *Agent) answerTo(ctx context.Context, logs driver.Logs, request model.Ag
 	case request.FillState != nil:
 		return answerOrError(a.volumes.AnswerFillState(*request.FillState))
 	case request.Probe != nil:
-		return a.answerProbe(ctx, *request.Probe)
+		return answerOrError(a.traffic.AnswerProbe(ctx, *request.Probe))
 	case request.Log == nil:
 		return unanswered(model.Invalid, "this agent does not support the request: upgrade it")
 	}

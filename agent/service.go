@@ -15,8 +15,8 @@ func (a *Agent) deployment() deploy.Options {
 	o := a.o.Deploy
 	o.Driver, o.Logger, o.Changed = a.o.Driver, a.o.Logger, a.reportDue.Raise
 	o.StopGrace = cmp.Or(o.StopGrace, a.o.Grace)
-	o.HasRequests = a.hasIngressConnections
-	o.IsLastReplica = a.isLastReplica
+	o.HasRequests = a.traffic.HasIngressConnections
+	o.IsLastReplica = a.traffic.IsLastReplica
 	if o.Uploads == nil {
 		o.Uploads, _ = a.o.Registry.(artifact.Uploads)
 	}

@@ -1,4 +1,4 @@
-package agent
+package traffic
 
 import (
 	"cmp"
@@ -18,14 +18,14 @@ import (
 // ingressReportInterval is the time between two reports that have only requests to tell.
 const ingressReportInterval = 5 * time.Second
 
-// IngressOptions configure how a node answers for the hosts of apps. The zero value works.
+// IngressOptions has the fields of agent.IngressOptions, which documents them.
 type IngressOptions struct {
-	Address        string         // IP address to listen on; default all
-	HTTPPort       int            // default 80
-	HTTPSPort      int            // default 443
-	TrustedProxies []netip.Prefix // may name the client, by header or PROXY protocol; default none
-	AnyPorts       bool           // other ports are chosen if these are in use at the agent's start
-	EndsWithAgent  bool           // default: it continues
+	Address        string
+	HTTPPort       int
+	HTTPSPort      int
+	TrustedProxies []netip.Prefix
+	AnyPorts       bool
+	EndsWithAgent  bool
 }
 
 // ingressHost is a Driver that can run the ingress.
@@ -50,15 +50,15 @@ type ingressState struct {
 	requests map[model.AppID]*model.RequestCountInput // not yet in a report
 }
 
-// prepareIngress sets Agent.ingress if the node takes part. Otherwise it stops the ingress of an earlier agent.
-func (a *Agent) prepareIngress() {
-	host, ok := a.o.Driver.(ingressHost)
+// prepareIngress sets Part.ingress if the node takes part. Otherwise it stops the ingress of an earlier agent.
+func (p *Part) prepareIngress() {
+	host, ok := p.o.Driver.(ingressHost)
 	if !ok {
 		return
 	}
-	client := ingress.NewClient(host.IngressHost(), a.o.Logger)
-	source, ok := a.o.Registry.(routeSource)
-	o := a.o.Ingress
+	client := ingress.NewClient(host.IngressHost(), p.o.Logger)
+	source, ok := p.o.Registry.(routeSource)
+	o := p.o.Ingress
 	if !ok || o == nil {
 		client.Stop()
 		return
@@ -69,14 +69,14 @@ func (a *Agent) prepareIngress() {
 		HTTPSPort:      cmp.Or(o.HTTPSPort, 443),
 		TrustedProxies: o.TrustedProxies,
 	}
-	settings.Directory, _ = filepath.Abs(a.directory.journal.Path) // the agent sends the directory too
+	settings.Directory, _ = filepath.Abs(p.directory.journal.Path) // the agent sends the directory too
 	if o.AnyPorts {
 		settings = client.ChoosePorts(settings)
 	}
-	is, _ := a.identity()
+	is := p.identity()
 	client.LoadRoutes(string(is.UID))
-	a.directory.consumers = append(a.directory.consumers, client)
-	a.ingress = &ingressState{
+	p.directory.consumers = append(p.directory.consumers, client)
+	p.ingress = &ingressState{
 		client:    client,
 		source:    source,
 		settings:  settings,
@@ -87,21 +87,20 @@ func (a *Agent) prepareIngress() {
 }
 
 // runIngress keeps the ingress up to date until ctx ends.
-func (a *Agent) runIngress(ctx context.Context) error {
-	s := a.ingress
+func (p *Part) runIngress(ctx context.Context) {
+	s := p.ingress
 	if s == nil {
-		return nil
+		return
 	}
 	var group sync.WaitGroup
 	defer group.Wait()
-	group.Go(func() { a.followStream(ctx, "routes", s.followDue, s.receiveRoutes) })
-	group.Go(func() { a.reportIngress(ctx) })
-	s.client.Run(ctx, a.ingressSettings, a.observeIngress)
+	group.Go(func() { p.followStream(ctx, "routes", s.followDue, s.receiveRoutes) })
+	group.Go(func() { p.reportIngress(ctx) })
+	s.client.Run(ctx, p.ingressSettings, p.observeIngress)
 	// A node that has left the cluster must not keep its private keys.
-	if a.o.Ingress.EndsWithAgent || model.CodeOf(context.Cause(ctx)) == model.Forbidden {
+	if p.o.Ingress.EndsWithAgent || model.CodeOf(context.Cause(ctx)) == model.Forbidden {
 		s.client.Stop()
 	}
-	return nil
 }
 
 func (s *ingressState) receiveRoutes(ctx context.Context, is identity) error {
@@ -115,38 +114,34 @@ func (s *ingressState) receiveRoutes(ctx context.Context, is identity) error {
 }
 
 // ingressSettings adds what changes while the agent runs.
-func (a *Agent) ingressSettings() ingress.Settings {
-	is, _ := a.identity()
-	settings := a.ingress.settings
+func (p *Part) ingressSettings() ingress.Settings {
+	is := p.identity()
+	settings := p.ingress.settings
 	settings.Node = string(is.UID)
-	settings.Server = a.ingress.source.URL()
-	if a.o.Credentials.Secure() {
-		for _, root := range a.o.Credentials.Trust().Roots {
-			settings.ServerRoots = append(settings.ServerRoots, root.Raw...)
-		}
-	}
+	settings.Server = p.ingress.source.URL()
+	settings.ServerRoots = p.node.ServerRoots()
 	return settings
 }
 
-func (a *Agent) observeIngress(now ingress.Status) {
-	a.setConditions("ingress", now.Conditions)
-	s := a.ingress
+func (p *Part) observeIngress(now ingress.Status) {
+	p.node.SetConditions("ingress", now.Conditions)
+	s := p.ingress
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.status
 	s.status = now
 	if now.Problem != "" && now.Problem != before.Problem {
-		a.o.Logger.Warn("this node does not answer for hosts", "node", a.o.ID, "reason", now.Problem)
+		p.o.Logger.Warn("this node does not answer for hosts", "node", p.o.ID, "reason", now.Problem)
 	}
 	if now.HasHosts && now.Problem == "" && before.Problem != "" {
-		a.o.Logger.Info("this node answers for hosts again", "node", a.o.ID)
+		p.o.Logger.Info("this node answers for hosts again", "node", p.o.ID)
 	}
 	if now.Table != before.Table || now.Problem != before.Problem ||
 		!slices.Equal(now.Unreachable, before.Unreachable) || !slices.Equal(now.Outages, before.Outages) {
 		s.reportDue.Raise()
 	}
 	if now.HasHosts != before.HasHosts {
-		a.storeDue.Raise()
+		p.node.TriggerOfflinePlan()
 	}
 	for _, more := range now.Requests {
 		sum := s.requests[more.App]
@@ -160,14 +155,14 @@ func (a *Agent) observeIngress(now ingress.Status) {
 	}
 }
 
-// hasHosts reports whether the node answers for hosts. It then needs its routes to other nodes after a boot.
-func (a *Agent) hasHosts() bool {
-	if a.ingress == nil {
+// HasHosts reports whether the node answers for hosts. It then needs its routes to other nodes after a boot.
+func (p *Part) HasHosts() bool {
+	if p.ingress == nil {
 		return false
 	}
-	a.ingress.mu.Lock()
-	defer a.ingress.mu.Unlock()
-	return a.ingress.status.HasHosts
+	p.ingress.mu.Lock()
+	defer p.ingress.mu.Unlock()
+	return p.ingress.status.HasHosts
 }
 
 func addCounts(sum, more []int64) {
@@ -178,8 +173,8 @@ func addCounts(sum, more []int64) {
 
 // reportIngress reports changes at once and requests at intervals, until ctx ends. After a failure it repeats the
 // requests under the same sequence number, so that they count once.
-func (a *Agent) reportIngress(ctx context.Context) {
-	s := a.ingress
+func (p *Part) reportIngress(ctx context.Context) {
+	s := p.ingress
 	var report model.ReportIngressInput
 	for failed := false; ; {
 		changed := false
@@ -194,9 +189,9 @@ func (a *Agent) reportIngress(ctx context.Context) {
 		if !changed && !failed && len(report.Requests) == 0 {
 			continue
 		}
-		is, _ := a.identity()
+		is := p.identity()
 		report.UID, report.Incarnation = is.UID, is.Incarnation
-		failed = !a.isRegistered() || s.sendReport(ctx, report) != nil // heartbeats log the cause
+		failed = !p.node.IsRegistered() || s.sendReport(ctx, report) != nil // heartbeats log the cause
 		if !failed {
 			report.Requests = nil
 		}

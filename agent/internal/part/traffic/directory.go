@@ -1,4 +1,4 @@
-package agent
+package traffic
 
 import (
 	"cmp"
@@ -32,15 +32,15 @@ type directorySource interface {
 	) error
 }
 
-// directoryConsumer is a Router or a Driver that needs the directory. Its first update is complete, and so is the first
+// DirectoryConsumer is a Router or a Driver that needs the directory. Its first update is complete, and so is the first
 // one after an error. Calls do not overlap.
-type directoryConsumer interface {
+type DirectoryConsumer interface {
 	ApplyDirectory(ctx context.Context, node string, u *directory.Update) error
 }
 
 // directoryCopy is the node's copy of the directory.
 type directoryCopy struct {
-	consumers                []directoryConsumer
+	consumers                []DirectoryConsumer
 	due, retryDue, reportDue loop.Signal
 
 	mu       sync.Mutex
@@ -61,7 +61,7 @@ func newDirectoryCopy(o Options) *directoryCopy {
 	c.drainedAt = map[string]time.Time{}
 	c.journal.Path = filepath.Join(o.StateDir, directoryName)
 	for _, part := range []any{o.Router, o.Driver} {
-		if consumer, ok := part.(directoryConsumer); ok {
+		if consumer, ok := part.(DirectoryConsumer); ok {
 			c.consumers = append(c.consumers, consumer)
 		}
 	}
@@ -69,38 +69,37 @@ func newDirectoryCopy(o Options) *directoryCopy {
 }
 
 // loadDirectory applies the stored copy, so that instances have their names and their filter without a server.
-func (a *Agent) loadDirectory(ctx context.Context) {
-	c := a.directory
-	is, _ := a.identity()
+func (p *Part) loadDirectory(ctx context.Context) {
+	c := p.directory
+	is := p.identity()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.journal.Owner = string(is.UID)
 	var err error
 	if c.records, err = c.journal.Load(); err != nil {
-		a.o.Logger.Warn("the stored directory is damaged; waiting for the server's", "file", c.journal.Path, "err", err)
+		p.o.Logger.Warn("the stored directory is damaged; waiting for the server's", "file", c.journal.Path, "err", err)
 	}
 	if c.records != nil {
-		a.passOnDirectory(ctx, &directory.Update{}, nil)
+		p.passOnDirectory(ctx, &directory.Update{}, nil)
 	}
 }
 
 // followDirectory receives updates until ctx ends.
-func (a *Agent) followDirectory(ctx context.Context) error {
-	source, ok := a.o.Registry.(directorySource)
-	if !ok || len(a.directory.consumers) == 0 {
-		return nil
+func (p *Part) followDirectory(ctx context.Context) {
+	source, ok := p.o.Registry.(directorySource)
+	if !ok || len(p.directory.consumers) == 0 {
+		return
 	}
-	a.followStream(ctx, "directory", a.directory.due, func(connected context.Context, is identity) error {
-		known := a.directory.digest(is.UID)
+	p.followStream(ctx, "directory", p.directory.due, func(connected context.Context, is identity) error {
+		known := p.directory.digest(is.UID)
 		return source.FollowDirectory(connected, is.UID, is.Incarnation, known, func(text []byte) error {
 			u, err := directory.Decode(text)
 			if err == nil {
-				a.updateDirectory(ctx, is.UID, u)
+				p.updateDirectory(ctx, is.UID, u)
 			}
 			return err
 		})
 	})
-	return nil
 }
 
 func (c *directoryCopy) digest(node model.NodeUID) string {
@@ -113,8 +112,8 @@ func (c *directoryCopy) digest(node model.NodeUID) string {
 }
 
 // updateDirectory stores an update before it passes it on, so that the next agent does not go back behind it.
-func (a *Agent) updateDirectory(ctx context.Context, node model.NodeUID, u *directory.Update) {
-	c := a.directory
+func (p *Part) updateDirectory(ctx context.Context, node model.NodeUID, u *directory.Update) {
+	c := p.directory
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.records == nil || c.journal.Owner != string(node) {
@@ -132,7 +131,7 @@ func (a *Agent) updateDirectory(ctx context.Context, node model.NodeUID, u *dire
 		return !slices.Equal(before.Accepts, m.Accepts) || !slices.Equal(before.Outsiders, m.Outsiders)
 	})
 	c.records.Apply(u)
-	a.passOnDirectory(ctx, u, c.storeUpdate(u, changesFilter || u.Cluster != nil))
+	p.passOnDirectory(ctx, u, c.storeUpdate(u, changesFilter || u.Cluster != nil))
 }
 
 // storeUpdate leaves the names of temporary files out of its error: each new text of a condition costs a commit.
@@ -146,8 +145,8 @@ func (c *directoryCopy) storeUpdate(u *directory.Update, durable bool) error {
 
 // passOnDirectory brings the consumers up to date, and reports their errors and that of the journal. The caller holds
 // the lock of the copy.
-func (a *Agent) passOnDirectory(ctx context.Context, u *directory.Update, failure error) {
-	c := a.directory
+func (p *Part) passOnDirectory(ctx context.Context, u *directory.Update, failure error) {
+	c := p.directory
 	for k, consumer := range c.consumers {
 		var err error
 		if !c.upToDate[k] {
@@ -167,11 +166,11 @@ func (a *Agent) passOnDirectory(ctx context.Context, u *directory.Update, failur
 			c.appliedMark, c.receivedMark = c.receivedMark, ""
 			c.reportDue.Raise()
 		}
-		a.setConditions("directory", nil)
+		p.node.SetConditions("directory", nil)
 		return
 	}
 	c.retryDue.Raise()
-	a.setConditions("directory", []model.NodeConditionInput{{
+	p.node.SetConditions("directory", []model.NodeConditionInput{{
 		Code:    model.DirectoryNotApplied,
 		Message: "names, addresses of apps or the filter may be out of date: " + model.Printable(failure.Error(), 300),
 		Fix:     "muster doctor",
@@ -179,21 +178,20 @@ func (a *Agent) passOnDirectory(ctx context.Context, u *directory.Update, failur
 }
 
 // retryDirectory repeats what has failed, also while no updates arrive.
-func (a *Agent) retryDirectory(ctx context.Context) error {
-	c := a.directory
+func (p *Part) retryDirectory(ctx context.Context) {
+	c := p.directory
 	for c.retryDue.Wait(ctx) && delay.Sleep(ctx, directoryRetry) {
 		c.mu.Lock()
 		nothing := &directory.Update{}
-		a.passOnDirectory(ctx, nothing, c.storeUpdate(nothing, false))
+		p.passOnDirectory(ctx, nothing, c.storeUpdate(nothing, false))
 		c.mu.Unlock()
 	}
-	return nil
 }
 
-// awaitDirectory waits for a short time until the consumers know an instance, so that its first connections work. It
+// AwaitDirectory waits for a short time until the consumers know an instance, so that its first connections work. It
 // reports false if the record is still missing.
-func (a *Agent) awaitDirectory(ctx context.Context, w *model.Assignment) bool {
-	c := a.directory
+func (p *Part) AwaitDirectory(ctx context.Context, w *model.Assignment) bool {
+	c := p.directory
 	if len(c.consumers) == 0 || w.Project == "" || w.Addr == "" {
 		return true
 	}
@@ -215,13 +213,12 @@ func (a *Agent) awaitDirectory(ctx context.Context, w *model.Assignment) bool {
 	return false
 }
 
-// awaitConfinement reports whether a step may continue. An internal or isolated instance never starts before its record
-// has arrived, because the rules that confine it follow from that.
-func (a *Agent) awaitConfinement(ctx context.Context, s step) bool {
-	w := s.wanted
-	if w == nil || w.Runtime.Internal == nil || !*w.Runtime.Internal || a.awaitDirectory(ctx, w) {
+// AwaitConfinement reports whether a step may continue. An internal or isolated instance never starts before its record
+// has arrived, because the rules that confine it follow from that. w is nil if the step starts nothing.
+func (p *Part) AwaitConfinement(ctx context.Context, w *model.Assignment) bool {
+	if w == nil || w.Runtime.Internal == nil || !*w.Runtime.Internal || p.AwaitDirectory(ctx, w) {
 		return true
 	}
-	a.o.Logger.Warn("an instance waits for the directory, which confines its network", "machine", s.machine)
+	p.o.Logger.Warn("an instance waits for the directory, which confines its network", "machine", w.Machine)
 	return false
 }

@@ -1,17 +1,10 @@
-package agent
+package traffic
 
 import (
 	"context"
 
 	"github.com/muster-cloud/muster/model"
 )
-
-// Router connects the node's instances with those of other nodes.
-type Router interface {
-	// Route sets the routes for these peers. It is called when the peers have changed, and with every heartbeat,
-	// because other programs on the host may have changed the routes.
-	Route(ctx context.Context, peers *model.Peers) error
-}
 
 // repairer is a Router that also repairs the network without knowing the peers, for example after other programs on the
 // host have changed the firewall or the interfaces.
@@ -33,10 +26,10 @@ type peerFollower interface {
 }
 
 // fetchPeers returns the present peers. known has those of the last fetch, or is nil.
-func (a *Agent) fetchPeers(ctx context.Context, is identity, known *model.Peers) (*model.Peers, error) {
-	follower, ok := a.o.Registry.(peerFollower)
+func (p *Part) fetchPeers(ctx context.Context, is identity, known *model.Peers) (*model.Peers, error) {
+	follower, ok := p.o.Registry.(peerFollower)
 	if !ok || known == nil {
-		return a.o.Registry.Peers(ctx, is.UID, is.Incarnation)
+		return p.o.Registry.Peers(ctx, is.UID, is.Incarnation)
 	}
 	changes, err := follower.PeerChanges(ctx, is.UID, is.Incarnation, known.Tag)
 	if err != nil {
@@ -46,53 +39,66 @@ func (a *Agent) fetchPeers(ctx context.Context, is identity, known *model.Peers)
 }
 
 // watchNetwork triggers a repair as soon as the node's network has been changed.
-func (a *Agent) watchNetwork(ctx context.Context) error {
-	if w, ok := a.o.Router.(watcher); ok {
-		w.Watch(ctx, a.routeDue.Raise)
+func (p *Part) watchNetwork(ctx context.Context) {
+	if w, ok := p.o.Router.(watcher); ok {
+		w.Watch(ctx, p.routeDue.Raise)
 	}
-	return nil
 }
 
 // route keeps the routes to the other nodes up to date, if there is a Router.
-func (a *Agent) route(ctx context.Context) error {
-	if a.o.Router == nil {
-		return nil
+func (p *Part) route(ctx context.Context) {
+	if p.o.Router == nil {
+		return
 	}
-	return a.whenever(ctx, a.routeDue, "the routes to other nodes could not be updated", a.routeOnce)
+	p.node.RunWhenDue(ctx, p.routeDue, "the routes to other nodes could not be updated", p.routeOnce)
 }
 
 // routeOnce repairs the node's network, and fetches the peers if they have changed.
-func (a *Agent) routeOnce(ctx context.Context) error {
-	if r, ok := a.o.Router.(repairer); ok {
-		a.mu.Lock()
-		address := a.state.addr
-		a.mu.Unlock()
-		a.setConditions("network", r.Repair(ctx, address))
+func (p *Part) routeOnce(ctx context.Context) error {
+	if r, ok := p.o.Router.(repairer); ok {
+		p.node.SetConditions("network", r.Repair(ctx, p.node.Address()))
 	}
-	is, _ := a.identity()
-	a.mu.Lock()
-	registered, peers, tag := a.state.registered, a.state.peers, a.state.peersTag
-	offline := a.state.offline
-	a.mu.Unlock()
-	if !registered && peers == nil && offline != nil && offline.Peers != nil {
-		return a.o.Router.Route(ctx, offline.Peers)
+	is := p.identity()
+	registered, offline := p.node.IsRegistered(), p.node.OfflinePeers()
+	p.mu.Lock()
+	peers, tag := p.peers, p.peersTag
+	p.mu.Unlock()
+	if !registered && peers == nil && offline != nil {
+		return p.o.Router.Route(ctx, offline)
 	}
 	if !registered {
 		return nil // registering raises routeDue
 	}
 	if peers == nil || peers.Tag != tag {
-		now, err := a.fetchPeers(ctx, is, peers)
+		now, err := p.fetchPeers(ctx, is, peers)
 		if err != nil {
 			return err
 		}
 		if peers == nil || peers.Tag != now.Tag {
-			a.o.Logger.Info("the list of other nodes changed", "node", a.o.ID, "nodes", len(now.Nodes))
+			p.o.Logger.Info("the list of other nodes changed", "node", p.o.ID, "nodes", len(now.Nodes))
 		}
 		peers = now
-		a.mu.Lock()
-		a.state.peers = peers
-		a.mu.Unlock()
-		a.storeDue.Raise()
+		p.mu.Lock()
+		p.peers = peers
+		p.mu.Unlock()
+		p.node.TriggerOfflinePlan()
 	}
-	return a.o.Router.Route(ctx, peers)
+	return p.o.Router.Route(ctx, peers)
+}
+
+// TriggerRoutes has the network repaired and the routes set.
+func (p *Part) TriggerRoutes() { p.routeDue.Raise() }
+
+// SetPeersTag records the server's tag of the peers. If it is new, the next update of the routes fetches them.
+func (p *Part) SetPeersTag(tag string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.peersTag = tag
+}
+
+// Peers returns the peers of the last fetch; nil: there was none.
+func (p *Part) Peers() *model.Peers {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.peers
 }

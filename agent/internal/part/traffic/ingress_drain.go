@@ -1,4 +1,4 @@
-package agent
+package traffic
 
 import (
 	"cmp"
@@ -19,16 +19,16 @@ type callerLister interface {
 	Callers(ctx context.Context, machine string) ([]netip.Addr, error)
 }
 
-// hasIngressConnections reports whether a replica of an app with a host has a connection from outside the instances.
+// HasIngressConnections reports whether a replica of an app with a host has a connection from outside the instances.
 // An ingress closes idle connections after a second, so such a replica still gets requests or works on them.
 // It reports false once the request grace is over.
-func (a *Agent) hasIngressConnections(ctx context.Context, machine string) bool {
-	lister, ok := a.o.Driver.(callerLister)
-	if !ok || !a.directory.isWithinRequestGrace(machine) {
+func (p *Part) HasIngressConnections(ctx context.Context, machine string) bool {
+	lister, ok := p.o.Driver.(callerLister)
+	if !ok || !p.directory.isWithinRequestGrace(machine) {
 		return false
 	}
 	callers, _ := lister.Callers(ctx, machine) // a machine that has ended has none
-	c := a.directory
+	c := p.directory
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.ContainsFunc(callers, func(from netip.Addr) bool {
@@ -59,10 +59,10 @@ func (c *directoryCopy) isWithinRequestGrace(machine string) bool {
 	return time.Since(c.drainedAt[machine]) < cmp.Or(app.RequestGrace, defaultRequestGrace)
 }
 
-// isLastReplica reports whether the ingress has no other replica for the app of a machine, and so holds its requests.
+// IsLastReplica reports whether the ingress has no other replica for the app of a machine, and so holds its requests.
 // It reports false if the app sets a request grace, whose open requests then come first.
-func (a *Agent) isLastReplica(machine string) bool {
-	c := a.directory
+func (p *Part) IsLastReplica(machine string) bool {
+	c := p.directory
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	app := c.appOf(machine)

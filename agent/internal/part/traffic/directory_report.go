@@ -1,4 +1,4 @@
-package agent
+package traffic
 
 import (
 	"context"
@@ -14,22 +14,21 @@ type directoryReporter interface {
 }
 
 // reportDirectory confirms the newest applied mark, at most once in a heartbeat interval, until ctx ends.
-func (a *Agent) reportDirectory(ctx context.Context) error {
-	reporter, ok := a.o.Registry.(directoryReporter)
-	for c := a.directory; ok && c.reportDue.Wait(ctx); {
+func (p *Part) reportDirectory(ctx context.Context) {
+	reporter, ok := p.o.Registry.(directoryReporter)
+	for c := p.directory; ok && c.reportDue.Wait(ctx); {
 		c.mu.Lock()
 		mark, path := c.appliedMark, c.journal.Path
 		c.mu.Unlock()
-		is, _ := a.identity()
+		is := p.identity()
 		err := directory.SyncJournal(path) // after a power cut, the node must not know the addresses again
 		if err == nil {
 			err = reporter.ReportDirectory(ctx, is.UID, is.Incarnation, mark)
 		}
 		if err != nil {
-			a.o.Logger.Debug("the directory was not confirmed", "node", a.o.ID, "err", err)
+			p.o.Logger.Debug("the directory was not confirmed", "node", p.o.ID, "err", err)
 			c.reportDue.Raise()
 		}
-		ok = delay.Sleep(ctx, a.jittered(a.interval()))
+		ok = delay.Sleep(ctx, p.node.JitteredInterval())
 	}
-	return nil
 }

@@ -1,4 +1,4 @@
-package agent
+package traffic
 
 import (
 	"context"
@@ -8,19 +8,18 @@ import (
 )
 
 // serveNames keeps the name server of the machines running until ctx ends.
-func (a *Agent) serveNames(ctx context.Context) error {
-	if names, ok := a.o.Driver.(driver.Names); ok {
+func (p *Part) serveNames(ctx context.Context) {
+	if names, ok := p.o.Driver.(driver.Names); ok {
 		names.ServeNames(ctx)
 	}
-	return nil
 }
 
 // updateResolvers keeps the name servers of running machines up to date until ctx ends. The name servers of the host
 // change with its network, and may be unknown when the host starts.
-func (a *Agent) updateResolvers(ctx context.Context) error {
-	resolvers, ok := a.o.Driver.(driver.Resolvers)
+func (p *Part) updateResolvers(ctx context.Context) {
+	resolvers, ok := p.o.Driver.(driver.Resolvers)
 	if !ok {
-		return nil
+		return
 	}
 	for told := ""; ; {
 		failure := ""
@@ -28,11 +27,11 @@ func (a *Agent) updateResolvers(ctx context.Context) error {
 			failure = err.Error()
 		}
 		if failure != "" && failure != told && ctx.Err() == nil {
-			a.o.Logger.Warn("instances may have outdated name servers; retrying", "node", a.o.ID, "err", failure)
+			p.o.Logger.Warn("instances may have outdated name servers; retrying", "node", p.o.ID, "err", failure)
 		}
 		told = failure
-		if !delay.Sleep(ctx, delay.Aligned(a.interval())) {
-			return nil
+		if !delay.Sleep(ctx, delay.Aligned(p.node.Interval())) {
+			return
 		}
 	}
 }

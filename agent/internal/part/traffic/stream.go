@@ -1,4 +1,4 @@
-package agent
+package traffic
 
 import (
 	"context"
@@ -14,27 +14,27 @@ type streamReceiver func(ctx context.Context, is identity) error
 
 // followStream keeps a subscription open until ctx ends. Each registration has to raise due. It leaves errors that
 // concern the whole agent to the heartbeats.
-func (a *Agent) followStream(ctx context.Context, name string, due loop.Signal, receive streamReceiver) {
+func (p *Part) followStream(ctx context.Context, name string, due loop.Signal, receive streamReceiver) {
 	var warned sync.Once
 	for more := due.Wait(ctx); more; {
 		pause := directoryRetry
-		if a.isRegistered() {
-			err := a.receiveStream(ctx, due, receive)
-			a.o.Logger.Debug("the stream of the "+name+" has ended", "node", a.o.ID, "err", err)
+		if p.node.IsRegistered() {
+			err := p.receiveStream(ctx, due, receive)
+			p.o.Logger.Debug("the stream of the "+name+" has ended", "node", p.o.ID, "err", err)
 			if model.CodeOf(err) == model.Forbidden {
-				warned.Do(func() { a.o.Logger.Warn("the server refuses the stream of the "+name, "err", err) })
+				warned.Do(func() { p.o.Logger.Warn("the server refuses the stream of the "+name, "err", err) })
 			}
 			if model.CodeOf(err) != model.Unavailable { // such as from a server that lacks the subscription
-				pause = a.interval()
+				pause = p.node.Interval()
 			}
 		}
-		more = due.Sleep(ctx, time.Duration(float64(pause)*(1+a.o.Random())/2))
+		more = due.Sleep(ctx, time.Duration(float64(pause)*(1+p.o.Random())/2))
 	}
 }
 
 // receiveStream ends the connection when the node registers again, perhaps from another address.
-func (a *Agent) receiveStream(ctx context.Context, due loop.Signal, receive streamReceiver) error {
-	is, _ := a.identity()
+func (p *Part) receiveStream(ctx context.Context, due loop.Signal, receive streamReceiver) error {
+	is := p.identity()
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	connected, hangUp := context.WithCancel(ctx)

@@ -1,4 +1,4 @@
-package agent
+package traffic
 
 import (
 	"context"
@@ -33,36 +33,35 @@ type pathPlanner interface {
 
 // pathExchange passes reports from the router to the server, and plans back.
 type pathExchange struct {
-	agent     *Agent
+	part      *Part
 	router    pathRouter
 	planner   pathPlanner
 	reportDue loop.Signal
 }
 
 // newPathExchange returns nil if the router or the registry lacks the ability.
-func (a *Agent) newPathExchange() *pathExchange {
-	router, routes := a.o.Router.(pathRouter)
-	planner, plans := a.o.Registry.(pathPlanner)
+func (p *Part) newPathExchange() *pathExchange {
+	router, routes := p.o.Router.(pathRouter)
+	planner, plans := p.o.Registry.(pathPlanner)
 	if !routes || !plans || !router.HasPaths() {
 		return nil
 	}
-	return &pathExchange{a, router, planner, loop.NewSignal()}
+	return &pathExchange{p, router, planner, loop.NewSignal()}
 }
 
 // keepPaths keeps the paths to other nodes until ctx ends.
-func (a *Agent) keepPaths(ctx context.Context) error {
-	x := a.newPathExchange()
+func (p *Part) keepPaths(ctx context.Context) {
+	x := p.newPathExchange()
 	if x == nil {
-		return nil
+		return
 	}
 	var following sync.WaitGroup
 	defer following.Wait()
-	following.Go(func() { a.followStream(ctx, "paths", a.pathsDue, x.runConnection) })
+	following.Go(func() { p.followStream(ctx, "paths", p.pathsDue, x.runConnection) })
 	x.router.RunPaths(ctx, func(found []model.NodeConditionInput) {
-		a.setConditions("paths", found)
+		p.node.SetConditions("paths", found)
 		x.reportDue.Raise()
 	})
-	return nil
 }
 
 // runConnection begins with a report, because the server may have restarted.
@@ -96,12 +95,12 @@ func (x *pathExchange) applyPlan(text []byte) error {
 		return err
 	}
 	x.router.SetPathPlan(&plan)
-	a := x.agent
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.state.peersTag = plan.Peers
-	if a.state.peers == nil || a.state.peers.Tag != plan.Peers {
-		a.routeDue.Raise()
+	p := x.part
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.peersTag = plan.Peers
+	if p.peers == nil || p.peers.Tag != plan.Peers {
+		p.routeDue.Raise()
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package agent
+package traffic
 
 import (
 	"context"
@@ -39,25 +39,25 @@ type pathInspector interface {
 	RouteProblem(node model.NodeID) string
 }
 
-// answerProbe examines one link of a connection. model.ProbeRequest describes the results.
-func (a *Agent) answerProbe(ctx context.Context, request model.ProbeRequest) model.AgentAnswerInput {
+// AnswerProbe examines one link of a connection. model.ProbeRequest describes the results.
+func (p *Part) AnswerProbe(ctx context.Context, request model.ProbeRequest) (model.AgentAnswerInput, error) {
 	probe := map[model.LinkKind]func(context.Context, prober, model.ProbeRequest) (string, error){
 		model.LinkName:     probeName,
-		model.LinkRoute:    a.probeRoute,
-		model.LinkFilter:   a.probeFilter,
+		model.LinkRoute:    p.probeRoute,
+		model.LinkFilter:   p.probeFilter,
 		model.LinkListener: probeListeners,
 	}[request.Kind]
-	machines, able := a.o.Driver.(prober)
+	machines, able := p.o.Driver.(prober)
 	if !able || probe == nil {
-		return unanswered(model.Invalid, "this node cannot examine connections")
+		return model.AgentAnswerInput{}, model.Errorf(model.Invalid, "this node cannot examine connections")
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
 	result, err := probe(ctx, machines, request)
 	if err != nil {
-		return unanswered(model.Unavailable, model.Printable(err.Error(), 300))
+		return model.AgentAnswerInput{}, model.Errorf(model.Unavailable, "%s", model.Printable(err.Error(), 300))
 	}
-	return model.AgentAnswerInput{Message: result}
+	return model.AgentAnswerInput{Message: result}, nil
 }
 
 func probeName(ctx context.Context, machines prober, request model.ProbeRequest) (string, error) {
@@ -78,11 +78,11 @@ func probeName(ctx context.Context, machines prober, request model.ProbeRequest)
 }
 
 // probeFilter returns ProbeRefused if the filter has refused a connection. Its target ends with the sender's address.
-func (a *Agent) probeFilter(ctx context.Context, _ prober, request model.ProbeRequest) (string, error) {
+func (p *Part) probeFilter(ctx context.Context, _ prober, request model.ProbeRequest) (string, error) {
 	target, sender, _ := strings.Cut(request.Target, " ")
 	to, toErr := netip.ParseAddrPort(target)
 	from, fromErr := netip.ParseAddr(sender)
-	router, ok := a.o.Router.(pathInspector)
+	router, ok := p.o.Router.(pathInspector)
 	if err := errors.Join(toErr, fromErr); err != nil || !ok {
 		return "", err
 	}
@@ -93,7 +93,7 @@ func (a *Agent) probeFilter(ctx context.Context, _ prober, request model.ProbeRe
 }
 
 // probeRoute connects to a target, which may end with the id of the receiver's node.
-func (a *Agent) probeRoute(ctx context.Context, machines prober, request model.ProbeRequest) (string, error) {
+func (p *Part) probeRoute(ctx context.Context, machines prober, request model.ProbeRequest) (string, error) {
 	target, node, _ := strings.Cut(request.Target, " ")
 	conn, err := machines.DialMachine(ctx, request.Machine, "tcp", target)
 	_, ofNetwork := errors.AsType[*net.OpError](err)
@@ -103,7 +103,7 @@ func (a *Agent) probeRoute(ctx context.Context, machines prober, request model.P
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return model.ProbeRefused, nil
 	case ofNetwork, ctx.Err() != nil:
-		if router, ok := a.o.Router.(pathInspector); ok && node != "" {
+		if router, ok := p.o.Router.(pathInspector); ok && node != "" {
 			if problem := router.RouteProblem(model.NodeID(node)); problem != "" {
 				return model.ProbeNoAnswer + ": " + model.Printable(problem, 300), nil
 			}

@@ -20,6 +20,7 @@ import (
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/internal/apporder"
 	"github.com/muster-cloud/muster/agent/internal/loop"
+	"github.com/muster-cloud/muster/agent/internal/part/sessions"
 	"github.com/muster-cloud/muster/agent/internal/part/traffic"
 	"github.com/muster-cloud/muster/agent/internal/part/volumes"
 	"github.com/muster-cloud/muster/internal/diskreserve"
@@ -101,14 +102,14 @@ type IngressOptions struct {
 type Agent struct {
 	o Options
 
-	fetchDue, passDue, reportDue, registerDue, attendDue, storeDue loop.Signal
+	fetchDue, passDue, reportDue, registerDue, storeDue loop.Signal
 
 	services *deploy.Manager
 	volumes  *volumes.Part
 	traffic  *traffic.Part
+	sessions *sessions.Part
 	order    *apporder.Tracker
 	ranking  diskRanking
-	sessions sync.WaitGroup // running commands
 
 	partFailure chan error // ends the agent
 
@@ -146,7 +147,6 @@ type state struct {
 	sequence     int64
 	taken        int64             // sequence of accepted; 0: it came with a registration
 	usage        *model.UsageInput // the last measurement; nil: none yet
-	hangUp       func()            // closes the connection for the registry's requests; nil: there is none
 	// conditions are the node's problems, by the part of the agent that has found them.
 	conditions map[string][]model.NodeConditionInput
 	records    serviceRecords // from the last assignments, or from an earlier agent
@@ -191,8 +191,7 @@ func New(o Options) (*Agent, error) {
 	a := &Agent{
 		o: o, ports: make(chan port, 1), partFailure: make(chan error),
 		fetchDue: loop.NewSignal(), passDue: loop.NewSignal(), reportDue: loop.NewSignal(),
-		registerDue: loop.NewSignal(), attendDue: loop.NewSignal(),
-		storeDue: loop.NewSignal(),
+		registerDue: loop.NewSignal(), storeDue: loop.NewSignal(),
 		state: state{
 			interval: o.Interval,
 			busy:     map[string]step{}, failed: map[string]string{},
@@ -203,6 +202,7 @@ func New(o Options) (*Agent, error) {
 	a.traffic = a.newTraffic()
 	a.services = deploy.New(a.deployment())
 	a.volumes = a.newVolumes()
+	a.sessions = a.newSessions()
 	host, _ := o.Driver.(apporder.Host)
 	a.order = apporder.NewTracker(apporder.Options{
 		Host:    host,
@@ -254,8 +254,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.keepOfflinePlan(ctx) })
 	group.Go(func() error { return a.report(ctx) })
 	group.Go(func() error { return a.watch(ctx) })
-	group.Go(func() error { return a.attend(ctx) })
-	group.Go(func() error { return a.trimAppLogs(ctx) })
+	group.Go(func() error { return a.sessions.Run(ctx) })
 	group.Go(func() error { return a.measure(ctx) })
 	group.Go(func() error { return a.measureDisks(ctx) })
 	group.Go(func() error { return a.keepDiskReserve(ctx) })
@@ -268,7 +267,6 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.services.Run(ctx) })
 	group.Go(func() error { return a.order.Run(ctx) })
 	err = group.Wait()
-	a.sessions.Wait()
 	if whole.Err() != nil {
 		a.farewell(context.WithoutCancel(whole))
 	}

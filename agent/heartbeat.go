@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/auth"
 )
 
 // beat registers the node and sends heartbeats. No other part of the agent can delay it.
@@ -92,7 +93,7 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 	a.named(answer.Remove)
 	a.fetchDue.Raise()
 	a.reportDue.Raise()
-	a.attendDue.Raise()
+	a.sessions.NoteRegistration()
 	a.traffic.NoteRegistration()
 	return nil
 }
@@ -170,6 +171,24 @@ func (a *Agent) beatOnce(ctx context.Context) error {
 	a.reportDue.Raise()
 	a.traffic.TriggerRoutes()
 	return nil
+}
+
+// dismissed returns the error for a connection that the registry has ended with FORBIDDEN. A heartbeat finds out
+// whether the key has become invalid: its error contains the next step, for which the registry's farewell has no room.
+func (a *Agent) dismissed(ctx context.Context, farewell error) error {
+	err := a.beatOnce(ctx)
+	joined := a.o.Credentials != nil
+	switch {
+	case joined && auth.IsOtherCluster(err):
+		return err
+	case model.CodeOf(err) == model.Unauthenticated:
+		return model.Errorf(model.Forbidden, "%w", err)
+	case joined && err != nil:
+		return err
+	case joined: // the key is valid: a server with another database refused it for a moment
+		return model.Errorf(model.Unavailable, "%w", farewell)
+	}
+	return farewell
 }
 
 // farewellTime limits how long a stopping agent waits for its server.

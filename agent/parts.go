@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/internal/loop"
+	"github.com/muster-cloud/muster/agent/internal/part/sessions"
 	"github.com/muster-cloud/muster/agent/internal/part/traffic"
 	"github.com/muster-cloud/muster/agent/internal/part/volumes"
 	"github.com/muster-cloud/muster/model"
@@ -34,6 +35,21 @@ func (a *Agent) newTraffic() *traffic.Part {
 		Router:   a.o.Router,
 		Ingress:  (*traffic.IngressOptions)(a.o.Ingress),
 		Random:   a.o.Random,
+		Logger:   a.o.Logger,
+	})
+}
+
+func (a *Agent) newSessions() *sessions.Part {
+	requests, _ := a.o.Registry.(Requests)
+	streams, _ := a.o.Registry.(Sessions)
+	return sessions.New(partNode{a}, sessions.Options{
+		ID:       a.o.ID,
+		Driver:   a.o.Driver,
+		Requests: requests,
+		Streams:  streams,
+		Services: a.services,
+		Volumes:  a.volumes,
+		Traffic:  a.traffic,
 		Logger:   a.o.Logger,
 	})
 }
@@ -120,4 +136,8 @@ func (n partNode) ServerRoots() (der []byte) {
 
 func (n partNode) SetConditions(subject string, found []model.NodeConditionInput) {
 	n.a.setConditions(subject, found)
+}
+
+func (n partNode) ExplainRefusal(ctx context.Context, refusal error) error {
+	return n.a.dismissed(ctx, refusal)
 }

@@ -101,17 +101,8 @@ func (a *Agent) relocate(ctx context.Context) bool {
 	}
 	a.o.Logger.Info("the node's address changed", "node", a.o.ID,
 		"from", before.address, "to", next.address, "tls", next.secure)
-	a.hangUp()
+	a.sessions.HangUp() // the local address of its connection may no longer exist
 	return true
-}
-
-// hangUp closes the connection for the registry's requests, because its local address may no longer exist.
-func (a *Agent) hangUp() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.state.hangUp != nil {
-		a.state.hangUp()
-	}
 }
 
 // serve serves the agent's port, wherever it moves, until ctx ends.

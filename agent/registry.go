@@ -19,6 +19,20 @@ type Registry interface {
 	ReportInstances(ctx context.Context, input model.ReportInstancesInput) (remove []string, err error)
 }
 
+// Requests is an optional ability of a Registry: over a permanent connection, the agent receives the registry's
+// questions about the node, and answers them. *client.Client implements it.
+type Requests interface {
+	// AgentRequests calls each for every request until the connection is lost.
+	AgentRequests(ctx context.Context, uid model.NodeUID, incarnation int64, each func(model.AgentRequest)) error
+	AnswerAgentRequest(ctx context.Context, input model.AgentAnswerInput) (wanted bool, err error)
+}
+
+// Sessions is an optional ability of a Registry: it connects the streams of commands.
+type Sessions interface {
+	// ServeExec connects to a session, calls run to run its command, and returns after the command has ended.
+	ServeExec(ctx context.Context, session string, run func(context.Context, client.ExecStreams) model.ExecExited) error
+}
+
 // final reports whether an error ends the agent, because it must not register again by itself or will never be
 // accepted.
 func final(err error) bool {

@@ -1,4 +1,4 @@
-package agent
+package sessions
 
 import (
 	"cmp"
@@ -10,22 +10,18 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// run connects to a session, and serves it with a command, a port of its machine or a volume.
-func (a *Agent) run(ctx context.Context, request model.ExecRequest) {
-	sessions, ok := a.o.Registry.(Sessions)
-	if !ok {
-		return
-	}
-	err := sessions.ServeExec(ctx, request.Session, func(ctx context.Context, s client.ExecStreams) model.ExecExited {
+// serveSession connects to a session, and serves it with a command, a port of its machine or a volume.
+func (p *Part) serveSession(ctx context.Context, request model.ExecRequest) {
+	err := p.o.Streams.ServeExec(ctx, request.Session, func(ctx context.Context, s client.ExecStreams) model.ExecExited {
 		var exit driver.Exit
 		var err error
 		switch {
 		case request.Transfer != nil:
-			exit, err = a.volumes.ServeTransfer(ctx, *request.Transfer, s)
+			exit, err = p.o.Volumes.ServeTransfer(ctx, *request.Transfer, s)
 		case request.Port != 0:
-			err = a.forwardPort(ctx, request, s)
+			err = p.forwardPort(ctx, request, s)
 		default:
-			exit, err = a.execCommand(ctx, request, s)
+			exit, err = p.execCommand(ctx, request, s)
 		}
 		if err != nil {
 			return model.ExecExited{Code: 126, Failure: model.Storable(err.Error(), model.MaxReasonBytes)}
@@ -33,12 +29,12 @@ func (a *Agent) run(ctx context.Context, request model.ExecRequest) {
 		return model.ExecExited{Code: exit.Code, Failure: exit.Failure}
 	})
 	if err != nil && ctx.Err() == nil {
-		a.o.Logger.Debug("the session of a command was lost", "node", a.o.ID, "machine", request.Machine, "err", err)
+		p.o.Logger.Debug("the session of a command was lost", "node", p.o.ID, "machine", request.Machine, "err", err)
 	}
 }
 
-func (a *Agent) execCommand(ctx context.Context, request model.ExecRequest, s client.ExecStreams) (driver.Exit, error) {
-	runner, ok := a.o.Driver.(driver.Exec)
+func (p *Part) execCommand(ctx context.Context, request model.ExecRequest, s client.ExecStreams) (driver.Exit, error) {
+	runner, ok := p.o.Driver.(driver.Exec)
 	if !ok {
 		return driver.Exit{}, errors.New("this node cannot run commands in instances")
 	}
@@ -51,7 +47,7 @@ func (a *Agent) execCommand(ctx context.Context, request model.ExecRequest, s cl
 		Tools:   request.Tools,
 	}
 	if request.Process != "" {
-		if err := a.services.PrepareCommand(ctx, model.ServiceID(request.Process), &spec, s.Stderr); err != nil {
+		if err := p.o.Services.PrepareCommand(ctx, model.ServiceID(request.Process), &spec, s.Stderr); err != nil {
 			return driver.Exit{}, err
 		}
 	}

@@ -1,4 +1,4 @@
-package agent
+package sessions
 
 import (
 	"context"
@@ -11,19 +11,18 @@ import (
 )
 
 // trimAppLogs applies the limits of the apps' logs each minute, until ctx ends.
-func (a *Agent) trimAppLogs(ctx context.Context) error {
-	logs, ok := a.o.Driver.(driver.AppLogs)
+func (p *Part) trimAppLogs(ctx context.Context) {
+	logs, ok := p.o.Driver.(driver.AppLogs)
 	for ; ok; ok = delay.Sleep(ctx, time.Minute) {
 		if err := logs.TrimAppLogs(); err != nil {
-			a.o.Logger.Warn("the limits of the apps' logs cannot be applied; retrying", "node", a.o.ID, "err", err)
+			p.o.Logger.Warn("the limits of the apps' logs cannot be applied; retrying", "node", p.o.ID, "err", err)
 		}
 	}
-	return nil
 }
 
 // answerAppLog reads a part of an app's log. If the request says so, it waits up to logWait for lines.
-func (a *Agent) answerAppLog(ctx context.Context, r model.AppLogRequest) model.AgentAnswerInput {
-	logs, ok := a.o.Driver.(driver.AppLogs)
+func (p *Part) answerAppLog(ctx context.Context, r model.AppLogRequest) model.AgentAnswerInput {
+	logs, ok := p.o.Driver.(driver.AppLogs)
 	if !ok {
 		return unanswered(model.Invalid, "this node does not store the logs of apps")
 	}

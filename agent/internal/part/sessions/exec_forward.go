@@ -1,4 +1,4 @@
-package agent
+package sessions
 
 import (
 	"context"
@@ -20,8 +20,8 @@ import (
 const forwardDialTime = 10 * time.Second
 
 // forwardPort relays between a session and a port of a machine, until both directions have ended.
-func (a *Agent) forwardPort(ctx context.Context, request model.ExecRequest, s client.ExecStreams) error {
-	conn, err := a.dialPort(ctx, request.Machine, request.Port)
+func (p *Part) forwardPort(ctx context.Context, request model.ExecRequest, s client.ExecStreams) error {
+	conn, err := p.dialPort(ctx, request.Machine, request.Port)
 	if err != nil {
 		return err
 	}
@@ -55,15 +55,15 @@ func closeWrite(w io.Writer) {
 }
 
 // dialPort connects to a port at the first address of a machine on which a program listens.
-func (a *Agent) dialPort(ctx context.Context, machine string, port int) (net.Conn, error) {
-	dialer, ok := a.o.Driver.(driver.Dialer)
+func (p *Part) dialPort(ctx context.Context, machine string, port int) (net.Conn, error) {
+	dialer, ok := p.o.Driver.(driver.Dialer)
 	if !ok {
 		return nil, errors.New("this node cannot connect to ports of instances")
 	}
 	ctx, cancel := context.WithTimeout(ctx, forwardDialTime)
 	defer cancel()
 	var failures []error
-	for _, host := range a.addressesOf(machine) {
+	for _, host := range p.addressesOf(machine) {
 		conn, err := dialer.DialMachine(ctx, machine, "tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 		if err == nil {
 			return conn, nil
@@ -77,14 +77,13 @@ func (a *Agent) dialPort(ctx context.Context, machine string, port int) (net.Con
 }
 
 // addressesOf returns the addresses that a machine has in its own network.
-func (a *Agent) addressesOf(machine string) []string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (p *Part) addressesOf(machine string) []string {
+	desired, _ := p.node.Assignments()
 	hosts := []string{"127.0.0.1", "::1"}
-	if a.state.desired == nil {
+	if desired == nil {
 		return hosts
 	}
-	for _, w := range a.state.desired.Instances {
+	for _, w := range desired.Instances {
 		if w.Machine == machine && w.Addr != "" {
 			hosts = append(hosts, w.Addr)
 		}

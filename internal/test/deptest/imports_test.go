@@ -90,7 +90,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/internal/part/traffic", []string{"agent/driver", "agent/internal/ingress", "agent/internal/loop", "client", "internal/directory", "internal/mesh", "internal/routing", "model"}, "a part knows the agent by an interface, and no other part"},
 	{"agent/internal/part/sessions", []string{"agent/driver", "agent/internal/loop", "client", "internal/agentport", "model"}, "a part knows the agent by an interface, and no other part"},
 	{"agent/...", []string{"model", "agent/driver"}, "leaves never import each other: the agent connects them"},
-	{"agent", []string{"model", "internal/mesh", "internal/directory", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir", "internal/applog", "internal/mailbox", "internal/routing", "internal/volumefill", "internal/volumetar"}, "a node needs the API and its driver, nothing of the control plane"},
+	{"agent", []string{"model", "client", "registry/auth", "keyfile", "agent/...", "internal/replace", "internal/agentport"}, "a node needs the API and its driver, nothing of the control plane"},
 	{"cli/render", []string{"model", "client", "internal/replace", "internal/textfile", "cli/internal/yamlfile"}, "an output that reads the API"},
 	{"cli/render/tooltest", nil, "only a test"},
 	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},

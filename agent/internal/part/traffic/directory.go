@@ -56,9 +56,14 @@ type directoryCopy struct {
 }
 
 func newDirectoryCopy(o Options) *directoryCopy {
-	c := &directoryCopy{due: loop.NewSignal(), retryDue: loop.NewSignal(), upToDate: map[int]bool{}, changed: make(chan struct{})}
-	c.reportDue = loop.NewSignal()
-	c.drainedAt = map[string]time.Time{}
+	c := &directoryCopy{
+		due:       loop.NewSignal(),
+		retryDue:  loop.NewSignal(),
+		reportDue: loop.NewSignal(),
+		upToDate:  map[int]bool{},
+		changed:   make(chan struct{}),
+		drainedAt: map[string]time.Time{},
+	}
 	c.journal.Path = filepath.Join(o.StateDir, directoryName)
 	for _, part := range []any{o.Router, o.Driver} {
 		if consumer, ok := part.(DirectoryConsumer); ok {

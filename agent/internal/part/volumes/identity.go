@@ -65,9 +65,11 @@ func (p *Part) FetchConfirmedIDs(reported []model.VolumeDirectory) {
 	}
 }
 
-// PrepareLaunch checks the volumes of an instance that is about to start, and creates the new ones. It reports whether the
-// server has confirmed all of their ids. instance may be nil.
-func (p *Part) PrepareLaunch(ctx context.Context, instance *model.Assignment, relaunch bool) (confirmed bool, err error) {
+// PrepareLaunch checks the volumes of an instance that is about to start, and creates the new ones. It reports whether
+// the server has confirmed all of their ids. instance may be nil.
+func (p *Part) PrepareLaunch(
+	ctx context.Context, instance *model.Assignment, relaunch bool,
+) (confirmed bool, err error) {
 	host, ok := p.o.Driver.(volumeHost)
 	if !ok || instance == nil || len(instance.Volumes) == 0 {
 		return true, nil

@@ -42,7 +42,7 @@ func (a *Agent) downloadFor(ctx context.Context, s step, note string, download f
 	if !wanted {
 		return false
 	}
-	a.reportDue.raise()
+	a.reportDue.Raise()
 	err := download(pulling)
 	a.mu.Lock()
 	delete(a.state.pulls, s.machine)
@@ -58,6 +58,12 @@ func (a *Agent) downloadFor(ctx context.Context, s step, note string, download f
 type pull struct {
 	cancel context.CancelFunc
 	note   string
+}
+
+func (a *Agent) wants(machine string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.wantedLocked(machine)
 }
 
 // wantedLocked reports whether a machine should run, according to the last assignments.
@@ -123,7 +129,7 @@ func (a *Agent) retire(machines []driver.Status) (remove func() error) {
 	if counter, ok := a.o.Images.(interface{ Removed() int64 }); ok {
 		defer func(before int64) {
 			if counter.Removed() != before {
-				a.reportDue.raise()
+				a.reportDue.Raise()
 			}
 		}(counter.Removed())
 	}

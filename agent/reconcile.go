@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/delay"
 )
 
 const (
@@ -40,17 +41,17 @@ func (a *Agent) reconcile(ctx context.Context) error {
 	defer abandon()
 	var steps sync.WaitGroup
 	slots := make(chan struct{}, a.o.Parallel)
-	drained := time.AfterFunc(longestWait, a.passDue.raise)
+	drained := time.AfterFunc(longestWait, a.passDue.Raise)
 	drained.Stop() // until a machine drains
 	defer drained.Stop()
 	p := a.newPauses()
-	for a.passDue.wait(ctx) {
+	for a.passDue.Wait(ctx) {
 		due, drain, unused, err := a.pass(ctx)
 		if err != nil {
 			pause := p.next(longestWait)
 			a.o.Logger.Warn("the instances could not be listed", "node", a.o.ID, "err", err, "again_in", pause)
-			if sleep(ctx, pause, nil) {
-				a.passDue.raise()
+			if delay.Sleep(ctx, pause) {
+				a.passDue.Raise()
 			}
 			continue
 		}
@@ -63,7 +64,7 @@ func (a *Agent) reconcile(ctx context.Context) error {
 				a.o.Logger.Warn("an unused image could not be deleted", "node", a.o.ID, "err", err)
 			}
 		})
-		steps.Go(a.removeVolumes(working))
+		steps.Go(a.volumes.PlanRemoval(working))
 		for disk, s := range due {
 			steps.Go(func() { a.work(ctx, working, slots, disk, s) })
 		}
@@ -102,7 +103,7 @@ func (a *Agent) pass(ctx context.Context) (due map[string]step, drain time.Durat
 	}
 	_ = a.state.file.flush() // the first failure has been logged
 	if len(due) > 0 {
-		a.reportDue.raise()
+		a.reportDue.Raise()
 	}
 	return due, drain, unused, nil
 }
@@ -121,12 +122,12 @@ func (a *Agent) beginsToLook() bool {
 
 // lookAgain triggers a pass and a report after launchLook.
 func (a *Agent) lookAgain(ctx context.Context) {
-	sleep(ctx, launchLook, nil)
+	delay.Sleep(ctx, launchLook)
 	a.mu.Lock()
 	a.state.looking = false
 	a.mu.Unlock()
-	a.passDue.raise()
-	a.reportDue.raise()
+	a.passDue.Raise()
+	a.reportDue.Raise()
 }
 
 // choose returns the steps that are due. drain is the time until the next machine has drained; 0: none drains. settled
@@ -211,18 +212,18 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 		a.mu.Lock()
 		delete(a.state.busy, disk)
 		a.mu.Unlock()
-		a.passDue.raise()
-		a.reportDue.raise()
+		a.passDue.Raise()
+		a.reportDue.Raise()
 	}()
 	defer a.discardSecrets(s)
 	// Before taking a slot, so that other steps need not wait.
 	if !a.pull(ctx, s) || !a.fetchMountedFiles(ctx, s) || !a.fetchSecrets(ctx, s) || !a.awaitVolumes(ctx, s) {
 		return
 	}
-	if !a.order.AwaitDependencies(ctx, s.wanted) || !a.awaitTurn(ctx, s) || !a.awaitConfinement(ctx, s) {
+	if !a.order.AwaitDependencies(ctx, s.wanted) || !a.awaitTurn(ctx, s) || !a.traffic.AwaitConfinement(ctx, s.wanted) {
 		return
 	}
-	leave, err := a.volumes.pauses.enter(ctx, &gateHolder{volumes: s.volumes})
+	leave, err := a.volumes.HoldOffPauses(ctx, s.volumes)
 	if err != nil {
 		return
 	}
@@ -236,7 +237,7 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 		return
 	}
 	// A disk may have gone while the step waited for its slot. The next pass then finds out.
-	if confirmed, _ := a.prepareVolumes(ctx, s); !confirmed || ctx.Err() != nil {
+	if confirmed, _ := a.volumes.PrepareLaunch(ctx, s.wanted, s.verb == relaunch); !confirmed || ctx.Err() != nil {
 		<-slots
 		return
 	}
@@ -251,7 +252,7 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 		a.o.Logger.Info("done", "step", s.verb, "machine", s.machine, "took", time.Since(began))
 	case ctx.Err() == nil:
 		a.o.Logger.Warn("a step failed", "step", s.verb, "machine", s.machine, "err", err)
-		sleep(ctx, stepPause, nil)
+		delay.Sleep(ctx, stepPause)
 	}
 }
 
@@ -276,7 +277,7 @@ func (a *Agent) do(ctx, working context.Context, s step) error {
 		defer cancel()
 		return a.o.Driver.Remove(removeCtx, s.machine)
 	case launch:
-		a.awaitDirectory(ctx, s.wanted)
+		a.traffic.AwaitDirectory(ctx, s.wanted)
 		launchCtx, cancel := context.WithTimeout(working, launchLimit)
 		defer cancel()
 		spec, err := specOf(s)

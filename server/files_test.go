@@ -134,7 +134,7 @@ func TestFiles_ASingleServerNamesWhatIsLost(t *testing.T) {
 		}
 	}
 	c.awaitWhy("the image layered", "the image tree", "the mounted file /run/secrets/f of release 1 of site",
-		"the upload of release 1 of site", "import each image again")
+		"the upload of release 1 of site", "import the image again")
 	c.storeFiles(rootFS)
 	c.awaitFiles("after the remedy", files)
 	c.awaitWhy("nothing is wrong")

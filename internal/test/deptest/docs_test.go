@@ -239,7 +239,8 @@ func TestDocs_ConditionsAreComplete(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name := range strings.FieldsSeq(`model/cluster model/warning model/host model/path model/ingress model/alert
-		model/checkout model/cluster_backup registry/internal/explain/finding registry/internal/core/drill`) {
+		model/checkout model/cluster_backup registry/internal/explain/finding registry/internal/core/drill
+		registry/internal/backups/line registry/internal/backups/ancestor`) {
 		text, err := os.ReadFile(filepath.Join(root, name+".go"))
 		if err != nil {
 			t.Fatal(err)

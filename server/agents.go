@@ -66,7 +66,8 @@ func (a *agents) reach(t target) (client *http.Client, scheme string, err error)
 	case a.authority == nil:
 		return nil, "", fmt.Errorf("call the agent at %s: it requires TLS, but this server has none", t.address())
 	}
-	return agentClient(&http.Transport{DisableKeepAlives: true, TLSClientConfig: a.authority.Party().CallNode(t.uid)}), "https", nil
+	config := a.authority.Party().CallNode(t.uid)
+	return agentClient(&http.Transport{DisableKeepAlives: true, TLSClientConfig: config}), "https", nil
 }
 
 // Nudge tells an agent that the desired revision of its node has changed.

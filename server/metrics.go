@@ -99,7 +99,8 @@ func (t *term) ownMetrics() []metric {
 		counter("muster_server_nudges_total", "Nudges delivered to agents.", t.agents.sent.Load),
 		counter("muster_server_nudges_failed_total", "Failed nudges. The next heartbeat delivers the same information.", t.agents.failed.Load),
 		gauge("muster_server_connections", "Open connections.", t.listener.Connections),
-		counter("muster_server_connections_refused_total", "Connections refused because of the limit.", t.listener.Refused),
+		counter("muster_server_connections_refused_total", "Connections refused because of the limit.",
+			t.listener.Refused),
 	}
 }
 

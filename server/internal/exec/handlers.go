@@ -14,7 +14,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// CallerHandler serves the caller of a session as a WebSocket. The first message has the request, all others are its streams.
+// CallerHandler serves the caller of a session as a WebSocket. The first message has the request, all others are its
+// streams.
 func (e *Sessions) CallerHandler(kind Kind) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.Context()))
@@ -59,7 +60,9 @@ func atExpiry(p model.Principal, f func()) (stop func()) {
 }
 
 // execOver requests a connection from the agent and relays messages between it and the caller.
-func (e *Sessions) execOver(ctx context.Context, target, id string, session *execSession, caller *websocket.Conn) error {
+func (e *Sessions) execOver(
+	ctx context.Context, target, id string, session *execSession, caller *websocket.Conn,
+) error {
 	request, err := readExecRequest(caller)
 	if err != nil {
 		return err
@@ -149,7 +152,9 @@ func (e *Sessions) AgentHandler() http.Handler {
 
 // upgradeExec upgrades a request to a WebSocket. The connection ends when the peer stays silent, or, if its machine
 // still responds, after it was silent for the time that it may be suspended.
-func (e *Sessions) upgradeExec(w http.ResponseWriter, r *http.Request, suspended time.Duration, protocols ...string) (*websocket.Conn, error) {
+func (e *Sessions) upgradeExec(
+	w http.ResponseWriter, r *http.Request, suspended time.Duration, protocols ...string,
+) (*websocket.Conn, error) {
 	upgrader := websocket.Upgrader{Subprotocols: protocols, CheckOrigin: e.options.CheckOrigin}
 	alive := keepalive.Options{Silence: e.options.Ping * 5 / 2, Suspended: suspended}
 	return upgrader.Upgrade(&keepalive.Hijacker{ResponseWriter: w, Options: alive}, r, http.Header{})
@@ -161,8 +166,8 @@ const (
 	execExpelled = 4403 // the caller's access key became invalid
 )
 
-// closeWithError sends an error to a peer and closes the session. The reason in a close frame is limited to 123 bytes, so the
-// error is a separate message.
+// closeWithError sends an error to a peer and closes the session. The reason in a close frame is limited to 123 bytes,
+// so the error is a separate message.
 func closeWithError(conn *websocket.Conn, err error) {
 	known, ok := errors.AsType[*model.Error](err)
 	if !ok {

@@ -24,9 +24,9 @@ func (d *Driver) TrimAppLogs() error { return d.appLogs().ApplyLimits(d.opts.App
 // IsUnrecorded implements driver.AppLogs.
 func (d *Driver) IsUnrecorded(ref driver.ProcessRef) bool {
 	at := d.serviceAt(ref)
-	if !isName(at.name) {
+	if !isName(at.Name) {
 		return false
 	}
-	r, _, err := at.service()
+	r, _, err := at.Service()
 	return err == nil && r.Spec.AppLog.Key == ""
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
 // Callers returns the remote address of each established TCP connection to a listening port of a running machine.
@@ -12,11 +14,11 @@ func (d *Driver) Callers(ctx context.Context, name string) (callers []netip.Addr
 	if err != nil {
 		return nil, err
 	}
-	listeners, err := listenersOf(p.Leader)
+	listeners, err := machine.ListenersOf(p.Leader)
 	if err != nil {
 		return nil, err
 	}
-	err = walkSockets(p.Leader, tcpEstablished, func(local, remote netip.AddrPort) {
+	err = machine.WalkSockets(p.Leader, machine.TcpEstablished, func(local, remote netip.AddrPort) {
 		if slices.ContainsFunc(listeners, func(at netip.AddrPort) bool { return at.Port() == local.Port() }) {
 			callers = append(callers, remote.Addr().Unmap())
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
 // claim creates the files of a new machine. It fails if the machine exists, or if a live machine has the disk. It
@@ -48,12 +49,12 @@ func (d *Driver) claim(ctx context.Context, spec driver.Spec, img image.Image) (
 }
 
 // plan returns the record of a launch.
-func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (record, error) {
-	boot, err := hostBoot()
+func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (machine.Record, error) {
+	boot, err := machine.HostBoot()
 	if err != nil {
-		return record{}, err
+		return machine.Record{}, err
 	}
-	r := record{
+	r := machine.Record{
 		Spec:         spec,
 		Root:         img.Path,
 		Disk:         filepath.Join(d.opts.StateDir, "disks", spec.Disk),
@@ -64,15 +65,15 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (r
 	}
 	if spec.DiskLimitMB > 0 {
 		if err := d.DiskLimits(ctx); err != nil {
-			return record{}, err
+			return machine.Record{}, err
 		}
 	}
 	if r.Binds, err = d.binds(spec); err != nil {
-		return record{}, err
+		return machine.Record{}, err
 	}
 	if spec.Addr != "" {
 		if r.ResolvConf, err = d.Resolver(); err != nil {
-			return record{}, err
+			return machine.Record{}, err
 		}
 		if text := d.namesResolver(r.ResolvConf, d.nodeResolvConf(), spec); text != "" {
 			r.ResolvConf = text
@@ -80,12 +81,12 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (r
 		}
 		r.ResolvLater = r.ResolvConf == "" && d.opts.ResolvConf != ResolvOff
 	}
-	r.planPayload(img)
+	planPayload(&r, img)
 	if err := d.planCapabilities(&r); err != nil {
-		return record{}, err
+		return machine.Record{}, err
 	}
 	if err := d.planSettings(&r); err != nil {
-		return record{}, err
+		return machine.Record{}, err
 	}
 	if r.StartTimeout == 0 {
 		r.StartTimeout = 30 * time.Second
@@ -97,7 +98,7 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (r
 }
 
 // put creates the machine's disk, lock file and directory. The directory comes last, and is complete when it appears.
-func (d *Driver) put(m machine, r record, fresh bool) (*os.File, error) {
+func (d *Driver) put(m machine.Machine, r machine.Record, fresh bool) (*os.File, error) {
 	if fresh { // files that are there were left by a crash
 		if err := os.RemoveAll(r.Disk); err != nil {
 			return nil, err
@@ -106,44 +107,44 @@ func (d *Driver) put(m machine, r record, fresh bool) (*os.File, error) {
 			return nil, err
 		}
 	}
-	tmp := machine{state: m.state, name: making + m.name}
-	if err := os.RemoveAll(tmp.dir()); err != nil {
+	tmp := machine.Machine{State: m.State, Name: making + m.Name}
+	if err := os.RemoveAll(tmp.Dir()); err != nil {
 		return nil, err
 	}
-	for _, dir := range []string{tmp.path("root"), filepath.Dir(m.lockPath()), r.Disk} {
+	for _, dir := range []string{tmp.Path("root"), filepath.Dir(m.LockPath()), r.Disk} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return nil, err
 		}
 	}
 	if r.Spec.DiskLimitMB == 0 { // else the supervisor creates them, after it has mounted the limited file system
-		if err := r.makeLayers(); err != nil {
+		if err := r.MakeLayers(); err != nil {
 			return nil, err
 		}
 	}
-	m.at(failpoint.LaunchDisk)
-	if err := errors.Join(tmp.write("machine.json", r), tmp.reserve()); err != nil {
+	m.ReportStep(failpoint.LaunchDisk)
+	if err := errors.Join(tmp.Write("machine.json", r), tmp.Reserve()); err != nil {
 		return nil, err
 	}
-	m.at(failpoint.LaunchRecord)
-	lock, err := m.tryLock()
+	m.ReportStep(failpoint.LaunchRecord)
+	lock, err := m.TryLock()
 	if err != nil {
 		return nil, err
 	}
 	if lock == nil {
-		return nil, fmt.Errorf("%w: %s is being removed", driver.ErrExists, m.name)
+		return nil, fmt.Errorf("%w: %s is being removed", driver.ErrExists, m.Name)
 	}
-	m.at(failpoint.LaunchLock)
-	if err := os.Rename(tmp.dir(), m.dir()); err != nil {
+	m.ReportStep(failpoint.LaunchLock)
+	if err := os.Rename(tmp.Dir(), m.Dir()); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
-	m.at(failpoint.LaunchPutDown)
+	m.ReportStep(failpoint.LaunchPutDown)
 	_ = markOwned(r.Disk) // if the mark stays, sweepDisks removes it
 	return lock, nil
 }
 
 // forget deletes the files of a machine that has ended: its directory, its lock file, and its disk unless another
 // machine has it. It closes the lock. With the last machine, it also removes the resources that all machines share.
-func (d *Driver) forget(m machine, r record, lock *os.File) error {
+func (d *Driver) forget(m machine.Machine, r machine.Record, lock *os.File) error {
 	d.mu.Lock()
 	trash, err := d.discardLocked(m, r)
 	d.mu.Unlock()
@@ -151,24 +152,25 @@ func (d *Driver) forget(m machine, r record, lock *os.File) error {
 		err = errors.Join(err, os.RemoveAll(path))
 	}
 	if err != nil {
-		return errors.Join(m.orRemoved(err), lock.Close())
+		return errors.Join(m.OrRemoved(err), lock.Close())
 	}
-	d.steady.Delete(m.name)
-	d.unrecovered.forget(m.name)
-	m.at(failpoint.RemoveDeleted)
-	err = errors.Join(m.forgetUnsaved(), m.dropDeadline(leaseEnd), m.dropDeadline(pauseEnd), os.Remove(m.lockPath()))
-	m.at(failpoint.RemoveUnlocked)
+	d.steady.Delete(m.Name)
+	d.unrecovered.forget(m.Name)
+	m.ReportStep(failpoint.RemoveDeleted)
+	err = errors.Join(m.ForgetUnsaved(), m.DropDeadline(machine.LeaseEnd),
+		m.DropDeadline(machine.PauseEnd), os.Remove(m.LockPath()))
+	m.ReportStep(failpoint.RemoveUnlocked)
 	return errors.Join(err, lock.Close())
 }
 
 // discardLocked renames the directory and the disk of a machine, so that it is no longer listed. It returns the paths
 // to delete.
-func (d *Driver) discardLocked(m machine, r record) (trash []string, err error) {
+func (d *Driver) discardLocked(m machine.Machine, r machine.Record) (trash []string, err error) {
 	all, _, err := d.statuses()
 	if err != nil {
 		return nil, err
 	}
-	others := slices.DeleteFunc(all, func(s driver.Status) bool { return s.Spec.Machine == m.name })
+	others := slices.DeleteFunc(all, func(s driver.Status) bool { return s.Spec.Machine == m.Name })
 	if err := d.releaseMemoryVolumes(others); err != nil {
 		return nil, err
 	}
@@ -181,10 +183,10 @@ func (d *Driver) discardLocked(m machine, r record) (trash []string, err error) 
 			direct{opts: d.opts}.clear(r)
 		}
 	}
-	m.at(failpoint.RemoveShared)
-	paths := []string{m.dir()}
+	m.ReportStep(failpoint.RemoveShared)
+	paths := []string{m.Dir()}
 	if r.Disk != "" && !slices.ContainsFunc(others, func(s driver.Status) bool { return s.Spec.Disk == r.Spec.Disk }) {
-		paths = []string{r.Disk, m.dir()} // the directory last, because the machine is listed until then
+		paths = []string{r.Disk, m.Dir()} // the directory last, because the machine is listed until then
 	}
 	for _, path := range paths {
 		to := filepath.Join(filepath.Dir(path), gone+filepath.Base(path))
@@ -193,17 +195,17 @@ func (d *Driver) discardLocked(m machine, r record) (trash []string, err error) 
 			return trash, err
 		}
 		trash = append(trash, to)
-		if path == m.dir() {
-			m.at(failpoint.RemoveDirectory)
+		if path == m.Dir() {
+			m.ReportStep(failpoint.RemoveDirectory)
 		} else {
-			m.at(failpoint.RemoveDisk)
+			m.ReportStep(failpoint.RemoveDisk)
 		}
 	}
 	return trash, nil
 }
 
-func (d *Driver) machine(name string) machine {
-	return machine{state: d.opts.StateDir, name: name, reached: d.opts.Reached}
+func (d *Driver) machine(name string) machine.Machine {
+	return machine.Machine{State: d.opts.StateDir, Name: name, Reached: d.opts.Reached}
 }
 
 // names returns the names of all machines.

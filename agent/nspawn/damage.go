@@ -14,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -39,17 +40,17 @@ func specFromName(name string) driver.Spec {
 
 // recordOrName returns the record of a machine. If the record is damaged, damage is the error, and the returned record
 // is derived from the machine's name. That is enough to stop, clean up and enter the machine.
-func (d *Driver) recordOrName(ctx context.Context, m machine) (r record, damage, err error) {
-	r, damage = m.record()
+func (d *Driver) recordOrName(ctx context.Context, m machine.Machine) (r machine.Record, damage, err error) {
+	r, damage = m.Record()
 	if damage == nil || errors.Is(damage, fs.ErrNotExist) {
 		return r, nil, damage
 	}
-	r = record{Spec: specFromName(m.name)}
+	r = machine.Record{Spec: specFromName(m.Name)}
 	r.Spec.Addr = "unknown" // so that its network is removed
-	if exists(m.path(initSocket)) {
-		r.Init = &initPlan{}
+	if machine.Exists(m.Path(machine.InitSocket)) {
+		r.Init = &machine.InitPlan{}
 	}
-	if r.HostBoot, err = hostBoot(); err != nil {
+	if r.HostBoot, err = machine.HostBoot(); err != nil {
 		return r, damage, err
 	}
 	return r, damage, d.launcher(ctx).place(ctx, &r)
@@ -57,33 +58,34 @@ func (d *Driver) recordOrName(ctx context.Context, m machine) (r record, damage,
 
 // recoverDamaged is recover for a machine whose record is damaged. The caller holds the machine's lock file. A machine
 // that still runs cannot be adopted, and continues without a supervisor.
-func (d *Driver) recoverDamaged(ctx context.Context, m machine) error {
+func (d *Driver) recoverDamaged(ctx context.Context, m machine.Machine) error {
 	r, damage, err := d.recordOrName(ctx, m)
 	if err != nil {
 		return err
 	}
-	if m.has("exit.json") {
-		if m.released() {
+	if m.Has("exit.json") {
+		if m.Released() {
 			return nil
 		}
-		return m.letGo(r)
+		return m.LetGo(r)
 	}
 	d.reap(m)
-	p, _ := m.progress() // an error means that it is damaged too
+	p, _ := m.Progress() // an error means that it is damaged too
 	if p.Nspawn.Alive() && p.Leader.Alive() {
 		return damage
 	}
-	res := result{ready: true, running: p.Running, reason: "ended, and its record is damaged: " + damage.Error()}
-	if before, err := m.launchedBeforeBoot(); err == nil && before {
-		res.code = model.BecauseNodeRestarted
+	reason := "ended, and its record is damaged: " + damage.Error()
+	res := machine.Result{Ready: true, Running: p.Running, Reason: reason}
+	if before, err := launchedBeforeBoot(m); err == nil && before {
+		res.Code = model.BecauseNodeRestarted
 	}
-	d.opts.Logger.Warn("an instance whose record is damaged has ended", "machine", m.name, "err", damage)
-	return m.finish(r, res)
+	d.opts.Logger.Warn("an instance whose record is damaged has ended", "machine", m.Name, "err", damage)
+	return m.Finish(r, res)
 }
 
 // launchedBeforeBoot reports whether the record was written before the host booted.
-func (m machine) launchedBeforeBoot() (bool, error) {
-	info, err := os.Stat(m.path("machine.json"))
+func launchedBeforeBoot(m machine.Machine) (bool, error) {
+	info, err := os.Stat(m.Path("machine.json"))
 	if err != nil {
 		return false, err
 	}
@@ -107,12 +109,12 @@ func (d *Driver) Mend(ctx context.Context, spec driver.Spec) error {
 	}
 	defer unlock()
 	m := d.machine(spec.Machine)
-	_, damage := m.record()
+	_, damage := m.Record()
 	if errors.Is(damage, fs.ErrNotExist) {
-		return fmt.Errorf("%w: %s", driver.ErrNotFound, m.name)
+		return fmt.Errorf("%w: %s", driver.ErrNotFound, m.Name)
 	}
 	if damage == nil { // List repairs the record of what runs, if it can
-		return m.progressDamage()
+		return progressDamage(m)
 	}
 	img, err := d.images.Resolve(spec.Image, spec.ImageDigest)
 	if err != nil {
@@ -122,37 +124,37 @@ func (d *Driver) Mend(ctx context.Context, spec driver.Spec) error {
 	if err != nil {
 		return err
 	}
-	if before, err := m.launchedBeforeBoot(); err == nil && before {
+	if before, err := launchedBeforeBoot(m); err == nil && before {
 		r.HostBoot = "" // the ID of that earlier boot is lost
 	}
-	if err := m.write("machine.json", r); err != nil {
+	if err := m.Write("machine.json", r); err != nil {
 		return err
 	}
-	d.opts.Logger.Warn("the damaged record of an instance was repaired", "machine", m.name, "file",
-		m.path("machine.json"), "err", damage)
+	d.opts.Logger.Warn("the damaged record of an instance was repaired", "machine", m.Name, "file",
+		m.Path("machine.json"), "err", damage)
 	return nil
 }
 
 // processRecord returns the record of a process. If the record is damaged, damage is the error, and the returned record
 // is derived from the names of the process and its machine.
-func (d *Driver) processRecord(ctx context.Context, at machine) (r serviceRecord, damage, err error) {
-	r, _, damage = at.service()
+func (d *Driver) processRecord(ctx context.Context, at machine.Machine) (r machine.ServiceRecord, damage, err error) {
+	r, _, damage = at.Service()
 	if damage == nil || errors.Is(damage, fs.ErrNotExist) {
 		return r, nil, damage
 	}
-	ref := refOf(at.name)
+	ref := machine.RefOf(at.Name)
 	in := d.machine(ref.Machine)
 	owner, _, err := d.recordOrName(ctx, in)
 	if errors.Is(err, fs.ErrNotExist) { // without the machine, nothing is left of the process
-		return serviceRecord{Spec: driver.ProcessSpec{ProcessRef: ref}, Group: cgroup.Group{}}, damage, nil
+		return machine.ServiceRecord{Spec: driver.ProcessSpec{ProcessRef: ref}, Group: cgroup.Group{}}, damage, nil
 	}
 	if err != nil {
 		return r, damage, err
 	}
-	p, _ := in.progress() // an error means that it does not run
-	return serviceRecord{
+	p, _ := in.Progress() // an error means that it does not run
+	return machine.ServiceRecord{
 		Spec: driver.ProcessSpec{ProcessRef: ref}, Leader: p.Leader, HostBoot: owner.HostBoot,
-		Group: owner.groupFor(processGroup + ref.Name), Aside: owner.aside(),
+		Group: groupFor(owner, processGroup+ref.Name), Aside: asideGroup(owner),
 	}, damage, nil
 }
 

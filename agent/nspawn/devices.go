@@ -1,30 +1,20 @@
 package nspawn
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/model"
 )
 
-// device is a device of the node in a machine. The machine gets its own file, so that it cannot change the node's.
-type device struct {
-	Path   string `json:"path"` // in the machine
-	Number uint64 `json:"number"`
-	Mode   uint32 `json:"mode"`
-	UID    int    `json:"uid"`
-	GID    int    `json:"gid"`
-}
-
 // findDevices returns the devices for the entries of Runtime.Devices. A directory stands for the devices below it.
-func (d *Driver) findDevices(entries []string) (all []device, err error) {
+func (d *Driver) findDevices(entries []string) (all []machine.Device, err error) {
 	for _, entry := range entries {
 		onNode, at, _ := model.ParseDevice(entry) // validated
 		if !slices.ContainsFunc(d.opts.HostPaths, func(dir string) bool { return model.Within(onNode, dir) }) {
@@ -35,7 +25,7 @@ func (d *Driver) findDevices(entries []string) (all []device, err error) {
 		if err != nil {
 			return nil, err
 		}
-		found, err := devicesBelow(bind{Root: root, Rel: rel, At: at})
+		found, err := devicesBelow(machine.Bind{Root: root, Rel: rel, At: at})
 		if err != nil {
 			return nil, fmt.Errorf("read the device %s: %w", onNode, err)
 		}
@@ -48,21 +38,21 @@ func (d *Driver) findDevices(entries []string) (all []device, err error) {
 }
 
 // devicesBelow follows no links, because other machines can write to allowed directories.
-func devicesBelow(b bind) (found []device, err error) {
+func devicesBelow(b machine.Bind) (found []machine.Device, err error) {
 	top := filepath.Join(b.Root, b.Rel)
 	err = filepath.WalkDir(top, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.Type()&fs.ModeDevice == 0 {
 			return err
 		}
 		below := strings.TrimPrefix(path, top)
-		fd, err := bind{Root: b.Root, Rel: b.Rel + below}.open()
+		fd, err := machine.Bind{Root: b.Root, Rel: b.Rel + below}.Open()
 		if err != nil {
 			return err
 		}
 		defer unix.Close(fd)
 		var info unix.Stat_t
 		err = unix.Fstat(fd, &info)
-		found = append(found, device{
+		found = append(found, machine.Device{
 			Path:   b.At + below,
 			Number: info.Rdev,
 			Mode:   info.Mode,
@@ -72,17 +62,4 @@ func devicesBelow(b bind) (found []device, err error) {
 		return err
 	})
 	return found, err
-}
-
-// createDevices creates the files of devices. The thread has to be in the machine.
-func createDevices(all []device) error {
-	unix.Umask(0)
-	for _, d := range all {
-		_ = os.Remove(d.Path) // systemd-nspawn creates some, such as /dev/net/tun
-		err := errors.Join(os.MkdirAll(filepath.Dir(d.Path), 0o755), unix.Mknod(d.Path, d.Mode, int(d.Number)))
-		if err = errors.Join(err, os.Lchown(d.Path, d.UID, d.GID)); err != nil {
-			return fmt.Errorf("create the device %s: %w", d.Path, err)
-		}
-	}
-	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/internal/rawfile"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/internal/thread"
 	"github.com/muster-cloud/muster/model"
 )
@@ -31,7 +32,7 @@ func (d *Driver) DialMachine(ctx context.Context, name, network, address string)
 		return nil, err
 	}
 	if namespace < 0 {
-		return nil, model.Errorf(model.Conflict, "%w", errMachineEnded)
+		return nil, model.Errorf(model.Conflict, "%w", machine.ErrMachineEnded)
 	}
 	defer unix.Close(namespace)
 	dialer := net.Dialer{KeepAlive: -1, Control: func(_, _ string, socket syscall.RawConn) (err error) {
@@ -42,7 +43,7 @@ func (d *Driver) DialMachine(ctx context.Context, name, network, address string)
 }
 
 // openNetwork returns a descriptor for entering the network of a machine, or -1 if that has ended.
-func openNetwork(name string, leader process) (int, error) {
+func openNetwork(name string, leader machine.Process) (int, error) {
 	if fd, err := rawfile.Open(network.Namespace(name)); err == nil { // cheaper than identifying a process
 		if _, err := unix.IoctlRetInt(fd, unix.NS_GET_NSTYPE); err == nil {
 			return fd, nil

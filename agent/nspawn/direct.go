@@ -12,6 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/systemdconn"
 )
 
 // direct creates the cgroups of machines itself, below the agent's own.
@@ -30,7 +32,7 @@ func (l direct) hasten() {
 	}
 }
 
-func (l direct) place(_ context.Context, r *record) error {
+func (l direct) place(_ context.Context, r *machine.Record) error {
 	own, err := cgroup.Find("")
 	if err != nil {
 		return err
@@ -43,7 +45,7 @@ func (l direct) place(_ context.Context, r *record) error {
 	return nil
 }
 
-func (l direct) createSupervisors(r record) error {
+func (l direct) createSupervisors(r machine.Record) error {
 	err := r.Supervisors.Create()
 	if errors.Is(err, unix.EBUSY) { // on v2, this process is in the parent group
 		if err := l.makeRoom(); err != nil {
@@ -54,7 +56,7 @@ func (l direct) createSupervisors(r record) error {
 	return err
 }
 
-func (l direct) prepare(r record) error {
+func (l direct) prepare(r machine.Record) error {
 	if err := l.createSupervisors(r); err != nil {
 		return err
 	}
@@ -69,23 +71,23 @@ func (l direct) makeRoom() error {
 	if err != nil {
 		return err
 	}
-	if runsSystemd() {
+	if systemdconn.RunsSystemd() {
 		l.opts.Logger.Warn("systemd cannot restart the agent's unit while instances run in it: use --launcher systemd, or DelegateSubgroup=agent with systemd 254 or later")
 	}
 	return own.MakeRoom()
 }
 
-func (l direct) start(_ context.Context, m machine, _ record, to handover) (*os.Process, error) {
+func (l direct) start(_ context.Context, m machine.Machine, _ machine.Record, to handover) (*os.Process, error) {
 	self, err := l.opts.self()
 	if err != nil {
 		return nil, err
 	}
-	log, err := m.supervisorLog()
+	log, err := m.SupervisorLog()
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close()
-	cmd := exec.Command(self, "shim", to.verb, m.dir())
+	cmd := exec.Command(self, "shim", to.verb, m.Dir())
 	cmd.Dir = "/"
 	cmd.Env = l.opts.environ()
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = to.lock, to.ready, log
@@ -93,13 +95,13 @@ func (l direct) start(_ context.Context, m machine, _ record, to handover) (*os.
 	// here. The supervisor makes the mounts slaves itself.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Cloneflags: syscall.CLONE_NEWNS}
 	if err := cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start the supervisor of %s: %w", m.name, err)
+		return nil, fmt.Errorf("start the supervisor of %s: %w", m.Name, err)
 	}
 	return cmd.Process, nil
 }
 
 // clear removes the groups that machines share, given the record of the last machine. Groups in use remain.
-func (l direct) clear(r record) {
+func (l direct) clear(r machine.Record) {
 	r.Supervisors.RemoveEmpty()
 	r.Supervisors.Parent().RemoveEmpty()
 }

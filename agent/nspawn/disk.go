@@ -13,16 +13,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
 const (
 	// While a disk is measured, the walk is active a tenth of the time: each part is followed by a pause of this many
 	// times its duration.
 	walkRest = 9
-	// walkPart is the number of files in a part.
-	walkPart = 256
-	// walkDepth is the maximum depth, because each level needs a descriptor. Deeper files are not counted.
-	walkDepth = 256
 	// walkLinks is the maximum number of files with hard links to remember, so that each is counted once.
 	walkLinks = 100_000
 )
@@ -34,7 +31,7 @@ func (d *Driver) DiskUsage(ctx context.Context, name string) (int64, error) {
 		return 0, fmt.Errorf("%w: %.80q", driver.ErrNotFound, name)
 	}
 	m := d.machine(name)
-	r, err := m.record()
+	r, err := m.Record()
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, fmt.Errorf("%w: %s", driver.ErrNotFound, name)
 	}
@@ -42,7 +39,7 @@ func (d *Driver) DiskUsage(ctx context.Context, name string) (int64, error) {
 		return 0, err
 	}
 	if r.Spec.DiskLimitMB > 0 {
-		return m.limitedUsage(r)
+		return limitedUsage(m, r)
 	}
 	return usedBelow(ctx, filepath.Join(r.Disk, "upper"))
 }
@@ -71,7 +68,7 @@ type walk struct {
 func (w *walk) over(ctx context.Context, dir *os.File, depth int) error {
 	defer dir.Close()
 	for {
-		entries, err := dir.ReadDir(walkPart) // in parts, because there can be millions of entries
+		entries, err := dir.ReadDir(machine.WalkPart) // in parts, because there can be millions of entries
 		for _, entry := range entries {
 			if err := w.add(ctx, dir, entry.Name(), depth); err != nil {
 				return err
@@ -102,7 +99,7 @@ func (w *walk) add(ctx context.Context, dir *os.File, name string, depth int) er
 		return nil
 	}
 	w.bytes += info.Blocks * 512
-	if info.Mode&unix.S_IFMT != unix.S_IFDIR || depth == walkDepth {
+	if info.Mode&unix.S_IFMT != unix.S_IFDIR || depth == machine.WalkDepth {
 		return nil
 	}
 	// The payload may have replaced the directory by a link: don't follow it.
@@ -129,7 +126,7 @@ func (w *walk) counted(info *unix.Stat_t) bool {
 
 // rest pauses after each part, so that a large disk causes little load.
 func (w *walk) rest(ctx context.Context) error {
-	if w.part++; w.part < walkPart {
+	if w.part++; w.part < machine.WalkPart {
 		return nil
 	}
 	pause := time.NewTimer(walkRest * time.Since(w.began))

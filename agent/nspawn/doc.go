@@ -13,6 +13,8 @@
 //	net/            files of the process that answers DNS in machines; see package netd
 //	ingress/        files of the process that answers for hosts; see package ingress
 //
+// The supervisors are in internal/supervisor, and what they share with the driver is in internal/machine.
+//
 // Records that the disk refuses are kept below /run/muster-agent until it accepts them, so that machines can be stopped
 // and removed on a disk that is read-only or full.
 //

@@ -16,6 +16,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/agent/internal/pid1"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
 // Exec implements driver.Exec.
@@ -27,10 +28,10 @@ func (d *Driver) Exec(ctx context.Context, spec driver.ExecSpec, streams driver.
 	if err != nil {
 		return driver.Exit{}, err
 	}
-	o := execOrder{
-		order:  order{Command: spec.Command, Env: spec.Env, User: spec.User, Dir: spec.Dir, Kind: pid1.Command},
+	o := machine.ExecOrder{
+		Order:  machine.Order{Command: spec.Command, Env: spec.Env, User: spec.User, Dir: spec.Dir, Kind: pid1.Command},
 		Leader: p.Leader,
-		Group:  r.groupFor("exec-" + rand.Text()),
+		Group:  groupFor(r, "exec-"+rand.Text()),
 		Window: spec.Window,
 	}
 	if spec.Window != nil { // programs on a terminal need TERM
@@ -42,19 +43,19 @@ func (d *Driver) Exec(ctx context.Context, spec driver.ExecSpec, streams driver.
 			return driver.Exit{}, fmt.Errorf("the node has no tools to bring: %w", err)
 		}
 	}
-	o.order = d.machine(spec.Machine).inMachine(r, o.order, spec.TreeOnly...)
+	o.Order = d.machine(spec.Machine).InMachine(r, o.Order, spec.TreeOnly...)
 	return d.execute(ctx, o, streams)
 }
 
 // execute starts the command's supervisor and serves it until it has ended. Then nothing of the command remains.
-func (d *Driver) execute(ctx context.Context, o execOrder, streams driver.Streams) (driver.Exit, error) {
+func (d *Driver) execute(ctx context.Context, o machine.ExecOrder, streams driver.Streams) (driver.Exit, error) {
 	pumps := newPumps(streams)
 	defer pumps.closeTheirs()
 	stdin, stdout, stderr, err := pumps.open(o.Window != nil)
 	if err != nil {
 		return driver.Exit{}, errors.Join(err, pumps.wait())
 	}
-	control, theirs, err := controlPair()
+	control, theirs, err := machine.ControlPair()
 	if err != nil {
 		return driver.Exit{}, errors.Join(err, pumps.wait())
 	}
@@ -78,8 +79,8 @@ func (d *Driver) execute(ctx context.Context, o execOrder, streams driver.Stream
 		return driver.Exit{}, ctx.Err()
 	case failed != nil:
 		return driver.Exit{}, failed
-	case err != nil && !stays(o.Leader): // the supervisor was in the machine's cgroup when the machine ended
-		return exitOf(syscall.WaitStatus(unix.SIGKILL)), nil
+	case err != nil && !machine.Stays(o.Leader): // the supervisor was in the machine's cgroup when the machine ended
+		return machine.ExitOf(syscall.WaitStatus(unix.SIGKILL)), nil
 	case err != nil:
 		return driver.Exit{}, errors.Join(err, ended)
 	}
@@ -101,7 +102,7 @@ func (p *pumps) follow(control *net.UnixConn) (driver.Exit, error) {
 		if terminal != nil {
 			p.serveTerminal(terminal)
 		}
-		var news execNews
+		var news machine.ExecNews
 		if err := json.Unmarshal(text[:n], &news); err != nil {
 			return driver.Exit{}, fmt.Errorf("read the message of the command's supervisor: %w", err)
 		}
@@ -123,19 +124,4 @@ func received(rights []byte) (*os.File, error) {
 	}
 	unix.CloseOnExec(fds[0])
 	return os.NewFile(uintptr(fds[0]), "terminal"), nil
-}
-
-// controlPair returns both ends of a socket that preserves message boundaries.
-func controlPair() (*net.UnixConn, *os.File, error) {
-	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return nil, nil, fmt.Errorf("create a socket: %w", err)
-	}
-	ours, theirs := os.NewFile(uintptr(fds[0]), "control"), os.NewFile(uintptr(fds[1]), "control")
-	defer ours.Close() // the connection has a copy
-	conn, err := net.FileConn(ours)
-	if err != nil {
-		return nil, nil, errors.Join(err, theirs.Close())
-	}
-	return conn.(*net.UnixConn), theirs, nil
 }

@@ -10,11 +10,13 @@ import (
 	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/internal/smallheap"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/supervisor"
 )
 
-// startCommand runs execOrder.run in the background, and closes the files. If muster-init forks the command and nothing
+// startCommand runs ExecOrder.Run in the background, and closes the files. If muster-init forks the command and nothing
 // else is to be done in the machine, as for a health check, that saves a start of this program.
-func (d *Driver) startCommand(o execOrder, stdio [3]*os.File, control *os.File) (wait func() error, err error) {
+func (d *Driver) startCommand(o machine.ExecOrder, stdio [3]*os.File, control *os.File) (wait func() error, err error) {
 	closeFiles := func() {
 		for _, f := range append(stdio[:], control) {
 			_ = f.Close() // some are the same
@@ -26,18 +28,18 @@ func (d *Driver) startCommand(o execOrder, stdio [3]*os.File, control *os.File) 
 			running.Go(func() error {
 				defer stopGuard()
 				defer closeFiles()
-				return o.run(stdio, control, cgroup.Group{})
+				return o.Run(stdio, control, cgroup.Group{})
 			})
 			return running.Wait, nil
 		}
 	}
 	defer closeFiles()
-	cmd, sealed, err := d.shimCommand(verbExec, "-")
+	cmd, sealed, err := d.shimCommand(supervisor.VerbExec, "-")
 	if err != nil {
 		return nil, err
 	}
 	defer sealed.Close()
-	given, err := handOver(o)
+	given, err := machine.WriteOrder(o)
 	if err != nil {
 		return nil, err
 	}
@@ -49,12 +51,13 @@ func (d *Driver) startCommand(o execOrder, stdio [3]*os.File, control *os.File) 
 
 // startGuard starts a muster-shim that kills and removes a group if this process ends before it has called stop.
 func startGuard(group cgroup.Group) (stop func(), err error) {
-	small, err := openShim()
+	small, err := machine.OpenShim()
 	if err != nil {
 		return nil, err
 	}
 	defer small.Close()
-	plan, err := handOver(shim.Plan{Role: shim.Command, Group: cgroupfs.Of(group.Dirs), Agent: logFD + 1})
+	watch := shim.Plan{Role: shim.Command, Group: cgroupfs.Of(group.Dirs), Agent: supervisor.LogFD + 1}
+	plan, err := machine.WriteOrder(watch)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +67,7 @@ func startGuard(group cgroup.Group) (stop func(), err error) {
 		return nil, err
 	}
 	defer theirs.Close()
-	cmd := sealedCommand(small, []string{shim.Name, "shim", verbExec, "-"}, smallheap.Environ())
+	cmd := sealedCommand(small, []string{shim.Name, "shim", supervisor.VerbExec, "-"}, smallheap.Environ())
 	cmd.Stdin = plan
 	cmd.ExtraFiles = []*os.File{theirs}
 	if err := cmd.Start(); err != nil {

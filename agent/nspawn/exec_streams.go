@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
 // pumps copies the input and output of a command.
@@ -181,6 +182,6 @@ func resizeFile(terminal *os.File, size driver.Window) error {
 		return err
 	}
 	var failed error
-	err = conn.Control(func(fd uintptr) { failed = resize(int(fd), size) })
+	err = conn.Control(func(fd uintptr) { failed = machine.Resize(int(fd), size) })
 	return errors.Join(err, failed)
 }

@@ -29,7 +29,7 @@ func (d *Driver) FailedUnits(ctx context.Context) (found []model.NodeConditionIn
 		if !r.Boot {
 			continue
 		}
-		if failed := d.failedUnits(ctx, m.name); len(failed) > 0 {
+		if failed := d.failedUnits(ctx, m.Name); len(failed) > 0 {
 			found = append(found, model.NodeConditionInput{
 				Code: model.UnitsFailed, Object: r.Spec.Instance, Notice: true,
 				Message: "systemd inside instance " + r.Spec.Instance + " is degraded: " +

@@ -10,12 +10,13 @@ import (
 
 	"github.com/google/renameio/v2"
 
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/model"
 )
 
 // hostBind returns the mount of a host path, or the error why it is not allowed.
-func (d *Driver) hostBind(state string, v model.VolumeMount) (b bind, err error) {
-	b = bind{At: v.Path, ReadOnly: v.ReadOnly}
+func (d *Driver) hostBind(state string, v model.VolumeMount) (b machine.Bind, err error) {
+	b = machine.Bind{At: v.Path, ReadOnly: v.ReadOnly}
 	b.Root, b.Rel, err = d.allowed(v.HostPath)
 	switch {
 	case err != nil && model.IsTimeZoneFile(v.HostPath):
@@ -34,7 +35,7 @@ func (d *Driver) hostBind(state string, v model.VolumeMount) (b bind, err error)
 // missing.
 func (d *Driver) createHostPath(path string) error {
 	parent := filepath.Dir(path)
-	for !exists(parent) {
+	for !machine.Exists(parent) {
 		parent = filepath.Dir(parent)
 	}
 	root, rel, err := d.allowed(parent)
@@ -44,7 +45,7 @@ func (d *Driver) createHostPath(path string) error {
 	}
 	d.mu.Lock() // two machines may need it
 	defer d.mu.Unlock()
-	if err := (bind{Root: root, Rel: rel}).createDirs(strings.TrimPrefix(path[len(parent):], "/")); err != nil {
+	if err := (machine.Bind{Root: root, Rel: rel}).CreateDirs(strings.TrimPrefix(path[len(parent):], "/")); err != nil {
 		return fmt.Errorf("the host path %s: %w", path, err)
 	}
 	return nil

@@ -1,58 +1,17 @@
 package nspawn
 
 import (
-	"bytes"
-	"debug/elf"
-	"encoding/binary"
-	"fmt"
 	"path/filepath"
 	"slices"
+
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
-// idleName is the file in a machine's root directory that idles if the image has no shell.
-const idleName = ".muster-idle"
-
 // idle returns the default command for an image without an init.
-func idle(image rootfs) []string {
-	hasSleep := func(dir string) bool { return image.has(dir + "/sleep") }
-	if !image.has("/bin/sh") || !slices.ContainsFunc(filepath.SplitList(searchPath), hasSleep) {
-		return []string{"/" + idleName}
+func idle(image machine.Rootfs) []string {
+	hasSleep := func(dir string) bool { return image.Has(dir + "/sleep") }
+	if !image.Has("/bin/sh") || !slices.ContainsFunc(filepath.SplitList(machine.SearchPath), hasSleep) {
+		return []string{"/" + machine.IdleName}
 	}
 	return []string{"/bin/sh", "-c", "trap 'exit 0' TERM INT; while :; do sleep 3600 & wait $!; done"}
-}
-
-// installIdle writes a static program that sleeps until a signal ends it. muster's own binary cannot do that job: it
-// needs the C library of the host.
-func (r rootfs) installIdle() error {
-	const base, headerSize, segmentSize = 0x400000, 64, 56
-	const size = uint64(headerSize + segmentSize + len(idleCode))
-	header := elf.Header64{
-		Ident:     [16]byte{0x7f, 'E', 'L', 'F', byte(elf.ELFCLASS64), byte(elf.ELFDATA2LSB), byte(elf.EV_CURRENT)},
-		Type:      uint16(elf.ET_EXEC),
-		Machine:   uint16(idleMachine),
-		Version:   uint32(elf.EV_CURRENT),
-		Entry:     base + headerSize + segmentSize,
-		Phoff:     headerSize,
-		Ehsize:    headerSize,
-		Phentsize: segmentSize,
-		Phnum:     1,
-	}
-	segment := elf.Prog64{
-		Type:   uint32(elf.PT_LOAD),
-		Flags:  uint32(elf.PF_R | elf.PF_X),
-		Vaddr:  base,
-		Filesz: size,
-		Memsz:  size,
-		Align:  64 << 10,
-	}
-	var program bytes.Buffer
-	for _, part := range []any{header, segment, []byte(idleCode)} {
-		if err := binary.Write(&program, binary.LittleEndian, part); err != nil {
-			return err
-		}
-	}
-	if err := r.replaceFile("/", idleName, program.String(), 0o755); err != nil && !r.has(idleName) {
-		return fmt.Errorf("write its /%s: %w", idleName, err)
-	}
-	return nil
 }

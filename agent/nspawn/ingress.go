@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"github.com/muster-cloud/muster/agent/internal/ingress"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
 // verbIngress runs the process ingress instead of a supervisor.
@@ -42,7 +43,7 @@ func (d *Driver) removeSupervisorGroup() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	launcher := direct{opts: d.opts}
-	var r record
+	var r machine.Record
 	if names, _ := d.names(); len(names) == 0 && launcher.place(context.Background(), &r) == nil {
 		launcher.clear(r)
 	}

@@ -12,7 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
-	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/supervisor"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -22,34 +23,13 @@ const (
 	artifactEntries = 100_000
 )
 
-// installOrder is an artifact to unpack in a machine, or to delete there.
-type installOrder struct {
-	ReadOnly bool `json:"readOnly,omitempty"` // the machine has a read-only root
-
-	Leader   process      `json:"leader"`
-	Group    cgroup.Group `json:"group"`
-	Name     string       `json:"name"`
-	FileName string       `json:"fileName"`
-	Unpacked int64        `json:"unpacked"`
-	Entries  int          `json:"entries"`
-	Gone     bool         `json:"gone"` // delete it
-}
-
-// installNews is the result of an installOrder.
-type installNews struct {
-	Installed driver.Installed `json:"installed"`
-	Refused   string           `json:"refused"` // problem of the artifact
-	Failed    string           `json:"failed"`  // any other problem
-	Full      bool             `json:"full"`    // Failed is due to a full disk
-}
-
 // Install implements driver.Artifacts. A process inside the machine, with its root and limits, unpacks the artifact. So
 // links and mounts that root has made in the machine cannot lead out of it.
 func (d *Driver) Install(ctx context.Context, a driver.Artifact) (driver.Installed, error) {
 	if err := a.Validate(); err != nil {
 		return driver.Installed{}, err
 	}
-	o := installOrder{Name: a.Name, FileName: a.FileName, Unpacked: a.Unpacked, Entries: a.Entries}
+	o := supervisor.InstallOrder{Name: a.Name, FileName: a.FileName, Unpacked: a.Unpacked, Entries: a.Entries}
 	if model.CheckName("fileName", o.FileName) != nil {
 		o.FileName = "app"
 	}
@@ -67,53 +47,55 @@ func (d *Driver) Uninstall(ctx context.Context, machine, name string) error {
 	if err := model.CheckName("name", name); err != nil {
 		return err
 	}
-	_, err := d.installing(ctx, machine, installOrder{Name: name, Gone: true}, nil)
+	_, err := d.installing(ctx, machine, supervisor.InstallOrder{Name: name, Gone: true}, nil)
 	return err
 }
 
-// installing carries out an order in a running machine. Orders for the same name run one after the other.
+// installing carries out an order in a running machine. Orders for the same artifact run one after the other.
 func (d *Driver) installing(
-	ctx context.Context, machine string, o installOrder, from *os.File,
+	ctx context.Context, name string, o supervisor.InstallOrder, from *os.File,
 ) (driver.Installed, error) {
-	unlock, err := d.keys.lock(ctx, machine+".install."+o.Name) // no process has this name: it would have one dot
+	unlock, err := d.keys.lock(ctx, name+".install."+o.Name) // no process has this name: it would have one dot
 	if err != nil {
 		return driver.Installed{}, err
 	}
 	defer unlock()
-	r, p, err := d.runningMachine(ctx, machine)
+	r, p, err := d.runningMachine(ctx, name)
 	if err != nil {
 		return driver.Installed{}, err
 	}
 	o.Leader, o.Group = p.Leader, r.Group.Below("install-"+rand.Text())
-	o.ReadOnly = orZero(r.Spec.Runtime.ReadOnly)
+	o.ReadOnly = machine.OrZero(r.Spec.Runtime.ReadOnly)
 	news, err := d.install(ctx, o, from)
 	switch {
 	case ctx.Err() != nil:
 		return driver.Installed{}, ctx.Err()
 	case err != nil:
-		return driver.Installed{}, fmt.Errorf("unpack %s in %s: %w", o.Name, machine, err)
+		return driver.Installed{}, fmt.Errorf("unpack %s in %s: %w", o.Name, name, err)
 	case news.Refused != "":
 		return driver.Installed{}, model.Errorf(model.Invalid, "%s", news.Refused)
 	case news.Full:
 		return driver.Installed{}, &model.Error{
 			Code: model.Limit, Err: unix.ENOSPC,
 			Message: fmt.Sprintf("unpack %s in %s: %s: free some space on the instance's disk, "+
-				"or use an instance with a larger disk", o.Name, machine, news.Failed),
+				"or use an instance with a larger disk", o.Name, name, news.Failed),
 		}
 	case news.Failed != "":
-		return driver.Installed{}, fmt.Errorf("unpack %s in %s: %s", o.Name, machine, news.Failed)
+		return driver.Installed{}, fmt.Errorf("unpack %s in %s: %s", o.Name, name, news.Failed)
 	}
 	return news.Installed, nil
 }
 
 // install runs the process that unpacks, and stops it when ctx ends.
-func (d *Driver) install(ctx context.Context, o installOrder, from *os.File) (news installNews, err error) {
-	cmd, sealed, err := d.shimCommand(verbInstall, "-")
+func (d *Driver) install(
+	ctx context.Context, o supervisor.InstallOrder, from *os.File,
+) (news supervisor.InstallNews, err error) {
+	cmd, sealed, err := d.shimCommand(supervisor.VerbInstall, "-")
 	if err != nil {
 		return news, err
 	}
 	defer sealed.Close()
-	given, err := handOver(o)
+	given, err := machine.WriteOrder(o)
 	if err != nil {
 		return news, err
 	}

@@ -14,6 +14,8 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/image"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/supervisor"
 )
 
 // Launch starts a machine, and returns when its payload runs or has ended. If ctx ends first, nothing of the machine
@@ -40,12 +42,12 @@ func (d *Driver) Launch(ctx context.Context, spec driver.Spec) (driver.Status, e
 	if err := d.run(ctx, m, lock); err != nil {
 		return driver.Status{}, errors.Join(err, d.destroy(context.WithoutCancel(ctx), m))
 	}
-	m.at(failpoint.LaunchTold)
+	m.ReportStep(failpoint.LaunchTold)
 	if predecessor != nil {
 		if err := d.succeed(ctx, predecessor.Spec.Machine); err != nil { // Remove still works
 			d.opts.Logger.Error("the previous run was not removed", "machine", predecessor.Spec.Machine, "err", err)
 		}
-		m.at(failpoint.LaunchSucceeded)
+		m.ReportStep(failpoint.LaunchSucceeded)
 	}
 	status, _, err := observe(m)
 	return status, err
@@ -76,7 +78,7 @@ func (d *Driver) enter(ctx context.Context, spec driver.Spec) (image.Image, func
 
 // run starts a machine whose files exist, and waits until its payload runs or has ended. It closes the lock, of which
 // the supervisor has a copy.
-func (d *Driver) run(ctx context.Context, m machine, lock *os.File) error {
+func (d *Driver) run(ctx context.Context, m machine.Machine, lock *os.File) error {
 	ready, err := d.start(ctx, m, lock)
 	if err != nil {
 		return err
@@ -86,7 +88,7 @@ func (d *Driver) run(ctx context.Context, m machine, lock *os.File) error {
 	defer stop()
 	n, _ := ready.Read(make([]byte, 1))
 	if n == 1 {
-		m.at(failpoint.SuperviseTold) // muster-shim has no hook
+		m.ReportStep(failpoint.SuperviseTold) // muster-shim has no hook
 		return nil
 	}
 	if err := ctx.Err(); err != nil {
@@ -101,9 +103,9 @@ func (d *Driver) run(ctx context.Context, m machine, lock *os.File) error {
 
 // start prepares all resources outside of the state directory and runs the supervisor. It returns the socket on which
 // the supervisor reports that the payload runs.
-func (d *Driver) start(ctx context.Context, m machine, lock *os.File) (*os.File, error) {
+func (d *Driver) start(ctx context.Context, m machine.Machine, lock *os.File) (*os.File, error) {
 	defer lock.Close()
-	r, err := m.record()
+	r, err := m.Record()
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +120,7 @@ func (d *Driver) start(ctx context.Context, m machine, lock *os.File) (*os.File,
 	var connecting errgroup.Group
 	connecting.Go(func() (err error) {
 		if addr, gateway, _ := r.Spec.Network(); addr.IsValid() { // already validated
-			err = d.network.AddAndNotify(m.name, addr, gateway, func() { namespace <- nil })
+			err = d.network.AddAndNotify(m.Name, addr, gateway, func() { namespace <- nil })
 		}
 		namespace <- err
 		return err
@@ -128,26 +130,26 @@ func (d *Driver) start(ctx context.Context, m machine, lock *os.File) (*os.File,
 		_ = ready.Close() // may be nil
 		return nil, err
 	}
-	m.at(failpoint.LaunchNetwork)
+	m.ReportStep(failpoint.LaunchNetwork)
 	if d.opts.Names && r.Spec.Addr != "" {
 		d.net.Attach(ctx, netInstance(r.Spec))
 	}
-	_, _ = ready.Write([]byte{networkIsUp}) // the caller notices if the supervisor has ended
-	m.at(failpoint.LaunchSupervisor)
+	_, _ = ready.Write([]byte{supervisor.NetworkIsUp}) // the caller notices if the supervisor has ended
+	m.ReportStep(failpoint.LaunchSupervisor)
 	return ready, nil
 }
 
 // startSupervisor prepares the cgroups, and starts the supervisor when the network namespace exists, which has to be in
 // its copy of the mounts.
 func (d *Driver) startSupervisor(
-	ctx context.Context, m machine, r record, lock *os.File, namespace <-chan error,
+	ctx context.Context, m machine.Machine, r machine.Record, lock *os.File, namespace <-chan error,
 ) (*os.File, error) {
 	launcher := d.launcher(ctx)
 	if err := launcher.prepare(r); err != nil {
-		return nil, fmt.Errorf("prepare the cgroup of %s: %w", m.name, err)
+		return nil, fmt.Errorf("prepare the cgroup of %s: %w", m.Name, err)
 	}
 	d.limitPool(ctx, r)
-	m.at(failpoint.LaunchGroups)
+	m.ReportStep(failpoint.LaunchGroups)
 	if err := cmp.Or(<-namespace, ctx.Err()); err != nil {
 		return nil, err
 	}
@@ -156,7 +158,7 @@ func (d *Driver) startSupervisor(
 		return nil, err
 	}
 	defer told.Close()
-	child, err := launcher.start(ctx, m, r, handover{verb: verbRun, lock: lock, ready: told})
+	child, err := launcher.start(ctx, m, r, handover{verb: supervisor.VerbRun, lock: lock, ready: told})
 	if err != nil {
 		return nil, errors.Join(err, ready.Close())
 	}
@@ -172,16 +174,16 @@ func (d *Driver) succeed(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	lock, err := m.tryLock()
+	lock, err := m.TryLock()
 	if err != nil || lock == nil { // another call is removing it
 		return err
 	}
-	if !m.released() { // its supervisor was killed before it had released everything
-		if err := m.letGo(r); err != nil {
+	if !m.Released() { // its supervisor was killed before it had released everything
+		if err := m.LetGo(r); err != nil {
 			return errors.Join(err, lock.Close())
 		}
 	}
-	if err := d.forgetServices(ctx, m.name); err != nil {
+	if err := d.forgetServices(ctx, m.Name); err != nil {
 		return errors.Join(err, lock.Close())
 	}
 	return d.forget(m, r, lock)

@@ -6,6 +6,8 @@ import (
 	"os"
 	"sync"
 
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/systemdconn"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -29,12 +31,12 @@ type launcher interface {
 	// hasten shortens the move of a new supervisor into its cgroup, if possible. It returns when that is done.
 	hasten()
 	// place records which cgroups the machine will have.
-	place(ctx context.Context, r *record) error
+	place(ctx context.Context, r *machine.Record) error
 	// prepare creates these cgroups, unless systemd does. It sets all limits except the CPU quota, which would slow
 	// down the start: the supervisor sets that before the payload runs.
-	prepare(r record) error
+	prepare(r machine.Record) error
 	// start runs a supervisor that outlives the agent. It returns the process if that is a child, else nil.
-	start(ctx context.Context, m machine, r record, to handover) (*os.Process, error)
+	start(ctx context.Context, m machine.Machine, r machine.Record, to handover) (*os.Process, error)
 	// startCompanion does the same for the process net or ingress, with its directory.
 	startCompanion(ctx context.Context, verb, dir string) (*os.Process, error)
 }
@@ -70,7 +72,7 @@ func (d *Driver) decide(ctx context.Context) launcher {
 	case Systemd:
 		return units
 	}
-	if !runsSystemd() {
+	if !systemdconn.RunsSystemd() {
 		return direct
 	}
 	if err := units.check(context.WithoutCancel(ctx)); err != nil { // the decision is for all callers

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/internal/shim"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
 // LeaseClock implements driver.Leases.
@@ -20,17 +21,17 @@ func (d *Driver) RenewLeases(_ context.Context, ends map[string]time.Duration) (
 			continue
 		}
 		m := d.machine(name)
-		live, unknown := m.held()
-		if before, had := m.deadline(leaseEnd); had && (live || unknown != nil) && shim.BootTime() >= before {
+		live, unknown := m.Held()
+		if before, had := m.Deadline(machine.LeaseEnd); had && (live || unknown != nil) && shim.BootTime() >= before {
 			continue // the server may have replaced the machine, and its supervisor is about to end it
 		}
-		err = errors.Join(err, m.setDeadline(leaseEnd, end))
+		err = errors.Join(err, m.SetDeadline(machine.LeaseEnd, end))
 	}
-	entries, _ := os.ReadDir(deadlinesOf(d.opts.StateDir)) // usually missing
+	entries, _ := os.ReadDir(machine.DeadlinesOf(d.opts.StateDir)) // usually missing
 	for _, entry := range entries {
-		name, isLease := strings.CutSuffix(entry.Name(), leaseEnd)
-		if _, wanted := ends[name]; isLease && !wanted && !exists(d.machine(name).dir()) {
-			err = errors.Join(err, d.machine(name).dropDeadline(leaseEnd))
+		name, isLease := strings.CutSuffix(entry.Name(), machine.LeaseEnd)
+		if _, wanted := ends[name]; isLease && !wanted && !machine.Exists(d.machine(name).Dir()) {
+			err = errors.Join(err, d.machine(name).DropDeadline(machine.LeaseEnd))
 		}
 	}
 	return err

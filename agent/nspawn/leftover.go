@@ -17,6 +17,8 @@ import (
 
 	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/supervisor"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -27,7 +29,7 @@ type Leftover struct {
 	Machines []string // the running machines; none if only their bridge is left
 	MovedTo  string   // the directory's new path if it was moved instead of deleted; Remove then refuses
 
-	supervisors []process
+	supervisors []machine.Process
 }
 
 // Leftovers returns all leftovers in the network namespace of this process, sorted by state directory. It needs root.
@@ -44,22 +46,22 @@ func Leftovers() ([]Leftover, error) {
 		}
 		p, err := shim.Identify(pid) // before the process is examined: another one can get its PID
 		m, ok := supervisedBy(pid)
-		seen := fmt.Sprintf("/proc/%d/root%s", pid, m.dir()) // a disk may be unmounted here only
-		if err != nil || !ok || exists(m.dir()) || exists(seen) || !sharesHost(pid) {
+		seen := fmt.Sprintf("/proc/%d/root%s", pid, m.Dir()) // a disk may be unmounted here only
+		if err != nil || !ok || machine.Exists(m.Dir()) || machine.Exists(seen) || !sharesHost(pid) {
 			continue
 		}
-		if found[m.state] == nil {
-			found[m.state] = &Leftover{StateDir: m.state, MovedTo: movedTo(pid, m)}
+		if found[m.State] == nil {
+			found[m.State] = &Leftover{StateDir: m.State, MovedTo: movedTo(pid, m)}
 		}
-		l := found[m.state]
-		l.Machines, l.supervisors = append(l.Machines, m.name), append(l.supervisors, p)
+		l := found[m.State]
+		l.Machines, l.supervisors = append(l.Machines, m.Name), append(l.supervisors, p)
 	}
 	keys, err := network.Keys()
 	if err != nil {
 		return nil, err
 	}
 	for _, dir := range keys {
-		if found[dir] == nil && filepath.IsAbs(dir) && !exists(dir) {
+		if found[dir] == nil && filepath.IsAbs(dir) && !machine.Exists(dir) {
 			found[dir] = &Leftover{StateDir: dir}
 		}
 	}
@@ -71,10 +73,11 @@ func Leftovers() ([]Leftover, error) {
 }
 
 // supervisedBy returns the machine that a process supervises; false: the process is not the supervisor of a machine.
-func supervisedBy(pid int) (machine, bool) {
+func supervisedBy(pid int) (machine.Machine, bool) {
 	verb, path := shimArguments(pid)
-	ours := slices.Contains([]string{verbRun, verbUnit, verbAdopt}, verb) && filepath.IsAbs(path)
-	return machineAt(path), ours && filepath.Base(filepath.Dir(path)) == "machines"
+	verbs := []string{supervisor.VerbRun, supervisor.VerbUnit, supervisor.VerbAdopt}
+	ours := slices.Contains(verbs, verb) && filepath.IsAbs(path)
+	return machine.At(path), ours && filepath.Base(filepath.Dir(path)) == "machines"
 }
 
 // shimArguments returns the arguments of `muster shim`. They are empty unless a process runs that as root.
@@ -94,12 +97,12 @@ func shimArguments(pid int) (verb, path string) {
 }
 
 // movedTo returns the state directory that contains the open files of a machine's supervisor; "": they were deleted.
-func movedTo(pid int, m machine) string {
+func movedTo(pid int, m machine.Machine) string {
 	open, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
 	for _, link := range open {
 		path, _ := os.Readlink(link) // empty if it was closed meanwhile
-		if other := machineAt(filepath.Dir(path)); other.name == m.name && exists(path) {
-			return other.state
+		if other := machine.At(filepath.Dir(path)); other.Name == m.Name && machine.Exists(path) {
+			return other.State
 		}
 	}
 	return ""
@@ -131,7 +134,7 @@ func (l Leftover) Remove(ctx context.Context, grace time.Duration) error {
 			errs = append(errs, fmt.Errorf("end %s of %s: %w", l.Machines[i], l.StateDir, err))
 		}
 	}
-	if len(errs) == 0 && !exists(l.StateDir) {
+	if len(errs) == 0 && !machine.Exists(l.StateDir) {
 		errs = append(errs, endNet(ctx, l.StateDir), network.New(l.StateDir).Discard())
 	}
 	return errors.Join(errs...)
@@ -149,8 +152,8 @@ func endNet(ctx context.Context, stateDir string) error {
 		if missing != nil || verb != verbNet || filepath.Dir(path) != stateDir || !sharesHost(pid) {
 			continue
 		}
-		err = errors.Join(err, p.Signal(unix.SIGTERM), poll(ctx, func() (bool, error) {
-			threads, _ := strconv.Atoi(statusField(pid, "Threads")) // its files close with the last one
+		err = errors.Join(err, p.Signal(unix.SIGTERM), machine.Poll(ctx, func() (bool, error) {
+			threads, _ := strconv.Atoi(machine.StatusField(pid, "Threads")) // its files close with the last one
 			return !p.Alive() && threads <= 1, nil
 		}))
 	}
@@ -158,7 +161,7 @@ func endNet(ctx context.Context, stateDir string) error {
 }
 
 // endSupervised ends a machine by its supervisor, which then removes the machine's cgroup, mounts and network.
-func endSupervised(ctx context.Context, supervisor process, grace time.Duration) error {
+func endSupervised(ctx context.Context, supervisor machine.Process, grace time.Duration) error {
 	if err := supervisor.Signal(unix.SIGTERM); err != nil {
 		return err
 	}
@@ -181,8 +184,8 @@ func endSupervised(ctx context.Context, supervisor process, grace time.Duration)
 }
 
 // ended waits until a process has ended; false: it still runs after the time.
-func ended(ctx context.Context, p process, within time.Duration) bool {
+func ended(ctx context.Context, p machine.Process, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	return poll(ctx, func() (bool, error) { return !p.Alive(), nil }) == nil
+	return machine.Poll(ctx, func() (bool, error) { return !p.Alive(), nil }) == nil
 }

@@ -8,6 +8,8 @@ import (
 	"os"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/supervisor"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -50,7 +52,7 @@ func (d *Driver) recoverNamed(ctx context.Context, name string) error {
 
 // settled returns a machine's status. If the machine has lost its supervisor, it first recovers the machine. The caller
 // holds the machine's lock in d.keys.
-func (d *Driver) settled(ctx context.Context, m machine) (driver.Status, error) {
+func (d *Driver) settled(ctx context.Context, m machine.Machine) (driver.Status, error) {
 	status, lost, err := observe(m)
 	if err != nil || !lost {
 		return status, err
@@ -86,126 +88,127 @@ func (d *Driver) statuses() (all []driver.Status, lost []string, err error) {
 
 // observe reads a machine's status. lost means that the supervisor ended before it had finished the machine, or could
 // not write everything to the disk, or that the record of what runs is damaged.
-func observe(m machine) (s driver.Status, lost bool, err error) {
-	r, err := m.record()
-	if errors.Is(err, fs.ErrNotExist) || m.removed() {
-		return s, false, fmt.Errorf("%w: %s", driver.ErrNotFound, m.name)
+func observe(m machine.Machine) (s driver.Status, lost bool, err error) {
+	r, err := m.Record()
+	if errors.Is(err, fs.ErrNotExist) || m.Removed() {
+		return s, false, fmt.Errorf("%w: %s", driver.ErrNotFound, m.Name)
 	}
 	damage := ""
 	if err != nil { // one damaged record must not hide the other machines
-		r, damage = record{Spec: specFromName(m.name)}, err.Error()
+		r, damage = machine.Record{Spec: specFromName(m.Name)}, err.Error()
 	}
-	held, err := m.held() // before exit.json is read, which is written before the lock is released
+	held, err := m.Held() // before exit.json is read, which is written before the lock is released
 	if err != nil {
 		return s, false, err
 	}
-	p, _ := m.progress() // missing, or damaged: then it does not count as running
+	p, _ := m.Progress() // missing, or damaged: then it does not count as running
 	s = driver.Status{Spec: r.Spec, State: driver.Preparing, Started: p.Started, Damage: damage}
 	if p.Running {
 		s.State, s.PID = driver.Running, p.Leader.PID
 		s.Capabilities, s.Graceful = p.Capabilities, r.Lower != ""
 	}
 	if held {
-		err := m.progressDamage()
+		err := progressDamage(m)
 		if err != nil && damage == "" {
 			s.Damage = err.Error()
 		}
 		return s, err != nil, nil
 	}
-	e, err := m.ending()
+	e, err := m.Ending()
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, true, nil
 	}
 	if err != nil {
-		e = ending{Reason: "ended, but the record of its exit is damaged: " + err.Error()}
+		e = machine.Ending{Reason: "ended, but the record of its exit is damaged: " + err.Error()}
 	}
 	s.State, s.PID, s.ExitCode = driver.Exited, 0, e.Code
 	s.Reason, s.OOM, s.Cut, s.Ended = e.Reason, e.OOM, e.Cut, e.Ended
 	s.ReasonCode = e.ReasonCode
-	s.Output, err = m.output()
-	return s, !m.released() || m.unsaved(), err
+	s.Output, err = m.Output()
+	return s, !m.Released() || m.Unsaved(), err
 }
 
 // recover starts a new supervisor for a machine that has lost its own, or finishes the machine. The caller holds the
 // machine's lock in d.keys.
-func (d *Driver) recover(ctx context.Context, m machine) error {
-	if m.has("exit.json") && m.released() { // nothing else is left to do
-		return m.save()
+func (d *Driver) recover(ctx context.Context, m machine.Machine) error {
+	if m.Has("exit.json") && m.Released() { // nothing else is left to do
+		return m.Save()
 	}
-	lock, err := m.tryLock()
+	lock, err := m.TryLock()
 	if err != nil || lock == nil {
 		return err
 	}
 	defer lock.Close()
-	r, err := m.record()
+	r, err := m.Record()
 	if errors.Is(err, fs.ErrNotExist) { // removed meanwhile
-		return os.Remove(m.lockPath())
+		return os.Remove(m.LockPath())
 	}
 	if err != nil {
 		return d.recoverDamaged(ctx, m)
 	}
-	if m.has("exit.json") {
-		if m.released() {
+	if m.Has("exit.json") {
+		if m.Released() {
 			return nil
 		}
-		return m.letGo(r)
+		return m.LetGo(r)
 	}
 	d.reap(m)
-	p, _ := m.progress() // errors as in observe
-	boot, err := hostBoot()
+	p, _ := m.Progress() // errors as in observe
+	boot, err := machine.HostBoot()
 	if err != nil {
 		return err
 	}
-	res := result{ready: true, running: p.Running}
-	outcome, seen := m.files().Outcome(p.Nspawn)
+	res := machine.Result{Ready: true, Running: p.Running}
+	outcome, seen := m.Files().Outcome(p.Nspawn)
 	switch {
 	case boot != r.HostBoot:
-		res.code = model.BecauseNodeRestarted
+		res.Code = model.BecauseNodeRestarted
 	case !p.Running:
-		res.cut, res.failure = true, errInterrupted.Error()
-		if log, _ := os.ReadFile(m.path("supervisor.log")); len(log) > 0 { // errors of the supervisor
-			res.failure += ": " + lastLine(string(log))
+		res.Cut, res.Failure = true, machine.ErrInterrupted.Error()
+		if log, _ := os.ReadFile(m.Path("supervisor.log")); len(log) > 0 { // errors of the supervisor
+			res.Failure += ": " + machine.LastLine(string(log))
 		}
 	case seen:
-		res = res.with(outcome, r)
+		res = res.With(outcome, r)
 	case r.Unit != "": // systemd has killed the remaining processes
 	case p.Nspawn.Alive() && p.Leader.Alive():
 		return d.adopt(ctx, m, lock)
 	}
-	d.opts.Logger.Warn("an instance without a supervisor has ended", "machine", m.name, "instance", r.Spec.Instance)
-	return m.finish(r, res)
+	d.opts.Logger.Warn("an instance without a supervisor has ended", "machine", m.Name, "instance", r.Spec.Instance)
+	return m.Finish(r, res)
 }
 
 // adopt starts a new supervisor for a running machine.
-func (d *Driver) adopt(ctx context.Context, m machine, lock *os.File) error {
+func (d *Driver) adopt(ctx context.Context, m machine.Machine, lock *os.File) error {
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
 	defer null.Close()
-	child, err := direct{opts: d.opts}.start(ctx, m, record{}, handover{verb: verbAdopt, lock: lock, ready: null})
+	adoption := handover{verb: supervisor.VerbAdopt, lock: lock, ready: null}
+	child, err := direct{opts: d.opts}.start(ctx, m, machine.Record{}, adoption)
 	if err != nil {
 		return err
 	}
 	d.own(m, child)
-	d.opts.Logger.Warn("started a new supervisor for an instance", "machine", m.name)
+	d.opts.Logger.Warn("started a new supervisor for an instance", "machine", m.Name)
 	return nil
 }
 
 // own records a supervisor that is a child of this process, for reap.
-func (d *Driver) own(m machine, child *os.Process) {
+func (d *Driver) own(m machine.Machine, child *os.Process) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if child != nil {
-		d.children[m.name] = child
+		d.children[m.Name] = child
 	}
 }
 
 // reap collects the exit status of a supervisor that has ended, so that it does not remain a zombie.
-func (d *Driver) reap(m machine) {
+func (d *Driver) reap(m machine.Machine) {
 	d.mu.Lock()
-	child := d.children[m.name]
-	delete(d.children, m.name)
+	child := d.children[m.Name]
+	delete(d.children, m.Name)
 	d.mu.Unlock()
 	if child != nil {
 		_, _ = child.Wait() // how it ended is in exit.json

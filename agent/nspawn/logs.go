@@ -12,20 +12,21 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/shim"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
 // ReadLog implements driver.Logs on the machine's console log.
 func (d *Driver) ReadLog(_ context.Context, name string, r driver.LogRead) (driver.LogPart, error) {
 	m := d.machine(name)
-	return m.readLog(r, func() (bool, error) {
+	return readLog(m, r, func() (bool, error) {
 		status, _, err := observe(m)
 		return status.State == driver.Exited, err
 	})
 }
 
 // readLog reads a part of the log. exited reports whether the writer has ended.
-func (m machine) readLog(r driver.LogRead, exited func() (bool, error)) (driver.LogPart, error) {
-	part, err := m.readConsole(r)
+func readLog(m machine.Machine, r driver.LogRead, exited func() (bool, error)) (driver.LogPart, error) {
+	part, err := readConsole(m, r)
 	if err != nil || len(part.Data) > 0 {
 		return part, err
 	}
@@ -33,17 +34,17 @@ func (m machine) readLog(r driver.LogRead, exited func() (bool, error)) (driver.
 		return part, err
 	}
 	// The writer may have added output before it ended.
-	part, err = m.readConsole(driver.LogRead{Offset: part.Offset, Limit: r.Limit})
+	part, err = readConsole(m, driver.LogRead{Offset: part.Offset, Limit: r.Limit})
 	part.Ended = len(part.Data) == 0
 	return part, err
 }
 
 // readConsole reads a part of the log. If the supervisor drops or moves output meanwhile, it reads again.
-func (m machine) readConsole(r driver.LogRead) (driver.LogPart, error) {
+func readConsole(m machine.Machine, r driver.LogRead) (driver.LogPart, error) {
 	for range 10 {
-		before := m.files().Span()
-		part, err := m.readSpan(before, r)
-		after := m.files().Span()
+		before := m.Files().Span()
+		part, err := readSpan(m, before, r)
+		after := m.Files().Span()
 		if err != nil || before == after && !before.Cutting {
 			return part, err
 		}
@@ -55,8 +56,8 @@ func (m machine) readConsole(r driver.LogRead) (driver.LogPart, error) {
 	return driver.LogPart{Offset: max(r.Offset, 0), End: max(r.Offset, 0)}, nil
 }
 
-func (m machine) readSpan(s shim.Span, r driver.LogRead) (part driver.LogPart, err error) {
-	f, err := os.Open(m.path("console.log"))
+func readSpan(m machine.Machine, s shim.Span, r driver.LogRead) (part driver.LogPart, err error) {
+	f, err := os.Open(m.Path("console.log"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return driver.LogPart{}, nil
 	}

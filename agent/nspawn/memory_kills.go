@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/internal/rawfile"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -73,7 +74,7 @@ func (d *Driver) memoryProblems(ctx context.Context) (found []model.NodeConditio
 	now, observed := time.Now(), map[string]bool{}
 	for m, r := range d.runningRecords() {
 		for group, count := range r.Group.MemoryKills(isProcessGroup) {
-			name := m.name + "/" + group
+			name := m.Name + "/" + group
 			observed[name] = true
 			if !d.kills.observe(name, count, now) {
 				continue
@@ -98,7 +99,7 @@ func (d *Driver) memoryProblems(ctx context.Context) (found []model.NodeConditio
 func isProcessGroup(name string) bool { return strings.HasPrefix(name, processGroup) }
 
 // killReason says whether the instance or the whole node had no memory left.
-func killReason(r record) model.Reason {
+func killReason(r machine.Record) model.Reason {
 	if r.Group.StayedBelowLimit() {
 		return model.Reasonf(model.BecauseNodeOutOfMemory, "the kernel killed a process in instance %s because the "+
 			"node ran out of memory, although the instance used less than its limit of %d MiB: "+

@@ -11,6 +11,8 @@ import (
 	systemd "github.com/coreos/go-systemd/v22/dbus"
 
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/systemdconn"
 )
 
 // supervisorsMB is the allowance for the supervisors of a machine, where they run beside its group.
@@ -29,7 +31,7 @@ func (d *Driver) LimitTotalMemory(ctx context.Context, offeredMB, ceilingMB int)
 	d.pool.mu.Unlock()
 	names, _ := d.names() // the next launch sets the limit too
 	for _, name := range names {
-		if r, err := d.machine(name).record(); err == nil && !d.machine(name).has("exit.json") {
+		if r, err := d.machine(name).Record(); err == nil && !d.machine(name).Has("exit.json") {
 			d.limitPool(ctx, r)
 			return
 		}
@@ -37,7 +39,7 @@ func (d *Driver) LimitTotalMemory(ctx context.Context, offeredMB, ceilingMB int)
 }
 
 // limitPool limits the group above that of a machine. That group comes and goes with the machines in it.
-func (d *Driver) limitPool(ctx context.Context, r record) {
+func (d *Driver) limitPool(ctx context.Context, r machine.Record) {
 	d.pool.mu.Lock()
 	defer d.pool.mu.Unlock()
 	if d.pool.offeredMB == 0 {
@@ -55,9 +57,9 @@ func (d *Driver) limitPool(ctx context.Context, r record) {
 	case r.Unit == "":
 		err = group.LimitMemory(limit)
 	default:
-		err = callSystemd(ctx, func(ctx context.Context, conn *systemd.Conn) error {
+		err = systemdconn.Call(ctx, func(ctx context.Context, conn *systemd.Conn) error {
 			slice := d.opts.CgroupPrefix + ".slice"
-			return conn.SetUnitPropertiesContext(ctx, slice, true, property("MemoryMax", uint64(limit)))
+			return conn.SetUnitPropertiesContext(ctx, slice, true, systemdconn.Property("MemoryMax", uint64(limit)))
 		})
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && ctx.Err() == nil {
@@ -65,7 +67,7 @@ func (d *Driver) limitPool(ctx context.Context, r record) {
 	}
 }
 
-func (d *Driver) poolLimitMB(r record, group cgroup.Group) int {
+func (d *Driver) poolLimitMB(r machine.Record, group cgroup.Group) int {
 	children := group.Children() // before the names, because a machine exists before its group
 	names, _ := d.names()        // without them, the ceiling applies
 	for _, child := range children {

@@ -70,7 +70,7 @@ func (d *Driver) netInstances() (all []netd.Instance) {
 		if unix.Statfs(network.Namespace(name), &mount) != nil || mount.Type != unix.NSFS_MAGIC {
 			continue
 		}
-		r, _ := d.machine(name).record() // with a damaged record, the directory still has the project
+		r, _ := d.machine(name).Record() // with a damaged record, the directory still has the project
 		r.Spec.Machine = name
 		all = append(all, netInstance(r.Spec))
 	}

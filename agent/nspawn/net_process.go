@@ -19,6 +19,8 @@ import (
 	"github.com/muster-cloud/muster/agent/internal/hostunit"
 	"github.com/muster-cloud/muster/agent/internal/netd"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/systemdconn"
 )
 
 // verbNet runs the process net instead of a supervisor.
@@ -58,7 +60,7 @@ func (l direct) startCompanion(ctx context.Context, verb, dir string) (*os.Proce
 	if err != nil {
 		return nil, err
 	}
-	var r record
+	var r machine.Record
 	if err := l.place(ctx, &r); err != nil {
 		return nil, err
 	}
@@ -100,15 +102,15 @@ func (l units) startCompanion(ctx context.Context, verb, dir string) (*os.Proces
 		systemd.PropExecStart([]string{self, "shim", verb, strings.ReplaceAll(dir, "$", "$$")}, false),
 		systemd.PropBefore(l.opts.CgroupPrefix + ".slice"), // at a shutdown, it stops after the instances
 		hostunit.AfterNetwork(),
-		property("TimeoutStopUSec", micros(companionStopTimeout)),
-		property("Environment", l.opts.environ()),
-		property("SyslogIdentifier", "muster-"+verb),
-		property("NoNewPrivileges", true),
-		property("Restart", "on-failure"),
-		property("CollectMode", "inactive-or-failed"),
-		property("OOMScoreAdjust", int32(-900)),
+		systemdconn.Property("TimeoutStopUSec", micros(companionStopTimeout)),
+		systemdconn.Property("Environment", l.opts.environ()),
+		systemdconn.Property("SyslogIdentifier", "muster-"+verb),
+		systemdconn.Property("NoNewPrivileges", true),
+		systemdconn.Property("Restart", "on-failure"),
+		systemdconn.Property("CollectMode", "inactive-or-failed"),
+		systemdconn.Property("OOMScoreAdjust", int32(-900)),
 	}
-	return nil, callSystemd(ctx, func(ctx context.Context, conn *systemd.Conn) error {
+	return nil, systemdconn.Call(ctx, func(ctx context.Context, conn *systemd.Conn) error {
 		properties = append(properties, hostunit.AfterMounts(ctx, conn, []string{dir}))
 		_, err := conn.StartTransientUnitContext(ctx, name, "fail", properties, nil)
 		return err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/internal/shim"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
 // pauseKey returns the key that is locked while a machine is paused.
@@ -39,15 +40,15 @@ func (d *Driver) freezeMachine(ctx context.Context, name string, limit time.Dura
 		return nil, err
 	}
 	m, end := d.machine(name), shim.BootTime()+limit
-	if err := m.setDeadline(pauseEnd, end); err != nil {
+	if err := m.SetDeadline(machine.PauseEnd, end); err != nil {
 		return nil, err
 	}
 	if err := p.Supervisor.Signal(shim.Wake); err != nil { // it ends the pause if this process fails to
-		return nil, errors.Join(err, m.dropDeadline(pauseEnd))
+		return nil, errors.Join(err, m.DropDeadline(machine.PauseEnd))
 	}
 	resume = func() error {
 		late := shim.BootTime() >= end
-		if err := m.resume(r); err != nil || !late {
+		if err := resumePaused(m, r); err != nil || !late {
 			return err
 		}
 		return fmt.Errorf("%s has continued after %s", name, limit)
@@ -55,14 +56,14 @@ func (d *Driver) freezeMachine(ctx context.Context, name string, limit time.Dura
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if err := r.Group.Freeze(ctx, p.Supervisor.PID, p.Leader.PID); err != nil {
-		return nil, errors.Join(err, m.resume(r))
+		return nil, errors.Join(err, resumePaused(m, r))
 	}
 	return resume, nil
 }
 
-func (m machine) resume(r record) error {
+func resumePaused(m machine.Machine, r machine.Record) error {
 	if err := r.Group.Thaw(); err != nil {
 		return err
 	}
-	return m.dropDeadline(pauseEnd)
+	return m.DropDeadline(machine.PauseEnd)
 }

@@ -9,26 +9,21 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/pid1"
 	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/supervisor"
 	"github.com/muster-cloud/muster/model"
 )
 
 // serviceAt locates the files of a process. They have the same form as those of a machine, in the directory processes.
 // Names of machines have no dots, so the dot separates the two names.
-func (d *Driver) serviceAt(ref driver.ProcessRef) machine {
-	return machine{state: filepath.Join(d.opts.StateDir, "processes"), name: ref.Machine + "." + ref.Name}
-}
-
-// refOf is the inverse of serviceAt.
-func refOf(name string) driver.ProcessRef {
-	m, n, _ := strings.Cut(name, ".")
-	return driver.ProcessRef{Machine: m, Name: n}
+func (d *Driver) serviceAt(ref driver.ProcessRef) machine.Machine {
+	return machine.Machine{State: filepath.Join(d.opts.StateDir, "processes"), Name: ref.Machine + "." + ref.Name}
 }
 
 // StartProcess implements driver.Processes.
@@ -48,7 +43,7 @@ func (d *Driver) StartProcess(ctx context.Context, spec driver.ProcessSpec) (dri
 	}
 	defer unlock()
 	at := d.serviceAt(spec.ProcessRef)
-	unlock, err = d.keys.lock(ctx, at.name)
+	unlock, err = d.keys.lock(ctx, at.Name)
 	if err != nil {
 		return driver.ProcessStatus{}, err
 	}
@@ -73,30 +68,32 @@ func (d *Driver) StartProcess(ctx context.Context, spec driver.ProcessSpec) (dri
 const processGroup = "process-"
 
 // planService returns the record and the order of a start.
-func (d *Driver) planService(ctx context.Context, spec driver.ProcessSpec) (serviceRecord, order, error) {
+func (d *Driver) planService(
+	ctx context.Context, spec driver.ProcessSpec,
+) (machine.ServiceRecord, machine.Order, error) {
 	r, p, err := d.runningMachine(ctx, spec.Machine)
 	if err != nil {
-		return serviceRecord{}, order{}, err
+		return machine.ServiceRecord{}, machine.Order{}, err
 	}
 	volumes, err := d.volumeGrants(r, spec.ProcessRef)
 	if err != nil {
-		return serviceRecord{}, order{}, err
+		return machine.ServiceRecord{}, machine.Order{}, err
 	}
-	o := order{Command: spec.Command, Env: spec.Env, User: spec.User, Dir: spec.Dir}
+	o := machine.Order{Command: spec.Command, Env: spec.Env, User: spec.User, Dir: spec.Dir}
 	o.Kind, o.StopSignal = pid1.Service, spec.StopSignal
-	return serviceRecord{
+	return machine.ServiceRecord{
 		Spec:      spec,
 		Leader:    p.Leader,
-		Group:     r.groupFor(processGroup + spec.Name),
-		Aside:     r.aside(),
+		Group:     groupFor(r, processGroup+spec.Name),
+		Aside:     asideGroup(r),
 		HostBoot:  r.HostBoot,
 		Volumes:   volumes,
 		AppLogDir: d.appLogs().Dir,
-	}, d.machine(spec.Machine).inMachine(r, o, spec.TreeOnly...), nil
+	}, d.machine(spec.Machine).InMachine(r, o, spec.TreeOnly...), nil
 }
 
 // runningMachine returns the record and progress of a running machine.
-func (d *Driver) runningMachine(ctx context.Context, name string) (r record, p progress, err error) {
+func (d *Driver) runningMachine(ctx context.Context, name string) (r machine.Record, p machine.Progress, err error) {
 	if !isName(name) {
 		return r, p, fmt.Errorf("%w: %.80q", driver.ErrNotFound, name)
 	}
@@ -114,21 +111,21 @@ func (d *Driver) runningMachine(ctx context.Context, name string) (r record, p p
 	}
 	r, _, err = d.recordOrName(ctx, m)
 	if err == nil {
-		p, err = m.progress()
+		p, err = m.Progress()
 	}
 	return r, p, errors.Join(err, ctx.Err())
 }
 
 // groupFor returns the group for a service or command in the machine.
-func (r record) groupFor(name string) cgroup.Group {
+func groupFor(r machine.Record, name string) cgroup.Group {
 	limits := r.Limits
-	limits.Processes = cmp.Or(orZero(r.Spec.Runtime.PidsLimit), limits.Processes)
+	limits.Processes = cmp.Or(machine.OrZero(r.Spec.Runtime.PidsLimit), limits.Processes)
 	return r.Group.ForProcess(name, limits)
 }
 
-// aside returns the group for supervisors of processes. It is the group of the machine's supervisor, so that they do
-// not end with the agent's unit, and do not count as part of the payload.
-func (r record) aside() cgroup.Group {
+// asideGroup returns the group for supervisors of processes. It is the group of the machine's supervisor, so that they
+// do not end with the agent's unit, and do not count as part of the payload.
+func asideGroup(r machine.Record) cgroup.Group {
 	switch {
 	case r.Unit == "":
 		return r.Supervisors
@@ -139,7 +136,7 @@ func (r record) aside() cgroup.Group {
 }
 
 // putService creates the files of a process, or resets them if the process has ended. It returns the lock file.
-func (d *Driver) putService(ctx context.Context, at machine, r serviceRecord) (*os.File, error) {
+func (d *Driver) putService(ctx context.Context, at machine.Machine, r machine.ServiceRecord) (*os.File, error) {
 	status, err := d.observedService(ctx, at)
 	switch {
 	case err == nil && status.State != driver.Exited:
@@ -147,31 +144,32 @@ func (d *Driver) putService(ctx context.Context, at machine, r serviceRecord) (*
 	case err != nil && !errors.Is(err, driver.ErrNotFound):
 		return nil, err
 	}
-	for _, dir := range []string{at.dir(), filepath.Dir(at.lockPath())} {
+	for _, dir := range []string{at.Dir(), filepath.Dir(at.LockPath())} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return nil, err
 		}
 	}
-	lock, err := at.tryLock()
+	lock, err := at.TryLock()
 	if err != nil {
 		return nil, err
 	}
 	if lock == nil {
 		return nil, fmt.Errorf("%w: another operation on %s is in progress", driver.ErrExists, r.Spec.ProcessRef)
 	}
-	if _, _, damage := at.service(); damage != nil && !errors.Is(damage, fs.ErrNotExist) {
+	if _, _, damage := at.Service(); damage != nil && !errors.Is(damage, fs.ErrNotExist) {
 		d.opts.Logger.Warn(
 			"the record of a service is damaged; starting the service again",
-			"machine", r.Spec.Machine, "service", r.Spec.Name, "file", at.path(processFile), "err", damage,
+			"machine", r.Spec.Machine, "service", r.Spec.Name, "file", at.Path(machine.ProcessFile), "err", damage,
 		)
 	}
-	for _, file := range []string{"state.json", "stopping", shim.StopFile, overdueFile, "exit.json"} {
-		if err := at.drop(file); err != nil {
+	for _, file := range []string{"state.json", "stopping", shim.StopFile, machine.OverdueFile, "exit.json"} {
+		if err := at.Drop(file); err != nil {
 			return nil, errors.Join(err, lock.Close())
 		}
 	}
 	// The copy first: a call of ListProcesses would add a missing one, and have to wait for this start.
-	err = errors.Join(at.forgetUnsaved(), at.keep(processCopy, r), at.replace(processFile, r), at.reserve())
+	err = errors.Join(at.ForgetUnsaved(), at.ReplaceOrKeep(machine.ProcessCopy, r),
+		at.Replace(machine.ProcessFile, r), at.Reserve())
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
@@ -179,17 +177,17 @@ func (d *Driver) putService(ctx context.Context, at machine, r serviceRecord) (*
 }
 
 // runService starts the supervisor and waits until the process runs or has ended.
-func (d *Driver) runService(ctx context.Context, at machine, o order, lock *os.File) error {
+func (d *Driver) runService(ctx context.Context, at machine.Machine, o machine.Order, lock *os.File) error {
 	ready, told, err := os.Pipe()
 	if err != nil {
 		return err
 	}
 	defer ready.Close()
-	given, err := handOver(o)
+	given, err := machine.WriteOrder(o)
 	if err != nil {
 		return errors.Join(err, told.Close())
 	}
-	child, err := d.startAttendant(verbService, at, []*os.File{lock, told, given})
+	child, err := d.startAttendant(supervisor.VerbService, at, []*os.File{lock, told, given})
 	err = errors.Join(err, told.Close(), given.Close())
 	if err != nil {
 		return err
@@ -212,20 +210,20 @@ func (d *Driver) runService(ctx context.Context, at machine, o order, lock *os.F
 
 // startAttendant runs a supervisor. The first two files are its standard input and output, and the others follow its
 // standard error.
-func (d *Driver) startAttendant(verb string, at machine, files []*os.File) (*os.Process, error) {
-	log, err := at.supervisorLog()
+func (d *Driver) startAttendant(verb string, at machine.Machine, files []*os.File) (*os.Process, error) {
+	log, err := at.SupervisorLog()
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close()
-	cmd, sealed, err := d.shimCommand(verb, at.dir())
+	cmd, sealed, err := d.shimCommand(verb, at.Dir())
 	if err != nil {
 		return nil, err
 	}
 	defer sealed.Close()
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = files[0], files[1], log, files[2:]
 	if err := cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start the supervisor of %s: %w", at.name, err)
+		return nil, fmt.Errorf("start the supervisor of %s: %w", at.Name, err)
 	}
 	return cmd.Process, nil
 }
@@ -239,7 +237,7 @@ func (d *Driver) shimCommand(verb string, args ...string) (*exec.Cmd, *os.File, 
 	if err != nil {
 		return nil, nil, err
 	}
-	sealed, err := sealProgram(self)
+	sealed, err := machine.SealProgram(self)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -249,10 +247,10 @@ func (d *Driver) shimCommand(verb string, args ...string) (*exec.Cmd, *os.File, 
 // RemoveProcess implements driver.Processes.
 func (d *Driver) RemoveProcess(ctx context.Context, ref driver.ProcessRef) error {
 	at := d.serviceAt(ref)
-	if !isName(at.name) {
+	if !isName(at.Name) {
 		return nil
 	}
-	unlock, err := d.keys.lock(ctx, at.name)
+	unlock, err := d.keys.lock(ctx, at.Name)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/supervisor"
 )
 
 // ListProcesses implements driver.Processes. A process that has lost its supervisor gets a new one, or is Exited from
@@ -22,12 +24,12 @@ func (d *Driver) ListProcesses(ctx context.Context) ([]driver.ProcessStatus, err
 	}
 	all := make([]driver.ProcessStatus, 0, len(names))
 	for _, name := range names {
-		status, err := d.listedService(ctx, d.serviceAt(refOf(name)))
+		status, err := d.listedService(ctx, d.serviceAt(machine.RefOf(name)))
 		if errors.Is(err, driver.ErrNotFound) {
 			continue // removed meanwhile
 		}
 		if err != nil {
-			return nil, fmt.Errorf("process %s: %w", refOf(name), err)
+			return nil, fmt.Errorf("process %s: %w", machine.RefOf(name), err)
 		}
 		all = append(all, status)
 	}
@@ -37,7 +39,7 @@ func (d *Driver) ListProcesses(ctx context.Context) ([]driver.ProcessStatus, err
 // FindProcess implements driver.ProcessFinder.
 func (d *Driver) FindProcess(ctx context.Context, ref driver.ProcessRef) (driver.ProcessStatus, bool, error) {
 	at := d.serviceAt(ref)
-	if !isName(at.name) {
+	if !isName(at.Name) {
 		return driver.ProcessStatus{}, false, nil
 	}
 	status, err := d.listedService(ctx, at)
@@ -48,12 +50,12 @@ func (d *Driver) FindProcess(ctx context.Context, ref driver.ProcessRef) (driver
 }
 
 // listedService is observedService for callers that do not hold the process's lock in d.keys.
-func (d *Driver) listedService(ctx context.Context, at machine) (driver.ProcessStatus, error) {
+func (d *Driver) listedService(ctx context.Context, at machine.Machine) (driver.ProcessStatus, error) {
 	status, lost, err := observeService(at)
 	if err != nil || !lost {
 		return status, err
 	}
-	unlock, err := d.keys.lock(ctx, at.name)
+	unlock, err := d.keys.lock(ctx, at.Name)
 	if err != nil {
 		return driver.ProcessStatus{}, err
 	}
@@ -63,14 +65,14 @@ func (d *Driver) listedService(ctx context.Context, at machine) (driver.ProcessS
 
 // observedService returns the status of a process. If the process has lost its supervisor, it first recovers the
 // process. The caller holds the process's lock in d.keys.
-func (d *Driver) observedService(ctx context.Context, at machine) (driver.ProcessStatus, error) {
+func (d *Driver) observedService(ctx context.Context, at machine.Machine) (driver.ProcessStatus, error) {
 	status, lost, err := observeService(at)
 	if err == nil && lost {
 		if err = d.recoverService(ctx, at); err == nil {
-			d.unrecovered.forget(at.name)
+			d.unrecovered.forget(at.Name)
 			status, _, err = observeService(at)
 		} else {
-			d.unrecovered.record(at.name, err)
+			d.unrecovered.record(at.Name, err)
 		}
 	}
 	if err == nil && status.State == driver.Exited {
@@ -81,17 +83,17 @@ func (d *Driver) observedService(ctx context.Context, at machine) (driver.Proces
 
 // observeService reads the status of a process. lost means that it has lost its supervisor, or that a record has to be
 // repaired or written to the disk.
-func observeService(at machine) (s driver.ProcessStatus, lost bool, err error) {
-	r, mend, err := at.service() // one damaged record must not hide the other processes
-	if errors.Is(err, fs.ErrNotExist) || at.removed() {
-		return s, false, fmt.Errorf("%w: process %s", driver.ErrNotFound, refOf(at.name))
+func observeService(at machine.Machine) (s driver.ProcessStatus, lost bool, err error) {
+	r, mend, err := at.Service() // one damaged record must not hide the other processes
+	if errors.Is(err, fs.ErrNotExist) || at.Removed() {
+		return s, false, fmt.Errorf("%w: process %s", driver.ErrNotFound, machine.RefOf(at.Name))
 	}
-	held, err := at.held() // before exit.json is read, which is written before the lock is released
+	held, err := at.Held() // before exit.json is read, which is written before the lock is released
 	if err != nil {
 		return s, false, err
 	}
-	var now serviceState
-	_ = at.read("state.json", &now) // missing while the process is being started
+	var now machine.ServiceState
+	_ = at.Read("state.json", &now) // missing while the process is being started
 	s = driver.ProcessStatus{Spec: r.Spec, State: driver.Preparing, Started: now.Started}
 	if now.Main.PID != 0 {
 		s.State, s.PID = driver.Running, now.Main.PID
@@ -99,35 +101,36 @@ func observeService(at machine) (s driver.ProcessStatus, lost bool, err error) {
 	if held {
 		return s, mend, nil
 	}
-	var e serviceEnding
-	err = at.read("exit.json", &e)
+	var e machine.ServiceEnding
+	err = at.Read("exit.json", &e)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, true, nil
 	}
 	if err != nil {
-		e = serviceEnding{ending: ending{Reason: "ended, but the record of its exit is damaged: " + err.Error()}}
+		reason := "ended, but the record of its exit is damaged: " + err.Error()
+		e = machine.ServiceEnding{Ending: machine.Ending{Reason: reason}}
 	}
 	s.State, s.PID, s.ExitCode = driver.Exited, 0, e.Code
 	s.Reason, s.OOM, s.Cause, s.Ended = e.Reason, e.OOM, e.Cause, e.Ended
 	s.ReasonCode = e.ReasonCode
-	s.Overdue = e.Cause == driver.Stopped && at.has(overdueFile)
-	s.Output, err = at.output()
-	return s, mend || at.unsaved(), err
+	s.Overdue = e.Cause == driver.Stopped && at.Has(machine.OverdueFile)
+	s.Output, err = at.Output()
+	return s, mend || at.Unsaved(), err
 }
 
 // recoverService starts a new supervisor for a process that has lost its own, or finishes the process. The caller holds
 // the process's lock in d.keys.
-func (d *Driver) recoverService(ctx context.Context, at machine) error {
+func (d *Driver) recoverService(ctx context.Context, at machine.Machine) error {
 	d.mendService(at)
-	if at.has("exit.json") { // without the lock, because WatchProcesses reports its release
-		return at.save()
+	if at.Has("exit.json") { // without the lock, because WatchProcesses reports its release
+		return at.Save()
 	}
-	lock, err := at.tryLock()
+	lock, err := at.TryLock()
 	if err != nil || lock == nil {
 		return err
 	}
 	defer lock.Close()
-	if at.has("exit.json") {
+	if at.Has("exit.json") {
 		return nil
 	}
 	r, damage, err := d.processRecord(ctx, at)
@@ -135,53 +138,53 @@ func (d *Driver) recoverService(ctx context.Context, at machine) error {
 		return err
 	}
 	d.reap(at)
-	boot, err := hostBoot()
+	boot, err := machine.HostBoot()
 	if err != nil {
 		return err
 	}
-	var s serviceState
-	end := serviceEnd{}
-	err = at.read("state.json", &s)
-	outcome, seen := at.files().Outcome(s.Main)
+	var s machine.ServiceState
+	end := machine.ServiceEnd{}
+	err = at.Read("state.json", &s)
+	outcome, seen := at.Files().Outcome(s.Main)
 	switch {
 	case boot != r.HostBoot:
-		end.restarted = true
+		end.Restarted = true
 	case err != nil || s.Main.PID == 0:
-		end.failure = errors.New("its start was interrupted")
-		if log, _ := os.ReadFile(at.path("supervisor.log")); len(log) > 0 {
-			end.failure = fmt.Errorf("its start was interrupted: %s", lastLine(string(log)))
+		end.Failure = errors.New("its start was interrupted")
+		if log, _ := os.ReadFile(at.Path("supervisor.log")); len(log) > 0 {
+			end.Failure = fmt.Errorf("its start was interrupted: %s", machine.LastLine(string(log)))
 		}
 	case damage != nil:
-		end.failure = errors.New(damageText(damage))
+		end.Failure = errors.New(damageText(damage))
 	case seen:
-		return concludeService(at, r, outcome)
+		return machine.ConcludeService(at, r, outcome)
 	case s.Main.Alive() && r.Leader.Alive():
 		return d.adoptService(at, lock)
 	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	d.opts.Logger.Warn("a service process without a supervisor has ended", "process", refOf(at.name).String())
-	return finishService(at, r, end)
+	d.opts.Logger.Warn("a service process without a supervisor has ended", "process", machine.RefOf(at.Name).String())
+	return machine.FinishService(at, r, end)
 }
 
-func (d *Driver) adoptService(at machine, lock *os.File) error {
+func (d *Driver) adoptService(at machine.Machine, lock *os.File) error {
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
 	defer null.Close()
-	child, err := d.startAttendant(verbServiceAdopt, at, []*os.File{lock, null})
+	child, err := d.startAttendant(supervisor.VerbServiceAdopt, at, []*os.File{lock, null})
 	if err != nil {
 		return err
 	}
 	d.own(at, child)
-	d.opts.Logger.Warn("started a new supervisor for a service process", "process", refOf(at.name).String())
+	d.opts.Logger.Warn("started a new supervisor for a service process", "process", machine.RefOf(at.Name).String())
 	return nil
 }
 
 // removeService ends a process and deletes its files. The caller holds the process's lock in d.keys.
-func (d *Driver) removeService(ctx context.Context, at machine) error {
+func (d *Driver) removeService(ctx context.Context, at machine.Machine) error {
 	status, err := d.observedService(ctx, at)
 	if err == nil && status.State != driver.Exited {
 		d.noteStop(at)
@@ -191,18 +194,18 @@ func (d *Driver) removeService(ctx context.Context, at machine) error {
 		return err
 	}
 	d.reap(at)
-	var s serviceState
-	_ = at.read("state.json", &s) // an error means that it had no supervisor
+	var s machine.ServiceState
+	_ = at.Read("state.json", &s) // an error means that it had no supervisor
 	leaving, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	// The supervisor releases the lock just before it ends. Its cgroup can be removed only afterwards.
-	_ = poll(leaving, func() (bool, error) { return !s.Supervisor.Alive(), nil })
+	_ = machine.Poll(leaving, func() (bool, error) { return !s.Supervisor.Alive(), nil })
 	// The directory first, because the process is listed while it exists. A remaining lock file does no harm.
-	if err = os.RemoveAll(at.dir()); err != nil {
-		return at.orRemoved(err)
+	if err = os.RemoveAll(at.Dir()); err != nil {
+		return at.OrRemoved(err)
 	}
-	err = at.forgetUnsaved()
-	if gone := os.Remove(at.lockPath()); !errors.Is(gone, fs.ErrNotExist) {
+	err = at.ForgetUnsaved()
+	if gone := os.Remove(at.LockPath()); !errors.Is(gone, fs.ErrNotExist) {
 		err = errors.Join(err, gone)
 	}
 	return err
@@ -212,7 +215,7 @@ func (d *Driver) removeService(ctx context.Context, at machine) error {
 func (d *Driver) forgetServices(ctx context.Context, machineName string) error {
 	names, err := d.serviceNames(machineName + ".")
 	for _, name := range names {
-		err = errors.Join(err, d.RemoveProcess(ctx, refOf(name)))
+		err = errors.Join(err, d.RemoveProcess(ctx, machine.RefOf(name)))
 	}
 	return err
 }
@@ -235,10 +238,10 @@ func (d *Driver) serviceNames(prefix string) ([]string, error) {
 // ReadProcessLog implements driver.ProcessLogs.
 func (d *Driver) ReadProcessLog(_ context.Context, ref driver.ProcessRef, r driver.LogRead) (driver.LogPart, error) {
 	at := d.serviceAt(ref)
-	if !isName(at.name) {
+	if !isName(at.Name) {
 		return driver.LogPart{}, fmt.Errorf("%w: process %.80q", driver.ErrNotFound, ref)
 	}
-	return at.readLog(r, func() (bool, error) {
+	return readLog(at, r, func() (bool, error) {
 		s, _, err := observeService(at)
 		return s.State == driver.Exited, err
 	})
@@ -254,7 +257,7 @@ func (d *Driver) WatchProcesses(ctx context.Context) <-chan driver.ProcessRef {
 		defer close(out)
 		for name := range names {
 			select {
-			case out <- refOf(name):
+			case out <- machine.RefOf(name):
 			case <-ctx.Done(): // closes names too
 			}
 		}

@@ -11,25 +11,22 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/pid1"
 	"github.com/muster-cloud/muster/agent/internal/shim"
-	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
-
-// overdueFile exists if the process was killed after its grace period.
-const overdueFile = "overdue"
 
 // StopProcess implements driver.Processes.
 func (d *Driver) StopProcess(
 	ctx context.Context, ref driver.ProcessRef, stop driver.Stop,
 ) (driver.ProcessStatus, error) {
-	sig, err := signalOf(stop.Signal)
+	sig, err := machine.SignalOf(stop.Signal)
 	if err != nil {
 		return driver.ProcessStatus{}, err
 	}
 	at := d.serviceAt(ref)
-	if !isName(at.name) {
+	if !isName(at.Name) {
 		return driver.ProcessStatus{}, fmt.Errorf("%w: process %.80q", driver.ErrNotFound, ref)
 	}
-	unlock, err := d.keys.lock(ctx, at.name)
+	unlock, err := d.keys.lock(ctx, at.Name)
 	if err != nil {
 		return driver.ProcessStatus{}, err
 	}
@@ -43,7 +40,7 @@ func (d *Driver) StopProcess(
 
 // stopService signals a process, kills it after grace, and returns how it ended.
 func (d *Driver) stopService(
-	ctx context.Context, at machine, sig unix.Signal, grace time.Duration,
+	ctx context.Context, at machine.Machine, sig unix.Signal, grace time.Duration,
 ) (driver.ProcessStatus, error) {
 	d.noteStop(at)
 	if err := d.signalService(ctx, at, sig, grace); err != nil {
@@ -52,7 +49,7 @@ func (d *Driver) stopService(
 	if status, err := d.awaitExit(ctx, at, grace); err == nil || ctx.Err() != nil {
 		return status, err
 	}
-	_ = at.mark(overdueFile) // without it, only the reason is less exact
+	_ = at.Mark(machine.OverdueFile) // without it, only the reason is less exact
 	if err := d.killService(ctx, at); err != nil {
 		return driver.ProcessStatus{}, err
 	}
@@ -61,7 +58,7 @@ func (d *Driver) stopService(
 
 // awaitExit waits until the end of a process is recorded. A free lock does not prove that: a supervisor that is killed
 // releases the lock too, and the process then gets a new one.
-func (d *Driver) awaitExit(ctx context.Context, at machine, limit time.Duration) (driver.ProcessStatus, error) {
+func (d *Driver) awaitExit(ctx context.Context, at machine.Machine, limit time.Duration) (driver.ProcessStatus, error) {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for limited.Err() == nil {
@@ -81,21 +78,22 @@ func (d *Driver) awaitExit(ctx context.Context, at machine, limit time.Duration)
 
 // signalService sends a signal to a process and its process group. If the record of what runs is damaged, it sends the
 // signal to everything that the process started.
-func (d *Driver) signalService(ctx context.Context, at machine, sig unix.Signal, grace time.Duration) error {
-	var s serviceState
-	if at.read("state.json", &s) == nil {
+func (d *Driver) signalService(ctx context.Context, at machine.Machine, sig unix.Signal, grace time.Duration) error {
+	var s machine.ServiceState
+	if at.Read("state.json", &s) == nil {
 		if !s.Main.Alive() {
 			return nil
 		}
 		// To its process group: a shell that waits for a program would not forward the signal.
 		target := -s.Main.PID
-		if exists(d.machine(refOf(at.name).Machine).path(initSocket)) {
+		if machine.Exists(d.machine(machine.RefOf(at.Name).Machine).Path(machine.InitSocket)) {
 			target = pid1.StopTarget(s.Main.PID, sig)
 		}
 		// Without the record, its children are killed as soon as it has ended.
-		_ = at.keep(shim.StopFile, shim.StopOrder{Signal: sig, Target: target, Deadline: shim.BootTime() + grace})
+		order := shim.StopOrder{Signal: sig, Target: target, Deadline: shim.BootTime() + grace}
+		_ = at.ReplaceOrKeep(shim.StopFile, order)
 		if err := unix.Kill(target, sig); err != nil && !errors.Is(err, unix.ESRCH) {
-			return fmt.Errorf("signal %s: %w", at.name, err)
+			return fmt.Errorf("signal %s: %w", at.Name, err)
 		}
 		return nil
 	}
@@ -114,7 +112,7 @@ func (d *Driver) signalService(ctx context.Context, at machine, sig unix.Signal,
 
 // killService kills a process and everything that it started, and waits until its supervisor has recorded that. After
 // 10 s, it kills the supervisor too.
-func (d *Driver) killService(ctx context.Context, at machine) error {
+func (d *Driver) killService(ctx context.Context, at machine.Machine) error {
 	r, _, err := d.processRecord(ctx, at)
 	if err != nil {
 		return err
@@ -130,20 +128,11 @@ func (d *Driver) killService(ctx context.Context, at machine) error {
 			return errors.Join(err, ctx.Err())
 		}
 		if time.Now().After(deadline) {
-			var s serviceState
-			if err := at.read("state.json", &s); err != nil {
+			var s machine.ServiceState
+			if err := at.Read("state.json", &s); err != nil {
 				return err
 			}
 			return errors.Join(s.Supervisor.Signal(unix.SIGKILL), d.awaitEnd(ctx, at))
 		}
 	}
-}
-
-// signalOf parses the name of a signal. The default is SIGTERM.
-func signalOf(name string) (unix.Signal, error) {
-	if name == "" {
-		return unix.SIGTERM, nil
-	}
-	sig, err := model.ParseSignal("signal", name)
-	return unix.Signal(sig), err
 }

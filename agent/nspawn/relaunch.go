@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/image"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
 // Relaunch starts an Exited machine again, such as after the host has restarted. The machine keeps its generation, its
@@ -34,7 +35,7 @@ func (d *Driver) Relaunch(ctx context.Context, name string) (driver.Status, erro
 	if status.Damage != "" {
 		return driver.Status{}, fmt.Errorf("the record of machine %s is damaged: %s; start the instance again", name, status.Damage)
 	}
-	before, err := m.ending()
+	before, err := m.Ending()
 	if err != nil {
 		return driver.Status{}, err
 	}
@@ -56,39 +57,41 @@ func (d *Driver) Relaunch(ctx context.Context, name string) (driver.Status, erro
 
 // renew prepares the files of an ended machine for another start. It deletes exit.json last. Until then, the machine is
 // still Exited.
-func (d *Driver) renew(ctx context.Context, m machine, status driver.Status, img image.Image) (*os.File, error) {
+func (d *Driver) renew(
+	ctx context.Context, m machine.Machine, status driver.Status, img image.Image,
+) (*os.File, error) {
 	r, err := d.plan(ctx, status.Spec, img)
 	if err != nil {
 		return nil, err
 	}
-	if before, err := m.record(); err == nil && status.Cut {
+	if before, err := m.Record(); err == nil && status.Cut {
 		r.Cuts = before.Cuts + 1
 	}
-	lock, err := m.tryLock()
+	lock, err := m.TryLock()
 	if err != nil {
 		return nil, err
 	}
 	if lock == nil {
-		return nil, fmt.Errorf("%w: another operation on %s is in progress", driver.ErrExists, m.name)
+		return nil, fmt.Errorf("%w: another operation on %s is in progress", driver.ErrExists, m.Name)
 	}
-	err = errors.Join(m.write("machine.json", r), m.reserve())
-	m.at(failpoint.RelaunchRecord)
+	err = errors.Join(m.Write("machine.json", r), m.Reserve())
+	m.ReportStep(failpoint.RelaunchRecord)
 	for _, file := range []string{"state.json", resolversFile, "stopping", "released", "exit.json"} {
 		if err != nil {
 			break
 		}
-		err = m.drop(file)
+		err = m.Drop(file)
 	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
-	m.at(failpoint.RelaunchRenewed)
+	m.ReportStep(failpoint.RelaunchRenewed)
 	return lock, nil
 }
 
 // undo ends a failed relaunch and restores the previous ending.
-func (d *Driver) undo(ctx context.Context, m machine, before ending) error {
-	r, err := m.record()
+func (d *Driver) undo(ctx context.Context, m machine.Machine, before machine.Ending) error {
+	r, err := m.Record()
 	if err != nil {
 		return err
 	}
@@ -96,5 +99,5 @@ func (d *Driver) undo(ctx context.Context, m machine, before ending) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(r.Group.Kill(), m.setEnding(before), m.letGo(r), lock.Close())
+	return errors.Join(r.Group.Kill(), m.SetEnding(before), m.LetGo(r), lock.Close())
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/internal/nameserver"
 )
 
@@ -14,6 +15,7 @@ func (d *Driver) NameServers(ctx context.Context, name string) ([]string, error)
 		return nil, err
 	}
 	// The machine's root is not mounted in the agent's namespace.
-	text, err := rootfs(fmt.Sprintf("/proc/%d/root", p.Leader.PID)).text(resolvConf, maxResolvConf)
+	root := machine.Rootfs(fmt.Sprintf("/proc/%d/root", p.Leader.PID))
+	text, err := root.Text(machine.ResolvConf, machine.MaxResolvConf)
 	return nameserver.ParseResolvConf(text).Servers, err
 }

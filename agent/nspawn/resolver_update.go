@@ -12,14 +12,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/model"
 )
 
 // resolversFile has the texts of /etc/resolv.conf that a running machine was given since its start.
 const resolversFile = "resolvers.json"
-
-// maxResolvConf limits how much of a machine's /etc/resolv.conf is read, in bytes.
-const maxResolvConf = 64 << 10
 
 // UpdateResolvers implements driver.Resolvers.
 func (d *Driver) UpdateResolvers(ctx context.Context) error {
@@ -30,7 +28,7 @@ func (d *Driver) UpdateResolvers(ctx context.Context) error {
 	ofNode := d.nodeResolvConf()
 	var errs []error
 	for m, r := range d.runningRecords() {
-		hides := func(f model.FileMount) bool { return model.Within("/"+resolvConf, f.Path) }
+		hides := func(f model.FileMount) bool { return model.Within("/"+machine.ResolvConf, f.Path) }
 		if r.Spec.Addr == "" || slices.ContainsFunc(r.Spec.Runtime.MountFiles, hides) {
 			continue
 		}
@@ -39,19 +37,19 @@ func (d *Driver) UpdateResolvers(ctx context.Context) error {
 			wanted = d.namesResolver(text, ofNode, r.Spec)
 		}
 		// Without name servers, as while the host changes networks, keep the old ones.
-		if wanted == "" || wanted == r.ResolvConf && !exists(m.path(resolversFile)) {
+		if wanted == "" || wanted == r.ResolvConf && !machine.Exists(m.Path(resolversFile)) {
 			continue
 		}
 		if err := d.updateResolver(ctx, m, wanted); err != nil && ctx.Err() == nil {
-			errs = append(errs, fmt.Errorf("update the name servers of machine %s: %w", m.name, err))
+			errs = append(errs, fmt.Errorf("update the name servers of machine %s: %w", m.Name, err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
 // updateResolver replaces the /etc/resolv.conf of a running machine, unless the machine has changed it.
-func (d *Driver) updateResolver(ctx context.Context, m machine, text string) error {
-	unlock, err := d.keys.lock(ctx, m.name)
+func (d *Driver) updateResolver(ctx context.Context, m machine.Machine, text string) error {
+	unlock, err := d.keys.lock(ctx, m.Name)
 	if err != nil {
 		return err
 	}
@@ -61,9 +59,9 @@ func (d *Driver) updateResolver(ctx context.Context, m machine, text string) err
 		return nil
 	}
 	path := fmt.Sprintf("/proc/%d/root", p.Leader.PID)
-	if orZero(r.Spec.Runtime.ReadOnly) { // the mount that systemd-nspawn was given is writable
-		dir, _ := filepath.EvalSymlinks(m.dir()) // an absolute link would lead back to the agent's mounts
-		path = fmt.Sprintf("/proc/%d/root%s/root", p.Nspawn.PID, cmp.Or(dir, m.dir()))
+	if machine.OrZero(r.Spec.Runtime.ReadOnly) { // the mount that systemd-nspawn was given is writable
+		dir, _ := filepath.EvalSymlinks(m.Dir()) // an absolute link would lead back to the agent's mounts
+		path = fmt.Sprintf("/proc/%d/root%s/root", p.Nspawn.PID, cmp.Or(dir, m.Dir()))
 	}
 	root, err := os.OpenRoot(path)
 	if err != nil { // it has just ended
@@ -73,24 +71,24 @@ func (d *Driver) updateResolver(ctx context.Context, m machine, text string) err
 	if !p.Leader.Alive() { // the PID may belong to another process
 		return nil
 	}
-	text = r.withSettings(text)
-	given := []string{r.withSettings(r.ResolvConf)}
-	_ = m.read(resolversFile, &given) // missing until the first change
+	text = r.WithSettings(text)
+	given := []string{r.WithSettings(r.ResolvConf)}
+	_ = m.Read(resolversFile, &given) // missing until the first change
 	now, err := readResolver(root)
-	first := r.ResolvLater && !exists(m.path(resolversFile))
+	first := r.ResolvLater && !machine.Exists(m.Path(resolversFile))
 	if !first && (err != nil || now == text || now == "" || !slices.Contains(given, now)) {
 		return nil
 	}
 	// Store both texts before the change, so that the next agent recognises either.
-	if err := m.replace(resolversFile, []string{now, text}); err != nil {
+	if err := m.Replace(resolversFile, []string{now, text}); err != nil {
 		return err
 	}
-	return writeResolver(root, text)
+	return machine.WriteResolver(root, text)
 }
 
 // readResolver reads /etc/resolv.conf below a root. The machine may have replaced it by anything, such as a pipe.
 func readResolver(root *os.Root) (string, error) {
-	f, err := root.OpenFile(resolvConf, os.O_RDONLY|unix.O_NONBLOCK, 0)
+	f, err := root.OpenFile(machine.ResolvConf, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return "", err
 	}
@@ -102,6 +100,6 @@ func readResolver(root *os.Root) (string, error) {
 	if !info.Mode().IsRegular() {
 		return "", errors.New("it is not a regular file")
 	}
-	text, err := io.ReadAll(io.LimitReader(f, maxResolvConf))
+	text, err := io.ReadAll(io.LimitReader(f, machine.MaxResolvConf))
 	return string(text), err
 }

@@ -19,6 +19,8 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/apporder"
 	"github.com/muster-cloud/muster/agent/internal/hostunit"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/systemdconn"
 	"github.com/muster-cloud/muster/internal/replace"
 )
 
@@ -55,7 +57,7 @@ func (d *Driver) storeShutdownPlan(text []byte) error {
 		return err
 	}
 	file := d.opts.shutdownFile()
-	if plan.Graces == nil && exists(file) { // an earlier agent knew more
+	if plan.Graces == nil && machine.Exists(file) { // an earlier agent knew more
 		return nil
 	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
@@ -69,7 +71,7 @@ func (d *Driver) startShutdownHook(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return callSystemd(ctx, func(ctx context.Context, conn *systemd.Conn) error {
+	return systemdconn.Call(ctx, func(ctx context.Context, conn *systemd.Conn) error {
 		if found, err := hostunit.StartExisting(ctx, conn, d.opts.shutdownUnit()); found {
 			return err
 		}
@@ -80,7 +82,7 @@ func (d *Driver) startShutdownHook(ctx context.Context) error {
 			Paths:   append([]string{self, d.opts.StateDir}, d.opts.HostPaths...),
 		}
 		for _, r := range d.liveRecords() {
-			hook.Paths = append(hook.Paths, r.mountedPaths()...)
+			hook.Paths = append(hook.Paths, mountedPaths(r)...)
 			if r.Unit != "" {
 				hook.Instances = append(hook.Instances, r.Unit)
 			}
@@ -90,7 +92,7 @@ func (d *Driver) startShutdownHook(ctx context.Context) error {
 }
 
 // mountedPaths returns the paths of the host that a machine uses.
-func (r record) mountedPaths() []string {
+func mountedPaths(r machine.Record) []string {
 	paths := []string{r.Root, r.Disk}
 	for _, b := range r.Binds {
 		paths = append(paths, filepath.Join(b.Root, b.Rel))
@@ -100,12 +102,12 @@ func (r record) mountedPaths() []string {
 
 // liveRecords returns the records of the machines that have not ended, by name. systemd alone stops a machine whose
 // record cannot be read.
-func (d *Driver) liveRecords() map[string]record {
-	records := map[string]record{}
+func (d *Driver) liveRecords() map[string]machine.Record {
+	records := map[string]machine.Record{}
 	names, _ := d.names()
 	for _, name := range names {
 		m := d.machine(name)
-		if r, err := m.record(); err == nil && !m.has("exit.json") {
+		if r, err := m.Record(); err == nil && !m.Has("exit.json") {
 			records[name] = r
 		}
 	}
@@ -115,7 +117,7 @@ func (d *Driver) liveRecords() map[string]record {
 // runShutdown stops the services, dependents first, and then the machines.
 func runShutdown(stateDir string) error {
 	endAtSignals()
-	if !hostStops() {
+	if !systemdconn.HostStops() {
 		return nil
 	}
 	ctx := context.Background()
@@ -129,7 +131,7 @@ func runShutdown(stateDir string) error {
 	services, err := d.serviceNames("")
 	stops := map[string][]func(){}
 	for _, name := range services {
-		ref := refOf(name)
+		ref := machine.RefOf(name)
 		spec := records[ref.Machine].Spec
 		grace, known := plan.Graces[ref.Name]
 		if !known {
@@ -148,7 +150,7 @@ func runShutdown(stateDir string) error {
 }
 
 func (d *Driver) shutDownService(ctx context.Context, ref driver.ProcessRef, grace time.Duration) {
-	r, _, _ := d.serviceAt(ref).service() // with a damaged record, it gets SIGTERM
+	r, _, _ := d.serviceAt(ref).Service() // with a damaged record, it gets SIGTERM
 	status, err := d.StopProcess(ctx, ref, driver.Stop{Signal: r.Spec.StopSignal, Grace: grace})
 	if err != nil {
 		d.opts.Logger.Error("a service could not be stopped", "process", ref.String(), "err", err)
@@ -158,16 +160,16 @@ func (d *Driver) shutDownService(ctx context.Context, ref driver.ProcessRef, gra
 }
 
 // shutDownMachine signals the supervisor as systemd would. Unlike after Stop, the next boot starts the machine again.
-func (d *Driver) shutDownMachine(ctx context.Context, r record, grace time.Duration) {
+func (d *Driver) shutDownMachine(ctx context.Context, r machine.Record, grace time.Duration) {
 	m := d.machine(r.Spec.Machine)
-	p, err := m.progress()
+	p, err := m.Progress()
 	if err != nil || p.Supervisor.Signal(unix.SIGTERM) != nil {
 		return // it is left to systemd
 	}
 	graceful, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
 	if d.awaitEnd(graceful, m) != nil {
-		d.opts.Logger.Warn("an instance is killed after its grace period", "machine", m.name)
-		_ = m.kill(r, false) // systemd kills what remains
+		d.opts.Logger.Warn("an instance is killed after its grace period", "machine", m.Name)
+		_ = killMachine(m, r, false) // systemd kills what remains
 	}
 }

@@ -19,7 +19,7 @@ func (d *Driver) Stats(ctx context.Context) (map[string]driver.Usage, error) {
 		}
 		m := d.machine(name)
 		r, started := d.lastRecord(m)
-		if !started || m.has("exit.json") {
+		if !started || m.Has("exit.json") {
 			continue // it does not run yet, or no longer; List reports damage
 		}
 		u, err := r.Group.Usage()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
 // Stop asks the payload to stop: by SIGTERM, or if systemd was booted, by its signal for power-off. After grace, the
@@ -49,32 +50,32 @@ func (d *Driver) Stop(ctx context.Context, name string, grace time.Duration) (dr
 // like the machine's end, and the machine gets a new supervisor.
 const stopRounds = 3
 
-func (d *Driver) stop(ctx context.Context, m machine, grace time.Duration) error {
+func (d *Driver) stop(ctx context.Context, m machine.Machine, grace time.Duration) error {
 	r, _, err := d.recordOrName(ctx, m)
 	if err != nil {
 		return err
 	}
 	d.noteStop(m)
-	m.at(failpoint.StopNoted)
+	m.ReportStep(failpoint.StopNoted)
 	graceful, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
 	if err := d.ask(graceful, m, r); err == nil {
-		m.at(failpoint.StopAsked)
+		m.ReportStep(failpoint.StopAsked)
 		err = d.awaitEnd(graceful, m)
 		if err == nil {
-			m.at(failpoint.StopEnded)
+			m.ReportStep(failpoint.StopEnded)
 			return d.recover(ctx, m) // in case the supervisor was killed meanwhile
 		}
 	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	m.at(failpoint.StopLate)
+	m.ReportStep(failpoint.StopLate)
 	lock, err := d.seize(ctx, m, r)
 	if err != nil {
 		return err
 	}
-	m.at(failpoint.StopSeized)
+	m.ReportStep(failpoint.StopSeized)
 	if err := lock.Close(); err != nil {
 		return err
 	}
@@ -83,32 +84,32 @@ func (d *Driver) stop(ctx context.Context, m machine, grace time.Duration) error
 
 // noteStop records that a machine or process is being stopped, which becomes the reason for its end. A failure must not
 // prevent the stop.
-func (d *Driver) noteStop(m machine) {
-	if err := m.setStopping(); err != nil {
+func (d *Driver) noteStop(m machine.Machine) {
+	if err := m.SetStopping(); err != nil {
 		const message = "a stop was not recorded; the reason for the end will be the signal"
-		d.opts.Logger.Warn(message, "machine", m.name, "err", err)
+		d.opts.Logger.Warn(message, "machine", m.Name, "err", err)
 	}
 }
 
 // ask sends the signal to stop. It retries until there is a payload to receive it, or the machine has ended.
-func (d *Driver) ask(ctx context.Context, m machine, r record) error {
-	return poll(ctx, func() (bool, error) {
-		held, err := m.held()
+func (d *Driver) ask(ctx context.Context, m machine.Machine, r machine.Record) error {
+	return machine.Poll(ctx, func() (bool, error) {
+		held, err := m.Held()
 		if err != nil || !held {
 			return true, err
 		}
-		p, err := m.progress()
+		p, err := m.Progress()
 		if err != nil {
 			return false, nil // it has not begun
 		}
-		return terminate(r, p.Leader)
+		return machine.Terminate(r, p.Leader)
 	})
 }
 
 // awaitEnd waits until the machine's lock is free.
-func (d *Driver) awaitEnd(ctx context.Context, m machine) error {
-	err := poll(ctx, func() (bool, error) {
-		held, err := m.held()
+func (d *Driver) awaitEnd(ctx context.Context, m machine.Machine) error {
+	err := machine.Poll(ctx, func() (bool, error) {
+		held, err := m.Held()
 		return !held, err
 	})
 	if err == nil {
@@ -119,36 +120,36 @@ func (d *Driver) awaitEnd(ctx context.Context, m machine) error {
 
 // seize kills everything that runs in a machine and acquires its lock. If the supervisor does not release the lock
 // within 10 s, it is killed too.
-func (d *Driver) seize(ctx context.Context, m machine, r record) (lock *os.File, err error) {
+func (d *Driver) seize(ctx context.Context, m machine.Machine, r machine.Record) (lock *os.File, err error) {
 	deadline := time.Now().Add(10 * time.Second)
 	late := false
-	err = poll(ctx, func() (bool, error) {
+	err = machine.Poll(ctx, func() (bool, error) {
 		var err error
-		if lock, err = m.tryLock(); err != nil || lock != nil {
+		if lock, err = m.TryLock(); err != nil || lock != nil {
 			return true, err
 		}
 		if !late && time.Now().After(deadline) {
 			late = true
-			err = m.giveUp(ctx, r)
+			err = giveUp(m, ctx, r)
 		}
-		return false, errors.Join(err, m.kill(r, late))
+		return false, errors.Join(err, killMachine(m, r, late))
 	})
 	if err != nil {
 		return nil, err
 	}
 	d.reap(m)
-	p, _ := m.progress() // an error means that there was no supervisor
+	p, _ := m.Progress() // an error means that there was no supervisor
 	leaving, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	// The supervisor releases the lock just before it ends. Its cgroup can be removed only afterwards.
-	_ = poll(leaving, func() (bool, error) { return !p.Supervisor.Alive(), nil })
+	_ = machine.Poll(leaving, func() (bool, error) { return !p.Supervisor.Alive(), nil })
 	return lock, nil
 }
 
-// kill kills the processes of a machine. The supervisor of a unit is in the same cgroup. It is spared while it can
-// report how they ended, unless late is true.
-func (m machine) kill(r record, late bool) error {
-	if p, _ := m.progress(); r.Unit != "" && !late && p.Leader.PID != 0 && p.Supervisor.Alive() {
+// killMachine kills the processes of a machine. The supervisor of a unit is in the same cgroup. It is spared while it
+// can report how they ended, unless late is true.
+func killMachine(m machine.Machine, r machine.Record, late bool) error {
+	if p, _ := m.Progress(); r.Unit != "" && !late && p.Leader.PID != 0 && p.Supervisor.Alive() {
 		return errors.Join(p.Nspawn.Signal(unix.SIGKILL), p.Leader.Signal(unix.SIGKILL))
 	}
 	return r.Group.Kill()
@@ -156,11 +157,11 @@ func (m machine) kill(r record, late bool) error {
 
 // giveUp ends a supervisor that does not release the lock. If the machine is a unit, systemd stops it, or cancels its
 // start.
-func (m machine) giveUp(ctx context.Context, r record) error {
+func giveUp(m machine.Machine, ctx context.Context, r machine.Record) error {
 	if r.Unit != "" {
 		return stopUnit(ctx, r.Unit)
 	}
-	p, err := m.progress()
+	p, err := m.Progress()
 	if err != nil {
 		return err
 	}
@@ -177,7 +178,7 @@ func (d *Driver) Remove(ctx context.Context, name string) error {
 		return err
 	}
 	defer unlock()
-	if !exists(d.machine(name).dir()) && !exists(d.machine(name).lockPath()) {
+	if !machine.Exists(d.machine(name).Dir()) && !machine.Exists(d.machine(name).LockPath()) {
 		return nil
 	}
 	if err := d.destroy(ctx, d.machine(name)); err != nil {
@@ -188,25 +189,26 @@ func (d *Driver) Remove(ctx context.Context, name string) error {
 
 // destroy ends a machine and deletes everything that belongs to it. The caller holds the machine's lock in d.keys. If
 // the record is damaged, the disk remains; everything else is found by the machine's name.
-func (d *Driver) destroy(ctx context.Context, m machine) error {
+func (d *Driver) destroy(ctx context.Context, m machine.Machine) error {
 	r, damage, err := d.recordOrName(ctx, m)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if damage != nil {
-		d.opts.Logger.Error("removing an instance whose record is damaged; its disk is not deleted", "machine", m.name, "err", damage)
+		d.opts.Logger.Error("removing an instance whose record is damaged; its disk is not deleted",
+			"machine", m.Name, "err", damage)
 	}
 	lock, err := d.seize(ctx, m, r)
 	if err != nil {
 		return err
 	}
-	m.at(failpoint.RemoveSeized)
-	if err := errors.Join(r.Group.Kill(), m.release(r)); err != nil {
+	m.ReportStep(failpoint.RemoveSeized)
+	if err := errors.Join(r.Group.Kill(), m.Release(r)); err != nil {
 		return errors.Join(err, lock.Close())
 	}
-	r.awaitDetached(ctx)
-	m.at(failpoint.RemoveReleased)
-	if err := d.forgetServices(ctx, m.name); err != nil {
+	awaitDetached(r, ctx)
+	m.ReportStep(failpoint.RemoveReleased)
+	if err := d.forgetServices(ctx, m.Name); err != nil {
 		return errors.Join(err, lock.Close())
 	}
 	return d.forget(m, r, lock)
@@ -215,20 +217,4 @@ func (d *Driver) destroy(ctx context.Context, m machine) error {
 // isName reports whether a name can be that of a machine. Others must not be used in paths.
 func isName(name string) bool {
 	return name != "" && !strings.HasPrefix(name, ".") && filepath.Base(name) == name
-}
-
-// poll calls fn until it returns true or an error, or ctx ends.
-func poll(ctx context.Context, fn func() (bool, error)) error {
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		if done, err := fn(); done || err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
-		}
-	}
 }

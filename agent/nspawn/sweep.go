@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
 const (
@@ -69,17 +71,17 @@ func (d *Driver) sweepLocks() error {
 	}
 	for _, entry := range entries {
 		m := d.machine(entry.Name())
-		if exists(m.dir()) {
+		if machine.Exists(m.Dir()) {
 			continue
 		}
-		lock, err := m.tryLock()
+		lock, err := m.TryLock()
 		if err != nil {
 			return err
 		}
 		if lock == nil { // another call is removing the machine
 			continue
 		}
-		if err := errors.Join(os.Remove(m.lockPath()), lock.Close()); err != nil {
+		if err := errors.Join(os.Remove(m.LockPath()), lock.Close()); err != nil {
 			return err
 		}
 	}
@@ -99,7 +101,7 @@ func (d *Driver) sweepDisks() error {
 	}
 	owned := map[string]bool{}
 	for _, name := range names {
-		if r, err := d.machine(name).record(); err == nil { // the disk of a damaged record has no mark
+		if r, err := d.machine(name).Record(); err == nil { // the disk of a damaged record has no mark
 			owned[r.Disk] = true
 		}
 	}

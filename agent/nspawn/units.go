@@ -17,7 +17,9 @@ import (
 
 	"github.com/muster-cloud/muster/agent/internal/hostunit"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
-	"github.com/muster-cloud/muster/internal/distro"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/supervisor"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/systemdconn"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -32,11 +34,8 @@ type units struct {
 	opts Options
 }
 
-// runsSystemd reports whether systemd is the host's process 1.
-func runsSystemd() bool { return exists("/run/systemd/system") }
-
 func (l units) check(ctx context.Context) error {
-	if !runsSystemd() {
+	if !systemdconn.RunsSystemd() {
 		return model.Errorf(model.Unavailable, "systemd does not run this host: use --launcher direct")
 	}
 	if !sliceName.MatchString(l.opts.CgroupPrefix) {
@@ -56,37 +55,16 @@ func (l units) check(ctx context.Context) error {
 					"PrivateNetwork= and similar options from its unit, or use --launcher direct", kind)
 		}
 	}
-	if err := callSystemd(ctx, func(context.Context, *systemd.Conn) error { return nil }); err != nil {
+	if err := systemdconn.Call(ctx, func(context.Context, *systemd.Conn) error { return nil }); err != nil {
 		return err
 	}
 	_, err := cgroup.At("", "/")
 	return err
 }
 
-// callSystemd calls systemd over a new connection, because a restart of systemd would break a permanent one.
-func callSystemd(ctx context.Context, call func(context.Context, *systemd.Conn) error) error {
-	bounded, cancel := context.WithTimeout(ctx, 20*time.Second)
-	defer cancel()
-	conn, err := dialSystemd(bounded)
-	if err == nil {
-		defer conn.Close()
-	}
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	if err != nil {
-		return model.Errorf(model.Unavailable,
-			"systemd does not answer: %s, and see systemctl status dbus: %w", distro.Install("dbus"), err)
-	}
-	if err = call(bounded, conn); ctx.Err() != nil { // the call failed because ctx ended
-		err = ctx.Err()
-	}
-	return err
-}
-
 func (l units) hasten() {}
 
-func (l units) place(ctx context.Context, r *record) (err error) {
+func (l units) place(ctx context.Context, r *machine.Record) (err error) {
 	r.Unit = l.opts.CgroupPrefix + "-" + r.Spec.Machine + ".service"
 	r.Register = machined(ctx)
 	r.Group, err = cgroup.At("", path.Join(slicePath(l.opts.CgroupPrefix), r.Unit))
@@ -117,26 +95,26 @@ func machined(ctx context.Context) bool {
 }
 
 // prepare does nothing: systemd creates the group when it starts the unit.
-func (l units) prepare(record) error { return nil }
+func (l units) prepare(machine.Record) error { return nil }
 
-func (l units) start(ctx context.Context, m machine, r record, to handover) (*os.Process, error) {
+func (l units) start(ctx context.Context, m machine.Machine, r machine.Record, to handover) (*os.Process, error) {
 	self, err := l.opts.self()
 	if err != nil {
 		return nil, err
 	}
-	log, err := m.supervisorLog()
+	log, err := m.SupervisorLog()
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close()
 	properties := append(unitProperties(r), l.process(self, m)...)
 	for name, file := range map[string]*os.File{"Input": to.lock, "Output": to.ready, "Error": log} {
-		properties = append(properties, property("Standard"+name+"FileDescriptor", dbus.UnixFD(file.Fd())))
+		properties = append(properties, systemdconn.Property("Standard"+name+"FileDescriptor", dbus.UnixFD(file.Fd())))
 	}
 	// The unit of the machine's previous start may take a moment to disappear.
-	err = callSystemd(ctx, func(ctx context.Context, conn *systemd.Conn) error {
-		properties = append(properties, hostunit.AfterMounts(ctx, conn, r.mountedPaths()))
-		return poll(ctx, func() (bool, error) {
+	err = systemdconn.Call(ctx, func(ctx context.Context, conn *systemd.Conn) error {
+		properties = append(properties, hostunit.AfterMounts(ctx, conn, mountedPaths(r)))
+		return machine.Poll(ctx, func() (bool, error) {
 			err := startAsDependency(ctx, conn, r.Unit, properties)
 			if isUnitThere(err) {
 				return false, nil
@@ -156,57 +134,53 @@ func (l units) start(ctx context.Context, m machine, r record, to handover) (*os
 func startAsDependency(ctx context.Context, conn *systemd.Conn, name string, properties []systemd.Property) error {
 	unit := systemd.PropertyCollection{
 		Name:       name,
-		Properties: append(slices.Clip(properties), property("RefuseManualStart", true)),
+		Properties: append(slices.Clip(properties), systemdconn.Property("RefuseManualStart", true)),
 	}
 	starter := []systemd.Property{
 		systemd.PropDescription("start of a muster instance"),
 		systemd.PropType("oneshot"),
 		systemd.PropExecStart([]string{"/bin/true"}, false),
 		systemd.PropRequires(name),
-		property("CollectMode", "inactive-or-failed"),
+		systemdconn.Property("CollectMode", "inactive-or-failed"),
 	}
 	_, err := conn.StartTransientUnitAux(ctx, "start-"+name, "fail", starter, []systemd.PropertyCollection{unit}, nil)
 	return err
 }
 
 // process returns the properties that make the supervisor the unit's main process.
-func (l units) process(self string, m machine) []systemd.Property {
-	dir := strings.ReplaceAll(m.dir(), "$", "$$") // or systemd would expand variables
-	command := []string{self, "shim", verbUnit, dir}
+func (l units) process(self string, m machine.Machine) []systemd.Property {
+	dir := strings.ReplaceAll(m.Dir(), "$", "$$") // or systemd would expand variables
+	command := []string{self, "shim", supervisor.VerbUnit, dir}
 	if unshare, err := exec.LookPath("unshare"); err == nil { // starts much faster than this program
 		self = strings.ReplaceAll(self, "$", "$$")
-		command = []string{unshare, "--mount", "--propagation=unchanged", self, "shim", verbRun, dir}
+		command = []string{unshare, "--mount", "--propagation=unchanged", self, "shim", supervisor.VerbRun, dir}
 	}
 	return []systemd.Property{
 		systemd.PropSlice(l.opts.CgroupPrefix + ".slice"),
 		systemd.PropBefore(l.opts.shutdownUnit()),
 		hostunit.AfterNetwork(),
 		systemd.PropExecStart(command, false),
-		property("Environment", l.opts.environ()),
+		systemdconn.Property("Environment", l.opts.environ()),
 	}
 }
 
 // unitProperties returns the properties that `systemd-run` takes as -p NAME=VALUE.
-func unitProperties(r record) []systemd.Property {
+func unitProperties(r machine.Record) []systemd.Property {
 	return []systemd.Property{
 		systemd.PropDescription(fmt.Sprintf("muster instance %s, generation %d", r.Spec.Instance, r.Spec.Generation)),
 		systemd.PropType("notify"),
-		property("NotifyAccess", "all"),
-		property("TimeoutStartUSec", micros(r.StartTimeout+time.Minute)), // the supervisor times out first
-		property("TimeoutStopUSec", micros(max(stopTimeout, r.Spec.Runtime.StopGraceOr(0)+5*time.Second))),
-		property("KillMode", "mixed"), // only the supervisor gets SIGTERM, and it stops the payload
-		property("CollectMode", "inactive-or-failed"),
-		property("Delegate", true),
-		property("OOMPolicy", "continue"),
-		property("OOMScoreAdjust", int32(-1000)), // the payload has a higher score
-		property("MemoryMax", uint64(r.Limits.MemoryMB)<<20),
-		property("MemorySwapMax", uint64(0)),
-		property("TasksMax", uint64(r.Limits.Processes)),
+		systemdconn.Property("NotifyAccess", "all"),
+		systemdconn.Property("TimeoutStartUSec", micros(r.StartTimeout+time.Minute)), // the supervisor times out first
+		systemdconn.Property("TimeoutStopUSec", micros(max(stopTimeout, r.Spec.Runtime.StopGraceOr(0)+5*time.Second))),
+		systemdconn.Property("KillMode", "mixed"), // only the supervisor gets SIGTERM, and it stops the payload
+		systemdconn.Property("CollectMode", "inactive-or-failed"),
+		systemdconn.Property("Delegate", true),
+		systemdconn.Property("OOMPolicy", "continue"),
+		systemdconn.Property("OOMScoreAdjust", int32(-1000)), // the payload has a higher score
+		systemdconn.Property("MemoryMax", uint64(r.Limits.MemoryMB)<<20),
+		systemdconn.Property("MemorySwapMax", uint64(0)),
+		systemdconn.Property("TasksMax", uint64(r.Limits.Processes)),
 	}
-}
-
-func property(name string, value any) systemd.Property {
-	return systemd.Property{Name: name, Value: dbus.MakeVariant(value)}
 }
 
 func micros(d time.Duration) uint64 { return uint64(d.Microseconds()) }
@@ -216,22 +190,9 @@ func isUnitThere(err error) bool {
 	return ok && failure.Name == "org.freedesktop.systemd1.UnitExists"
 }
 
-// limitUnit sets the CPU quota of a unit through systemd.
-func limitUnit(ctx context.Context, r record) error {
-	const perCent = 10_000 // µs per second
-	quota := property("CPUQuotaPerSecUSec", uint64(r.Limits.CPUPercent)*perCent)
-	err := callSystemd(ctx, func(ctx context.Context, conn *systemd.Conn) error {
-		return conn.SetUnitPropertiesContext(ctx, r.Unit, true, quota)
-	})
-	if err != nil {
-		return fmt.Errorf("set the CPU quota of %s: %w", r.Unit, err)
-	}
-	return nil
-}
-
 // stopUnit makes systemd end a unit, or cancel its start. A unit that does not exist is no error.
 func stopUnit(ctx context.Context, name string) error {
-	err := callSystemd(ctx, func(ctx context.Context, conn *systemd.Conn) error {
+	err := systemdconn.Call(ctx, func(ctx context.Context, conn *systemd.Conn) error {
 		_, err := conn.StopUnitContext(ctx, name, "replace", nil)
 		return err
 	})
@@ -239,23 +200,4 @@ func stopUnit(ctx context.Context, name string) error {
 		return nil
 	}
 	return err
-}
-
-// hostStops reports whether systemd is shutting the host down.
-func hostStops() bool {
-	if !runsSystemd() {
-		return false
-	}
-	if comm, err := os.ReadFile("/proc/1/comm"); err == nil && strings.HasPrefix(string(comm), "systemd-shutdow") {
-		return true // systemd no longer answers
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	conn, err := dialSystemdDirectly(ctx) // the system bus may have stopped already
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-	state, _ := conn.GetManagerPropertyContext(ctx, "SystemState") // without an answer, it counts as running
-	return strings.Contains(state, "stopping")
 }

@@ -9,25 +9,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/internal/replace"
 	"github.com/muster-cloud/muster/model"
 )
-
-// bind is a directory or file of the host that is mounted into a machine.
-type bind struct {
-	Root     string `json:"root"` // directory that the mount has to stay in, without symbolic links
-	Rel      string `json:"rel"`  // path below Root
-	At       string `json:"at"`   // mount point in the machine
-	ReadOnly bool   `json:"readOnly"`
-	// Private keeps later mounts of the host out. One over a volume would split the writes between two directories.
-	Private bool `json:"private,omitempty"`
-}
 
 func (d *Driver) volumesDir() string { return filepath.Join(d.opts.StateDir, "volumes") }
 
@@ -85,7 +73,7 @@ func (d *Driver) RenameVolume(_ context.Context, from, to string) error {
 	if err := errors.Join(model.CheckName("from", from), model.CheckName("to", to)); err != nil {
 		return err
 	}
-	if exists(filepath.Join(d.volumesDir(), to)) {
+	if machine.Exists(filepath.Join(d.volumesDir(), to)) {
 		return fmt.Errorf("%w: volume %s", driver.ErrExists, to)
 	}
 	if err := d.moveVolume(from, filepath.Join(d.volumesDir(), to)); err != nil {
@@ -99,7 +87,7 @@ func (d *Driver) moveVolume(name, to string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	path := filepath.Join(d.volumesDir(), name)
-	if !exists(path) {
+	if !machine.Exists(path) {
 		return nil
 	}
 	all, _, err := d.statuses()
@@ -138,7 +126,7 @@ func empty(ctx context.Context, root *os.Root, levels int) error {
 	}
 	defer dir.Close()
 	for {
-		entries, err := dir.ReadDir(walkPart)
+		entries, err := dir.ReadDir(machine.WalkPart)
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
@@ -196,14 +184,14 @@ func (d *Driver) makeVolumes(spec driver.Spec) error {
 }
 
 // binds returns the mounts of a machine, or the error why one is not allowed.
-func (d *Driver) binds(spec driver.Spec) ([]bind, error) {
+func (d *Driver) binds(spec driver.Spec) ([]machine.Bind, error) {
 	state, err := filepath.EvalSymlinks(d.opts.StateDir)
 	if err != nil {
 		return nil, err
 	}
-	var all []bind
+	var all []machine.Bind
 	for _, v := range spec.Volumes {
-		b := bind{Root: filepath.Join(state, "volumes"), At: v.Path, ReadOnly: v.ReadOnly}
+		b := machine.Bind{Root: filepath.Join(state, "volumes"), At: v.Path, ReadOnly: v.ReadOnly}
 		b.Rel = filepath.Join(v.Name, v.Subpath)
 		b.Private = v.Name != ""
 		if v.Tmpfs != "" {
@@ -241,72 +229,4 @@ func (d *Driver) allowed(path string) (root, rel string, err error) {
 		return root, rel, err
 	}
 	return "", "", model.Errorf(model.Forbidden, "the host path %s resolves to %s, which is not allowed on this node: start its agent with --allow-host-path %s, or remove the link", path, real, real)
-}
-
-// stagedAt returns where the supervisor mounts a machine's n-th bind, for systemd-nspawn to mount it from there.
-func stagedAt(n int) string { return filepath.Join(runtimeDir, "muster.volumes", strconv.Itoa(n)) }
-
-// stage mounts the binds of a machine in the supervisor's own mount namespace. It follows no links, because other
-// machines can write to allowed directories, and could replace a directory by a link after the check.
-func (r record) stage() error {
-	for n, b := range r.Binds {
-		if err := b.stage(stagedAt(n)); err != nil {
-			return fmt.Errorf("mount %s at %s: %w", filepath.Join(b.Root, b.Rel), b.At, err)
-		}
-	}
-	return nil
-}
-
-func (b bind) stage(target string) error {
-	fd, err := b.open()
-	if err != nil {
-		return err
-	}
-	defer unix.Close(fd)
-	var info unix.Stat_t
-	if err := unix.Fstat(fd, &info); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(target), 0o700); err != nil {
-		return err
-	}
-	if info.Mode&unix.S_IFMT == unix.S_IFDIR {
-		err = os.Mkdir(target, 0o700)
-	} else {
-		err = os.WriteFile(target, nil, 0o600)
-	}
-	if err != nil {
-		return err
-	}
-	err = unix.Mount("/proc/self/fd/"+strconv.Itoa(fd), target, "", unix.MS_BIND|unix.MS_REC, "")
-	if err != nil || !b.Private {
-		return err
-	}
-	return unix.Mount("", target, "", unix.MS_PRIVATE, "")
-}
-
-// open returns a descriptor that can only be used for mounting.
-func (b bind) open() (int, error) {
-	const flags = unix.O_PATH | unix.O_CLOEXEC
-	dir, err := unix.Openat2(unix.AT_FDCWD, b.Root, &unix.OpenHow{Flags: flags, Resolve: unix.RESOLVE_NO_SYMLINKS})
-	if err != nil || b.Rel == "." {
-		return dir, err
-	}
-	defer unix.Close(dir)
-	return unix.Openat2(dir, b.Rel, &unix.OpenHow{
-		Flags: flags, Resolve: unix.RESOLVE_BENEATH | unix.RESOLVE_NO_SYMLINKS | unix.RESOLVE_NO_MAGICLINKS,
-	})
-}
-
-// bindArguments returns the arguments that make systemd-nspawn mount the staged binds.
-func (r record) bindArguments() []string {
-	var args []string
-	for n, b := range r.allBinds() {
-		flag := "--bind="
-		if b.ReadOnly {
-			flag = "--bind-ro="
-		}
-		args = append(args, flag+stagedAt(n)+":"+strings.NewReplacer(`\`, `\\`, ":", `\:`).Replace(b.At))
-	}
-	return args
 }

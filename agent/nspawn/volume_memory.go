@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/internal/volumedir"
 )
 
@@ -64,7 +65,7 @@ func (d *Driver) releaseMemoryVolumes(machines []driver.Status) (err error) {
 	for _, entry := range entries {
 		uses := func(m driver.Status) bool { return m.Spec.Uses(entry.Name()) || m.Damage != "" }
 		if path := filepath.Join(dir, entry.Name()); !slices.ContainsFunc(machines, uses) {
-			err = errors.Join(err, detach(path), os.Remove(path))
+			err = errors.Join(err, machine.DetachMount(path), os.Remove(path))
 		}
 	}
 	return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -13,23 +12,16 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/model"
 )
 
-// An empty volume is seeded with the files that the image has at its path. The volume's directory cannot be replaced,
-// because it may be a mount point or in use. So the copy is made inside it, and committed by a rename.
-const (
-	seedPartial  = ".muster-seeding" // an incomplete copy: the next start deletes it
-	seedComplete = ".muster-seeded"  // a complete copy: the next start moves the rest of it into place
-	lostAndFound = "lost+found"      // part of an empty file system
-)
-
 // seedVolumes seeds the empty named volumes of a machine.
-func (d *Driver) seedVolumes(ctx context.Context, r record) error {
+func (d *Driver) seedVolumes(ctx context.Context, r machine.Record) error {
 	if len(r.Spec.Volumes) == 0 {
 		return nil
 	}
-	image, done, err := viewImage(r.Root, r.Lower)
+	image, done, err := machine.ViewImage(r.Root, r.Lower)
 	if err != nil {
 		return err
 	}
@@ -45,21 +37,21 @@ func (d *Driver) seedVolumes(ctx context.Context, r record) error {
 }
 
 // seedVolume creates the subpath of a mount if it is missing, and seeds what the mount shows.
-func (d *Driver) seedVolume(ctx context.Context, v model.VolumeMount, b bind, image rootfs) error {
+func (d *Driver) seedVolume(ctx context.Context, v model.VolumeMount, b machine.Bind, image machine.Rootfs) error {
 	unlock, err := d.keys.lock(ctx, "volumes/"+v.Name)
 	if err != nil {
 		return err
 	}
 	defer unlock()
 	if v.Subpath != "" {
-		if err := (bind{Root: b.Root, Rel: v.Name}).createDirs(v.Subpath); err != nil {
+		if err := (machine.Bind{Root: b.Root, Rel: v.Name}).CreateDirs(v.Subpath); err != nil {
 			return fmt.Errorf("the subpath %s of the volume %s: %w", v.Subpath, v.Name, err)
 		}
 	}
 	if v.NoCopy {
 		return nil
 	}
-	if err := b.seed(ctx, image); err != nil {
+	if err := seedVolume(b, ctx, image); err != nil {
 		return fmt.Errorf("copy %s of the image to the volume %s: %w", v.Path, v.Name, seedError(err, v.Path))
 	}
 	return nil
@@ -78,42 +70,32 @@ func seedError(err error, dir string) error {
 	if errors.Is(cause, unix.ENOSPC) {
 		cause = fmt.Errorf("%w: free some space where the node stores the volume", cause)
 	}
-	if _, name, ok := strings.Cut(failed.Path, seedPartial+"/"); ok {
+	if _, name, ok := strings.Cut(failed.Path, machine.SeedPartial+"/"); ok {
 		return fmt.Errorf("write %.200q: %w", path.Join(dir, name), cause)
 	}
 	return fmt.Errorf("%s: %w", failed.Op, cause)
 }
 
-// openRoot opens the directory of a volume.
-func (b bind) openRoot() (*os.Root, error) {
-	fd, err := b.open()
-	if err != nil {
-		return nil, err
-	}
-	defer unix.Close(fd)
-	return os.OpenRoot(descriptorPath(fd) + "/")
-}
-
-// seed seeds a volume if it is empty, or continues after a crash.
-func (b bind) seed(ctx context.Context, image rootfs) error {
-	volume, err := b.openRoot()
+// seedVolume seeds a volume if it is empty, or continues after a crash.
+func seedVolume(b machine.Bind, ctx context.Context, image machine.Rootfs) error {
+	volume, err := b.OpenRoot()
 	if err != nil {
 		return nil // the supervisor reports that it cannot be mounted
 	}
 	defer volume.Close()
-	if info, err := volume.Lstat(seedComplete); err == nil && info.IsDir() {
+	if info, err := volume.Lstat(machine.SeedComplete); err == nil && info.IsDir() {
 		return finishSeed(volume)
 	}
-	if _, err := volume.Lstat(seedPartial); err == nil {
-		if err := volume.RemoveAll(seedPartial); err != nil {
+	if _, err := volume.Lstat(machine.SeedPartial); err == nil {
+		if err := volume.RemoveAll(machine.SeedPartial); err != nil {
 			return err
 		}
 	}
-	names, err := namesIn(volume, ".", 2)
-	if err != nil || slices.ContainsFunc(names, func(name string) bool { return name != lostAndFound }) {
+	names, err := machine.NamesIn(volume, ".", 2)
+	if err != nil || slices.ContainsFunc(names, func(name string) bool { return name != machine.LostAndFound }) {
 		return err
 	}
-	source, err := image.dir(b.At)
+	source, err := image.Dir(b.At)
 	if source == nil {
 		return err
 	}
@@ -121,57 +103,57 @@ func (b bind) seed(ctx context.Context, image rootfs) error {
 	if err := copySeed(ctx, source, volume); errors.Is(err, unix.EROFS) {
 		return nil
 	} else if err != nil {
-		return errors.Join(err, volume.RemoveAll(seedPartial))
+		return errors.Join(err, volume.RemoveAll(machine.SeedPartial))
 	}
 	return finishSeed(volume)
 }
 
-// copySeed creates seedComplete.
+// copySeed creates SeedComplete.
 func copySeed(ctx context.Context, source, volume *os.Root) error {
 	top, err := volume.Stat(".")
 	if err != nil {
 		return err
 	}
-	c := treeCopy{from: source, to: volume, below: seedPartial, linked: map[uint64]string{}}
-	if owner := statOf(top); owner.Uid != 0 {
-		c.owner = owner
+	c := machine.TreeCopy{From: source, To: volume, Below: machine.SeedPartial, Linked: map[uint64]string{}}
+	if owner := machine.StatOf(top); owner.Uid != 0 {
+		c.Owner = owner
 	}
-	if err := c.copy(ctx, "."); err != nil {
+	if err := c.Copy(ctx, "."); err != nil {
 		return err
 	}
-	dir, err := openDir(volume, ".")
+	dir, err := machine.OpenDir(volume, ".")
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
-	if c.entries > 1 { // syncing can take long, and most images have just the directory
+	if c.Entries > 1 { // syncing can take long, and most images have just the directory
 		if err := unix.Syncfs(int(dir.Fd())); err != nil {
 			return err
 		}
 	}
-	return errors.Join(volume.Rename(seedPartial, seedComplete), dir.Sync())
+	return errors.Join(volume.Rename(machine.SeedPartial, machine.SeedComplete), dir.Sync())
 }
 
-// finishSeed moves the entries of seedComplete into the volume, without replacing any. A volume that still has the
+// finishSeed moves the entries of SeedComplete into the volume, without replacing any. A volume that still has the
 // owner and mode of a new one gets those of the image's directory.
 func finishSeed(volume *os.Root) error {
-	names, err := namesIn(volume, seedComplete, -1)
+	names, err := machine.NamesIn(volume, machine.SeedComplete, -1)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
 		if _, err = volume.Lstat(name); errors.Is(err, fs.ErrNotExist) {
-			err = volume.Rename(seedComplete+"/"+name, name)
+			err = volume.Rename(machine.SeedComplete+"/"+name, name)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	seed, err := volume.Lstat(seedComplete)
+	seed, err := volume.Lstat(machine.SeedComplete)
 	if err != nil {
 		return err
 	}
-	dir, err := openDir(volume, ".")
+	dir, err := machine.OpenDir(volume, ".")
 	if err != nil {
 		return err
 	}
@@ -180,31 +162,12 @@ func finishSeed(volume *os.Root) error {
 	if err != nil {
 		return err
 	}
-	now, want := statOf(top), statOf(seed)
+	now, want := machine.StatOf(top), machine.StatOf(seed)
 	// The owner is already that of the seed after a crash between the two calls.
 	if top.Mode().Perm() == 0o755 && (now.Uid == 0 || now.Uid == want.Uid) {
 		if err := errors.Join(dir.Chown(int(want.Uid), int(want.Gid)), dir.Chmod(seed.Mode())); err != nil {
 			return err
 		}
 	}
-	return errors.Join(volume.RemoveAll(seedComplete), dir.Sync())
-}
-
-// openDir opens a directory. It does not block if a machine has replaced the directory by a pipe.
-func openDir(root *os.Root, name string) (*os.File, error) {
-	return root.OpenFile(name, os.O_RDONLY|unix.O_DIRECTORY, 0)
-}
-
-// namesIn returns at most limit names of a directory; all if limit is negative.
-func namesIn(root *os.Root, name string, limit int) ([]string, error) {
-	dir, err := openDir(root, name)
-	if err != nil {
-		return nil, err
-	}
-	defer dir.Close()
-	names, err := dir.Readdirnames(limit)
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	return names, err
+	return errors.Join(volume.RemoveAll(machine.SeedComplete), dir.Sync())
 }

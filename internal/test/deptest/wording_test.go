@@ -25,7 +25,7 @@ var readsWording = map[string]string{
 	"model/older_text.go": "the sentences of older versions have no code",
 
 	"agent/internal/restic/complaints.go":           foreignText,
-	"agent/nspawn/console.go":                       foreignText,
+	"agent/nspawn/internal/machine/console.go":      foreignText,
 	"cli/internal/session/copy.go:runTool":          foreignText,
 	"cli/internal/yamlfile/syntax.go":               foreignText,
 	"internal/compose/composefile":                  foreignText,
@@ -37,8 +37,8 @@ var readsWording = map[string]string{
 	"registry/internal/explain/cluster.go:feed":     foreignText,
 	"registry/internal/explain/service.go:listened": foreignText,
 
-	"agent/nspawn/hostname.go:withHost": fileFormat,
-	"internal/upload/verify.go:Verify":  fileFormat,
+	"agent/nspawn/internal/supervisor/hostname.go:withHost": fileFormat,
+	"internal/upload/verify.go:Verify":                      fileFormat,
 
 	"cli/internal/daemon/join.go:explain":                   rewording,
 	"cli/internal/exit/advice.go":                           rewording,

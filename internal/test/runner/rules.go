@@ -76,7 +76,7 @@ func rules() []rule {
 		newRule(quick, "backups with restic",
 			`internal/test/compat/data\.TestBackup_OfAVolume|agent/internal/restic\..*`, "restic"),
 		newRule(quick, "logic of the driver and the network",
-			`agent/(nspawn|network|internal/netd)\.Test(Signals_.*|Check_SaysWhatIsMissing|Resolver|SavedRulesets_.*|`+
+			`agent/(nspawn|network|internal/netd)\.Test(Check_SaysWhatIsMissing|Resolver|SavedRulesets_.*|`+
 				`Sources_.*)`),
 		newRule(quick, "real instances, networks and cgroups",
 			`(agent/(nspawn|network|internal/netd)|internal/test/isolate)\..*|agent/nspawn/cgroup\.TestGroup_OnThisHost`,

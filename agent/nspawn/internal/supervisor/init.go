@@ -1,0 +1,149 @@
+package supervisor
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/internal/pid1"
+	"github.com/muster-cloud/muster/agent/internal/shim"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/model"
+)
+
+const (
+	// initDir has muster-init and its policy, in the supervisor's mount namespace.
+	initDir = machine.RuntimeDir + "/muster.init"
+	// maxOpenFiles is the limit of open files in a machine, if the agent may have as many.
+	maxOpenFiles = 1 << 20
+	// moreCalls are system calls that Docker allows and systemd-nspawn does not.
+	moreCalls = "@memlock @pkey futex_requeue futex_wait futex_wake landlock_add_rule landlock_create_ruleset " +
+		"landlock_restrict_self map_shadow_stack memfd_secret @clock"
+)
+
+// initArguments returns the arguments of systemd-nspawn for a machine with muster-init.
+func initArguments(r machine.Record) []string {
+	args := []string{"--console=pipe", "--bind-ro=" + initDir + ":" + pid1.Dir, "--system-call-filter=" + moreCalls}
+	if machine.OrZero(r.Spec.Runtime.NoNewPrivileges) {
+		args = append(args, "--no-new-privileges=yes")
+	}
+	var files unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &files) == nil { // databases need more than 1024
+		args = append(args, fmt.Sprintf("--rlimit=RLIMIT_NOFILE=%d", min(files.Max, maxOpenFiles)))
+	}
+	return args
+}
+
+// initPolicy returns the policy for muster-init.
+func initPolicy(r machine.Record, root machine.Rootfs) (p pid1.Policy, err error) {
+	p = pid1.Policy{
+		Own:      uint64(r.Init.Keep),
+		Programs: uint64(r.OfPrograms(r.Init.Keep)),
+		Nested:   hasS6Overlay(root),
+		Terminal: machine.OrZero(r.Spec.Runtime.TTY),
+		AppArmor: loadAppArmorProfile(),
+	}
+	if withInit := r.Spec.Runtime.Init; withInit != nil {
+		p.Nested = !*withInit
+	}
+	if p.Nested {
+		p.Own |= 1<<unix.CAP_SYS_ADMIN | 1<<unix.CAP_SYS_PTRACE | 1<<unix.CAP_SYS_CHROOT
+	}
+	if p.Own != p.Programs {
+		p.Own |= 1 << unix.CAP_SETPCAP
+	}
+	// With CAP_SYS_PTRACE, a program can take over a starter before that has dropped its capabilities.
+	if gained := model.CapabilitySet(p.Own) & r.Init.Forbidden; gained != 0 && p.Programs>>unix.CAP_SYS_PTRACE&1 == 1 {
+		return p, fmt.Errorf("with these settings, SYS_PTRACE would give it %s, which this node allows no instance: "+
+			"leave out that capability", strings.Join(gained.Names(), ", "))
+	}
+	added, _ := model.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
+	rules := append(machine.ContainerRules(added), machine.Filter(machine.ContainerCalls())...)
+	p.Filter, err = binary.Append(nil, binary.NativeEndian, rules)
+	return p, err
+}
+
+// hasS6Overlay reports whether an image has s6-overlay 3 or 2, whose /init has to be process 1.
+func hasS6Overlay(r machine.Rootfs) bool {
+	return r.Has("/init") && (r.Has("/package/admin/s6-overlay") || r.Has("/etc/s6/init/init-stage1"))
+}
+
+// stageInit writes muster-init and its policy, and returns the socket for it to listen on.
+func stageInit(m machine.Machine, r machine.Record) (*os.File, error) {
+	policy, err := initPolicy(r, machine.Rootfs(m.Path("root")))
+	if err != nil {
+		return nil, err
+	}
+	err = errors.Join(os.MkdirAll(filepath.Join(initDir, filepath.Base(pid1.Staging)), 0o755),
+		os.WriteFile(filepath.Join(initDir, filepath.Base(pid1.PolicyFile)), policy.Bytes(), 0o600),
+		placeInit(policy))
+	if err != nil {
+		return nil, fmt.Errorf("write muster-init: %w", err)
+	}
+	_ = os.Remove(m.Path(machine.InitSocket)) // of an earlier start
+	return machine.OpenSocket(m.Path(machine.InitSocket), 0, func(fd int, at unix.Sockaddr) error {
+		return cmp.Or(unix.Bind(fd, at), unix.Listen(fd, 128))
+	})
+}
+
+// startEntrypoint completes a machine whose muster-init runs, and starts its command if it has one.
+func (s *supervisor) startEntrypoint() (err error) {
+	if err := s.awaitNetwork(); err != nil {
+		return err
+	}
+	if s.entrypoint, err = machine.DialInit(s.Path(machine.InitSocket), s.record.StartTimeout); err != nil {
+		return err
+	}
+	leader := s.progress.Leader
+	workDir := func() error { return os.MkdirAll("/"+s.record.Init.Dir, 0o755) } // it may be in a volume
+	if err := errors.Join(s.fillRun(), allowUsers(leader), machine.RunInside(leader, workDir)); err != nil {
+		fmt.Fprintln(os.Stderr, "the instance lacks a default of containers:", err)
+	}
+	if err := applySettings(s.record, leader); err != nil {
+		return err
+	}
+	if len(s.record.Command) == 0 {
+		err, s.entrypoint = s.entrypoint.Conn.Close(), nil
+		return err
+	}
+	plan := s.record.Init
+	entrypoint := machine.Order{Command: s.record.Command, Env: s.record.Spec.Env, User: cmp.Or(plan.User, "0")}
+	o := s.InMachine(s.record, entrypoint)
+	o.Kind, o.StopSignal = pid1.Entrypoint, plan.StopSignal
+	join := func(pid int) error {
+		s.progress.Payload, err = shim.Identify(pid)
+		s.payload, _ = s.progress.Payload.Open() // the status also comes from muster-init
+		return err
+	}
+	return s.entrypoint.Start(o, leader, join, func() (*exec.Cmd, error) { return &exec.Cmd{}, nil })
+}
+
+// fillRun copies /run of the image into the file system that systemd-nspawn has mounted over it. Images rely on their
+// directories there, such as /run/postgresql. Nothing of the image runs yet.
+func (s *supervisor) fillRun() error {
+	from, err := machine.Rootfs(s.Path("root")).Dir("/run")
+	if from == nil {
+		return err
+	}
+	defer from.Close()
+	to, err := machine.Rootfs(fmt.Sprintf("/proc/%d/root", s.progress.Leader.PID)).Dir("/run")
+	if to == nil {
+		return err
+	}
+	defer to.Close()
+	c := machine.TreeCopy{From: from, To: to, Below: ".", Linked: map[uint64]string{}}
+	return c.Merge(context.Background(), ".")
+}
+
+// allowUsers lets every user of a machine listen on ports below 1024 and ping, as in Docker.
+func allowUsers(leader machine.Process) error {
+	return setSysctls(leader, "net.ipv4.ip_unprivileged_port_start=0", "net.ipv4.ping_group_range=0 2147483647")
+}

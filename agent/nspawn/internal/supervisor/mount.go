@@ -1,0 +1,64 @@
+package supervisor
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/internal/thread"
+)
+
+// mountRoot mounts the machine's root, an overlay on the image, in the supervisor's own mount namespace.
+func mountRoot(m machine.Machine, r machine.Record, agent *os.File) error {
+	// As slaves, mounts that the host removes disappear here too, and mounts made here are not visible outside.
+	if err := unix.Mount("", "/", "", unix.MS_SLAVE|unix.MS_REC, ""); err != nil {
+		return fmt.Errorf("make the mounts slaves: %w", err)
+	}
+	if err := os.MkdirAll(machine.RuntimeDir, 0o755); err != nil {
+		return err
+	}
+	const flags = unix.MS_NOSUID | unix.MS_NODEV
+	if err := unix.Mount("muster", machine.RuntimeDir, "tmpfs", flags, "mode=0755,size=4m"); err != nil {
+		return fmt.Errorf("mount %s: %w", machine.RuntimeDir, err)
+	}
+	if err := errors.Join(stageBinds(r), stageSecrets(r, agent), mountLimitedDisk(r)); err != nil {
+		return err
+	}
+	if err := stageFiles(m, r); err != nil {
+		return err
+	}
+	options := fmt.Sprintf(",upperdir=%s/upper,workdir=%s/work", r.Layers(), r.Layers())
+	deadline := time.Now().Add(2 * time.Second)
+	for {
+		err := mountOverlay(r.Root, r.Lower, m.Path("root"), 0, options)
+		if err == nil {
+			return nil
+		}
+		// Busy: the mount of the previous generation is still being removed.
+		if !errors.Is(err, unix.EBUSY) || time.Now().After(deadline) {
+			return fmt.Errorf("mount an overlay on %s: %w; the state directory must be on a real file system, such as ext4 or xfs, not on an overlay", r.Root, err)
+		}
+		time.Sleep(5 * time.Millisecond)
+	}
+}
+
+// mountOverlay mounts the layers of an image. The options of a mount have room for 4 KB, so lower names the layers
+// relative to the image's directory.
+func mountOverlay(image, lower, target string, flags uintptr, more string) error {
+	if lower == "" {
+		return unix.Mount("muster", target, "overlay", flags, "lowerdir="+image+more)
+	}
+	return thread.Run(func() error {
+		if err := unix.Unshare(unix.CLONE_FS); err != nil {
+			return err
+		}
+		if err := unix.Chdir(image); err != nil {
+			return err
+		}
+		return unix.Mount("muster", target, "overlay", flags, "lowerdir="+lower+more)
+	})
+}

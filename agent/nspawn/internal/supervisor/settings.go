@@ -1,0 +1,102 @@
+package supervisor
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/internal/thread"
+	"github.com/muster-cloud/muster/model"
+)
+
+// tmpfsArguments returns the arguments of systemd-nspawn for file systems in memory.
+func tmpfsArguments(r machine.Record, root machine.Rootfs) (args []string) {
+	// No kill frees shared memory, so by default a full one leaves room for process 1.
+	halfKB := r.Spec.MemoryMB * 512
+	shm := fmt.Sprintf("--tmpfs=/dev/shm:nosuid,mode=1777,size=%dk",
+		cmp.Or(machine.OrZero(r.Spec.Runtime.ShmSizeMB)<<10, halfKB))
+	for _, entry := range r.Spec.Runtime.Tmpfs {
+		at, options, _ := model.ParseTmpfs(entry) // validated
+		defaults := []string{"noexec", "nosuid", fmt.Sprintf("mode=%o,size=%dk", root.ModeOf(at, 0o1777), halfKB)}
+		arg := "--tmpfs=" + strings.ReplaceAll(at, `\`, `\\`) + ":" + strings.Join(append(defaults, options...), ",")
+		switch {
+		case at == "/dev/shm":
+			shm = strings.Join(append([]string{shm}, options...), ",")
+		case at != "/run" && !isRun(root, at): // see adjustRun
+			args = append(args, arg)
+		}
+	}
+	return append(args, shm)
+}
+
+// adjustRun applies size, owner and mode of a tmpfs at /run, which is one already. The thread has to be in the machine.
+func adjustRun(r machine.Record) (err error) {
+	for _, entry := range r.Spec.Runtime.Tmpfs {
+		at, options, _ := model.ParseTmpfs(entry) // validated
+		if !isRun("/", at) {
+			continue
+		}
+		for _, option := range options {
+			var n int
+			has := func(format string) bool { _, err := fmt.Sscanf(option, format, &n); return err == nil }
+			switch {
+			case has("uid=%d"):
+				err = errors.Join(err, os.Chown("/run", n, -1))
+			case has("gid=%d"):
+				err = errors.Join(err, os.Chown("/run", -1, n))
+			case has("mode=%o"):
+				err = errors.Join(err, unix.Chmod("/run", uint32(n)))
+			case has("size=%d"), has("nr_inodes=%d"):
+				err = errors.Join(err, unix.Mount("", "/run", "", unix.MS_REMOUNT|unix.MS_NOSUID|unix.MS_NODEV, option))
+			}
+		}
+		if err != nil {
+			return fmt.Errorf("apply the options of the tmpfs %s: %w", entry, err)
+		}
+	}
+	return nil
+}
+
+// applySettings completes a machine whose muster-init runs, before anything of the image does.
+func applySettings(r machine.Record, leader machine.Process) error {
+	if err := setSysctls(leader, r.Spec.Runtime.Sysctls...); err != nil {
+		return err
+	}
+	return insidePrivileged(leader, func() error {
+		err := errors.Join(maskPaths(), createDevices(r.Devices), adjustRun(r))
+		if err != nil || !machine.OrZero(r.Spec.Runtime.ReadOnly) {
+			return err
+		}
+		readOnly := &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY}
+		return os.NewSyscallError("make its root read-only", unix.MountSetattr(unix.AT_FDCWD, "/", 0, readOnly))
+	})
+}
+
+// setSysctls sets kernel parameters in the namespaces of a machine. It uses the node's /proc, which is writable.
+func setSysctls(leader machine.Process, entries ...string) error {
+	pidfd, err := leader.Open()
+	if pidfd < 0 {
+		return cmp.Or(err, machine.ErrMachineEnded)
+	}
+	defer unix.Close(pidfd)
+	return thread.Run(func() error {
+		if err := unix.Setns(pidfd, unix.CLONE_NEWNET|unix.CLONE_NEWIPC|unix.CLONE_NEWUTS); err != nil {
+			return fmt.Errorf("enter its namespaces: %w", err)
+		}
+		for _, entry := range entries {
+			name, value, err := model.ParseSysctl(entry)
+			if err != nil {
+				return err
+			}
+			if err := os.WriteFile("/proc/sys/"+strings.ReplaceAll(name, ".", "/"), []byte(value), 0); err != nil {
+				return fmt.Errorf("set the sysctl %s: %w: correct it, or set it on the node", entry, errors.Unwrap(err))
+			}
+		}
+		return nil
+	})
+}

@@ -1,0 +1,70 @@
+package supervisor
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+)
+
+// stagedAt returns where the supervisor mounts a machine's n-th bind, for systemd-nspawn to mount it from there.
+func stagedAt(n int) string {
+	return filepath.Join(machine.RuntimeDir, "muster.volumes", strconv.Itoa(n))
+}
+
+// stageBinds mounts the binds of a machine in the supervisor's own mount namespace. It follows no links, because other
+// machines can write to allowed directories, and could replace a directory by a link after the check.
+func stageBinds(r machine.Record) error {
+	for n, b := range r.Binds {
+		if err := stageBind(b, stagedAt(n)); err != nil {
+			return fmt.Errorf("mount %s at %s: %w", filepath.Join(b.Root, b.Rel), b.At, err)
+		}
+	}
+	return nil
+}
+
+func stageBind(b machine.Bind, target string) error {
+	fd, err := b.Open()
+	if err != nil {
+		return err
+	}
+	defer unix.Close(fd)
+	var info unix.Stat_t
+	if err := unix.Fstat(fd, &info); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(target), 0o700); err != nil {
+		return err
+	}
+	if info.Mode&unix.S_IFMT == unix.S_IFDIR {
+		err = os.Mkdir(target, 0o700)
+	} else {
+		err = os.WriteFile(target, nil, 0o600)
+	}
+	if err != nil {
+		return err
+	}
+	err = unix.Mount("/proc/self/fd/"+strconv.Itoa(fd), target, "", unix.MS_BIND|unix.MS_REC, "")
+	if err != nil || !b.Private {
+		return err
+	}
+	return unix.Mount("", target, "", unix.MS_PRIVATE, "")
+}
+
+// bindArguments returns the arguments that make systemd-nspawn mount the staged binds.
+func bindArguments(r machine.Record) []string {
+	var args []string
+	for n, b := range r.AllBinds() {
+		flag := "--bind="
+		if b.ReadOnly {
+			flag = "--bind-ro="
+		}
+		args = append(args, flag+stagedAt(n)+":"+strings.NewReplacer(`\`, `\\`, ":", `\:`).Replace(b.At))
+	}
+	return args
+}

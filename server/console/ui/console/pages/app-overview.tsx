@@ -12,7 +12,7 @@ import { Facts } from '../parts/page';
 import { State } from '../parts/state';
 import { Ago } from '../parts/time';
 import { hrefOf } from '../route';
-import type { App, Release } from './app';
+import type { App, Release } from './app-types';
 
 interface Props {
   app: App;

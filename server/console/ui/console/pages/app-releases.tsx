@@ -13,7 +13,7 @@ import { Ago } from '../parts/time';
 import { prose } from '../prose';
 import { about, ofKinds, useQuery } from '../query';
 import { hrefOf } from '../route';
-import type { App, Release } from './app';
+import type { App, Release } from './app-types';
 
 const severities: Record<api.ReleaseStatus, api.Severity> = {
   ROLLING_OUT: 'BUSY',

@@ -22,9 +22,7 @@ import { SettingsEditor } from '../settings/editor';
 import '../styles/app.css';
 import { Overview } from './app-overview';
 import { Releases } from './app-releases';
-
-export type App = NonNullable<api.AppPageQuery['app']>;
-export type Release = App['releases'][number];
+import type { App } from './app-types';
 
 export function AppPage({ id }: { id: string }): ReactNode {
   const { at } = useConsole();

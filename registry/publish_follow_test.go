@@ -43,6 +43,7 @@ func TestPublishPolicy_PassesDifferencesToTheFeed(t *testing.T) {
 			f := &feed{}
 			h := newHost(t, setup{feed: f, wholeFeed: whole})
 			s := registered(t, h, nil)
+			wantEntries(t, h.world, "web", 0) // otherwise the first entry may arrive with the first pass
 			for range 3 {
 				h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 				wantEntries(t, h.world, "web", 1)

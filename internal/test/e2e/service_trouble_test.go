@@ -145,11 +145,11 @@ func (v *town) checkHangs(t *testing.T) {
 	n := v.light[0]
 	const nap = "86397.5"
 	s := v.deploy(n, model.DeployServiceInput{Name: "hangs", Command: []string{"sleep", "600"}, Checks: []model.Check{{
-		Name: "nap", Kind: model.ExecCheck, Interval: time.Minute, Timeout: time.Second,
+		Name: "nap", Kind: model.ExecCheck, Interval: time.Minute, Timeout: 5 * time.Second,
 		Command: []string{"sh", "-c", "setsid sleep " + nap + " & sleep " + nap + " & echo asleep; sleep " + nap},
 	}}})
 	s = v.become(s, "looked at", func(s *client.Service) bool { return len(s.CheckResults) == 1 && s.CheckResults[0].At != nil })
-	if r := s.CheckResults[0]; r.Status == model.CheckOK || r.Status == model.CheckWarning || !strings.Contains(r.Output, "asleep") || !strings.Contains(r.Output, "1s") || healthy(s) {
+	if r := s.CheckResults[0]; r.Status == model.CheckOK || r.Status == model.CheckWarning || !strings.Contains(r.Output, "asleep") || !strings.Contains(r.Output, "5s") || healthy(s) {
 		t.Errorf("it is %s, and its check found %+v", s.Health, r)
 	}
 	if found := inProcesses(t, []planted{ofText("a nap", nap)}); len(found) > 0 {

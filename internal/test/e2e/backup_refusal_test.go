@@ -18,7 +18,7 @@ func TestBackups_ARefusedPermissionIsFinal(t *testing.T) {
 	s := &backupSite{appSite: newAppSite(t, 1, "--volume-backup-to", "s3://backups/v?endpoint=http://"+address)}
 	var refused atomic.Int32
 	answer := func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/config") {
+		if strings.HasPrefix(r.URL.Path, "/backups/v/") && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
 			refused.Add(1)
 			w.WriteHeader(http.StatusForbidden)
 			return

@@ -45,12 +45,14 @@ func TestBackups_AFailedOneFreesItsSpace(t *testing.T) {
 
 func TestBackups_TheCommandAfterRunsInEveryCase(t *testing.T) {
 	s := newBackupSite(t, 1)
-	lock := s.deployIdle("--before-backup", `sh -c "touch /data/locked; sleep 600"`,
-		"--after-backup", "rm /data/locked") + "/locked"
+	lock := s.deployIdle() + "/locked"
+	s.backUp("notes")
+	s.mustCLI("deploy", "notes", "--before-backup", `sh -c "touch /data/locked; sleep 600"`,
+		"--after-backup", "rm /data/locked", "--wait")
 	locked := func() bool { _, err := os.Stat(lock); return err == nil }
 
-	command(t, "mkdir", "-p", s.target+"/notes/snapshots")
-	command(t, "touch", lock, s.target+"/notes/snapshots/orphan")
+	command(t, "rm", s.target+"/notes/config")
+	command(t, "touch", lock)
 	s.fails("has lost its file config", "volume", "backup", "notes")
 	if locked() {
 		t.Fatal("it has not run after a failure of the repository")

@@ -141,6 +141,7 @@ func (c resourcePages) backUpAndRestore(b *tab) {
 	if data := c.in("db", "cat /data/index.html"); data != "saved" {
 		c.t.Errorf("the restored volume has %q", data)
 	}
+	b.shows("td", "2 kept") // a backup follows each restore, and needs the present place
 	b.press("Change place")
 	c.submit("Save", "Directory", dir+"-2")
 	b.press("I have stored it")

@@ -176,7 +176,7 @@ func (s *httpsSite) correctNameWithoutPort80() {
 	s.pebble.names.Store(name, addressOf(3))
 	s.deploy("--host", "bücher.example")
 	says(s.t, s.mustCLI("why", "https://bücher.example"), "is not served", "leads to "+addressOf(3), addressOf(1))
-	says(s.t, s.mustCLI("why"), "a host lacks a certificate", "muster why https://"+name)
+	says(s.t, s.mustCLI("why"), "lacks a certificate", "muster why https://"+name)
 	s.pebble.names.Store(name, addressOf(1))
 	s.mustCLI("cert", "renew", "bücher.example")
 	s.awaitPage("https://"+name, "200 1 web-1")

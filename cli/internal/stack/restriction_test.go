@@ -153,6 +153,17 @@ func TestUp_KeepsRestrictions(t *testing.T) {
 			{hosted("site", "SITE"), "up --yes", refused, "SITE loses its login"},
 			{hosted("web", locked+", SITE/hook"), "up", 0, "not loses"},
 		},
+		"down-with-volumes": {
+			{hosted("web", "SITE, SITE/hook"), "up --host web=SITE,logins=users", 0, ""},
+			{"", "down --volumes", 0, "is forgotten"},
+			{"", "up --yes", refused, "SITE loses its login|not hook loses"},
+			{sso, "up", 0, ""},
+			{"", "down --volumes", 0, ""},
+			{hosted("site", "SITE"), "up --yes", refused, "SITE loses its login"},
+			{"", "up --acknowledge PATH_OPENED", 0, ""},
+			{"", "down --volumes", 0, ""},
+			{"", "up", 0, "not loses"},
+		},
 		"rate-limit": {
 			{labelled("web", root, onRoot+"sso", forward, hook, onHook+"rate", rate) + sso, "up", 0, "not is not served"},
 			{labelled("web", root, onRoot+"sso", forward), "up --prune", refused, "lacks the service|not waive="},

@@ -71,6 +71,9 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 	}
 	remembered.addApps(v, members)
 	if in.Volumes {
+		if err := remembered.recordRestrictions(v, w, in.Name); err != nil {
+			return err
+		}
 		plan.Warnings = append(plan.Warnings, remembered.forgetApps(&target{})...)
 	}
 	plan.Jobs = r.removeJobs(v, w, in.Name, members)

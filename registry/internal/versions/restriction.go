@@ -24,8 +24,9 @@ func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
 				}
 			}
 		}
+		routes.AddForgotten(before, c.Name)
 	}
-	return func(v View, _ *Writes) error {
+	return func(v View, w *Writes) error {
 		for _, o := range hosts.Openings(routes, hosts.RoutesOf(v), inputs...) {
 			if c.rollbackOf > 0 {
 				return refuseRollback(o.Warning(true), "if that is intended, first run "+o.Removal())
@@ -43,8 +44,23 @@ func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
 			}
 			c.plan.Warnings = append(c.plan.Warnings, gap.Warning)
 		}
-		return nil
+		if c.rollbackOf > 0 {
+			return nil
+		}
+		return routes.RecordFormer(v, w, c.Name, hosts.RoutesOf(v))
 	}
+}
+
+// recordRestrictions stores how the hosts of apps that are about to be forgotten were restricted.
+func (all rememberedApps) recordRestrictions(v View, w *Writes, project string) error {
+	routes := hosts.Routes{}
+	for name, app := range all {
+		for _, h := range slices.Concat(app.Hosts, app.FileHosts) {
+			routes.AddFormer(v, model.AppPath(project, name), h)
+		}
+	}
+	routes.AddForgotten(v, project)
+	return routes.RecordFormer(v, w, project, nil)
 }
 
 func refuseRollback(effect model.Warning, advice string) error {

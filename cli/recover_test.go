@@ -306,6 +306,14 @@ func recoverChoices() map[string]func(burnt) {
 			b.refuses(4, "the newest backup cannot be used: to use the backup above, add --from", "--yes")
 			b.recover(0, "The server is restored", "--yes", "--from", older)
 		},
+		"the key as printed": func(b burnt) {
+			b.key = "  place: " + b.place + "\r\n  key:   " + b.key + "\r"
+			b.recover(0, "the drill leaves them alone", "--drill")
+		},
+		"the key in lower case": func(b burnt) {
+			b.key = strings.ToLower(b.key)
+			b.recover(0, "The server is restored", "--yes")
+		},
 		"two lines side by side": func(b burnt) {
 			b.addOlder("")
 			b.refuses(4, "--from "+b.addOlder("0123456789abcdef"), "--yes")

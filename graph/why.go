@@ -1,6 +1,7 @@
 package graph
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -63,6 +64,10 @@ func (r *appResolver) Why(ctx context.Context, a *model.App) (*model.Why, error)
 
 func (r *appResolver) State(ctx context.Context, a *model.App) (string, error) {
 	return r.at(ctx).AppVerdict(ctx, a).State, nil
+}
+
+func (r *appResolver) StateReason(ctx context.Context, a *model.App) (string, error) {
+	return cmp.Or(a.StatusReason, r.at(ctx).AppVerdict(ctx, a).Outage), nil
 }
 
 func (r *appResolver) Severity(ctx context.Context, a *model.App) (model.Severity, error) {

@@ -166,6 +166,8 @@ type Host struct {
 	URL          string           `json:"url,omitempty"`
 	Status       HostStatus       `json:"status,omitempty"`
 	StatusReason string           `json:"statusReason,omitempty"`
+	State        string           `json:"state,omitempty"` // Status, or DOWN or DEGRADED while requests fail
+	StateReason  string           `json:"stateReason,omitempty"`
 	Certificate  *HostCertificate `json:"certificate,omitempty"`
 }
 

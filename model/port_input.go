@@ -178,11 +178,16 @@ func portCheck() Check {
 
 // PortCheckAdvice returns what to do about a new replica that fails the default check of its port, or "".
 func (s *Service) PortCheckAdvice() string {
-	failed := len(s.CheckResults) == 1 && s.CheckResults[0].Status == CheckCritical &&
-		!strings.Contains(s.CheckResults[0].Output, "listens only on") // the port is right, and the address is not
+	failed := len(s.CheckResults) == 1 && s.CheckResults[0].Status == CheckCritical
 	isNew := s.Replica != nil && !s.Replica.Serving
 	if !failed || !isNew || len(s.Checks) != 1 || !reflect.DeepEqual(s.Checks[0], portCheck().WithDefaults()) {
 		return ""
+	}
+	switch found := s.HealthReason + s.CheckResults[0].Output; { // a stored result may lack its output
+	case strings.Contains(found, "listens only on"): // the port is right, and the check has the advice
+		return ""
+	case strings.Contains(found, "listens on 127."), strings.Contains(found, "listens on [::1]"):
+		return fmt.Sprintf("make the program listen on 0.0.0.0:%d, because nothing reaches it at localhost", s.Port)
 	}
 	return fmt.Sprintf("if the app does not listen on port %d, deploy it with another --port, or with --port none",
 		s.Port)

@@ -22,6 +22,8 @@ type Verdict struct {
 	State    string   `json:"state"`
 	Severity Severity `json:"severity"`
 	Stale    bool     `json:"stale"` // its node is silent, so what is known about it is old
+	// Outage says why requests to the hosts of an app fail; otherwise it is empty.
+	Outage string `json:"-"`
 }
 
 // Why explains the state of an object or of the cluster.

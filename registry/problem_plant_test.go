@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -252,10 +253,14 @@ func dataPlants() map[string]plant {
 			p.editRecord("data", func(o *model.VolumeRecord) { o.Paused = when(on, model.DefaultBackupPause) })
 		},
 		"VOLUME_MISSING": func(p *troubled, on bool) {
+			p.commit(func(v state.View, w *state.Writes) {
+				n := v.LiveNode("n1").Clone()
+				n.Features = append(slices.Clip(n.Features), model.FeatureVolumeIDs)
+				w.Node(n, "")
+			})
+			p.disks.directories = []model.VolumeDirectory{{Name: "data", ID: "vol-" + strings.Repeat("a", 16)}}
 			p.runWithVolumes("data")
-			p.disks.directories = []model.VolumeDirectory{{Name: "data", ID: "vol-"+strings.Repeat("a", 16)}}
-			p.run(time.Second)
-			p.disks.directories = []model.VolumeDirectory{{Name: "data", ID: "vol-"+strings.Repeat(cmp.Or(when(on, "b"), "a"), 16)}}
+			p.disks.directories = []model.VolumeDirectory{{Name: "data", ID: "vol-" + strings.Repeat(cmp.Or(when(on, "b"), "a"), 16)}}
 		},
 	}
 }

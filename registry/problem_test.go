@@ -52,6 +52,7 @@ func (p *troubled) liveThrough(code string, set plant) {
 	p.on.Store(true)
 	set(p, true)
 	first := p.awaitProblems(code, 1)[0]
+	p.checkSubject(first)
 	p.run(50 * time.Second)
 	p.checkReaders(first, true)
 	head := p.View().Head()
@@ -76,6 +77,18 @@ func (p *troubled) liveThrough(code string, set plant) {
 	told, statuses := ofCode(p.follow(t, ctx, nil, watch.Request{Since: &start})(), code)
 	same(t, "the problems of a released subscription", 0, len(told))
 	same(t, "its conditions", when(explain.IsCondition(code), []string{"HOLDS", "CLEAR"}), statuses)
+}
+
+// checkSubject looks for a problem in the answers of why about its project and its volume.
+func (p *troubled) checkSubject(o *model.Problem) {
+	p.t.Helper()
+	switch o.Kind {
+	case model.KindVolume:
+		p.mentions(p.explain(o.Subject), o.Summary)
+		fallthrough
+	case model.KindJob, model.KindHost:
+		p.mentions(p.explain(o.Project), o.Summary)
+	}
 }
 
 // checkReaders looks for a problem in all views. why and alerts may have its cause instead. The metric and cluster

@@ -250,7 +250,7 @@ func TestServed_AnOutageIsASymptom(t *testing.T) {
 			return text
 		}
 		o := model.HostOutageInput{Host: "shop.internal/api", App: id, Cause: "frozen", Replica: "web-1"}
-		const cause = ": web-1 accepts connections, but answers nothing"
+		const cause = ": web-1 answers nothing, so it is frozen or cut off"
 		same(t, "an outage", "HOST app-1 CRITICAL: requests to shop.internal/api fail"+cause, report(o))
 		o.Partial = true
 		same(t, "a partial one", "HOST app-1 WARNING: not all replicas serve shop.internal/api"+cause, report(o))

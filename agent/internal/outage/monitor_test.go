@@ -18,6 +18,7 @@ import (
 const (
 	hangs = -iota // until the program changes
 	refuses
+	hasFullQueue
 	answersLate
 )
 
@@ -47,6 +48,8 @@ func (p *replica) answer(r *http.Request) (*http.Response, error) {
 			}
 		}
 		switch {
+		case result == hasFullQueue:
+			return nil, outage.ErrSilent
 		case result == refuses:
 			return nil, outage.ErrUnreachable
 		case result > 0, result == answersLate && time.Since(began) > 40*time.Second:
@@ -121,6 +124,7 @@ func TestMonitor_ReportsAnOutageOnceAndEndsItWithoutVisitors(t *testing.T) {
 	}{
 		"a closed port":             {1, program{"": refuses}, "/a", "{no-connection web-1 false}"},
 		"a frozen replica":          {1, program{"": hangs}, "/a", "{frozen web-1 false}"},
+		"a full queue":              {1, program{"": hasFullQueue}, "/a", "{frozen web-1 false}"},
 		"one of two is frozen":      {2, program{"": hangs}, "/a", "{frozen web-1 true}"},
 		"one of two has errors":     {2, program{"": 500}, "/a", "{errors web-1 true}"},
 		"errors":                    {1, program{"": 502}, "/a", "{errors web-1 false}"},

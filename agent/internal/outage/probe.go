@@ -3,6 +3,7 @@ package outage
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"sync"
@@ -19,6 +20,9 @@ const (
 
 // ErrUnreachable means that a request was not sent.
 var ErrUnreachable = errors.New("the replica accepts no connection")
+
+// ErrSilent is ErrUnreachable without a refusal. A frozen program causes it once its queue of connections is full.
+var ErrSilent = fmt.Errorf("%w in time", ErrUnreachable)
 
 // Replica is a receiver of a route's requests.
 type Replica interface {
@@ -73,6 +77,8 @@ func sendProbe(front Front, replica Replica, method, path string, limit time.Dur
 	}
 	response, err := replica.Probe(r.WithContext(ctx), front.GRPC)
 	switch {
+	case errors.Is(err, ErrSilent):
+		return routing.Frozen
 	case errors.Is(err, ErrUnreachable):
 		return routing.NoConnection
 	case err != nil && ctx.Err() != nil:

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -40,6 +41,7 @@ type backend struct {
 
 	pending    atomic.Int32  // requests without a response
 	answers    atomic.Uint32 // counts the responses
+	silent     atomic.Bool   // the last attempt to connect has timed out
 	unanswered atomic.Bool   // no response has arrived since the newest request
 	probing    atomic.Bool   // a probe is scheduled or runs
 	leftOut    atomic.Bool
@@ -122,19 +124,29 @@ func (b *backend) scheduleProbe(pause time.Duration) {
 // dial connects, and leaves the backend out or takes it back by the result.
 func (b *backend) dial(ctx context.Context) (net.Conn, error) {
 	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", b.address)
+	if ctx.Err() == nil {
+		b.silent.Store(os.IsTimeout(err))
+	}
 	if failed := err != nil; (!failed || ctx.Err() == nil) && b.leftOut.Swap(failed) != failed {
 		b.setPeerTimeouts()
 	}
 	return conn, err
 }
 
+func (b *backend) whyUnreachable() error {
+	if b.silent.Load() {
+		return outage.ErrSilent
+	}
+	return errUnreachable
+}
+
 func (b *backend) openConn(ctx context.Context, _, _ string) (net.Conn, error) {
 	if b.leftOut.Load() {
-		return nil, errUnreachable
+		return nil, b.whyUnreachable()
 	}
 	conn, err := b.dial(ctx)
 	if err != nil {
-		return nil, errUnreachable
+		return nil, b.whyUnreachable()
 	}
 	tracked := &upstreamConn{TCPConn: conn.(*net.TCPConn), backend: b}
 	b.mu.Lock()

@@ -68,7 +68,7 @@ func printApps(cli *kit.CLI, w io.Writer, apps []*client.App) {
 func addApp(t *output.Table, o *client.App, note string) {
 	t.AddRow(output.AppPath(o), output.AppState(o)+note, fmt.Sprintf("%d/%d", o.ReadyReplicas, o.Replicas),
 		releaseText(o),
-		phrase.Ago(time.Now(), o.CreatedAt), o.StatusReason)
+		phrase.Ago(time.Now(), o.CreatedAt), output.AppReason(o))
 }
 
 // releaseText returns the release of an app, or the two of its rollout.
@@ -140,7 +140,7 @@ func printApp(cli *kit.CLI, w io.Writer, d appDetails) {
 	o := d.App
 	shown := []string{
 		"id", string(o.ID), "name", o.Name, "project", o.Project, "status", output.AppState(o),
-		"reason", o.StatusReason,
+		"reason", output.AppReason(o),
 		"full name", o.DomainName, "stable address", o.Address,
 		"replicas", fmt.Sprintf("%d of %d ready", o.ReadyReplicas, o.Replicas), "release", releaseText(o),
 		"rollout", fmt.Sprintf("surge %d, unavailable %d, deadline %s",

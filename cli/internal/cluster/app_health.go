@@ -49,7 +49,7 @@ func printAppProblems(cli *kit.CLI, w io.Writer, apps []*client.App) {
 	t.AddRow("APP", "STATUS", "READY", "PROBLEM")
 	for _, o := range apps {
 		t.AddRow(output.AppPath(o), output.AppState(o), fmt.Sprintf("%d/%d", o.ReadyReplicas, o.Replicas),
-			cmp.Or(o.StatusReason, "see muster why "+output.AppPath(o)))
+			cmp.Or(output.AppReason(o), "see muster why "+output.AppPath(o)))
 	}
 	t.Print(w)
 }

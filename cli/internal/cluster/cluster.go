@@ -110,7 +110,7 @@ func backupText(now time.Time, b *model.Backup) string {
 
 func printHealth(cli *kit.CLI, w io.Writer, h *clusterHealth) {
 	now := time.Now()
-	shown := []string{"status", string(h.Status)}
+	shown := []string{"status", statusText(h.ClusterHealth)}
 	for _, r := range h.DegradedBecause {
 		shown = append(shown, "because", degradedText(r))
 	}

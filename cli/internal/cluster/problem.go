@@ -9,7 +9,16 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/model"
 )
+
+// statusText keeps HEALTHY, which leaves out apps, hosts and jobs, from standing alone above an outage.
+func statusText(h *client.ClusterHealth) string {
+	if h.Status == model.ClusterHealthy && len(h.Problems) > 0 && h.Problems[0].Status() == string(model.SeverityCritical) {
+		return "HEALTHY machines, but CRITICAL: " + h.Problems[0].Summary
+	}
+	return string(h.Status)
+}
 
 // problemsText counts the problems. The status alone leaves out those of apps, hosts and jobs.
 func problemsText(h *client.ClusterHealth) string {

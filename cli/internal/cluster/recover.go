@@ -18,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/inventory"
+	"github.com/muster-cloud/muster/internal/lazy"
 	"github.com/muster-cloud/muster/internal/restore"
 	"github.com/muster-cloud/muster/internal/textfile"
 	"github.com/muster-cloud/muster/model"
@@ -156,6 +157,9 @@ func (r *recovery) terminal() *os.File {
 	return nil
 }
 
+// keyLine matches the key in the output of muster backup setup.
+var keyLine = lazy.Regexp(`(?m)^\s*key:[ \t]+(.+)$`)
+
 func (r *recovery) readKey(ctx context.Context) (key string, err error) {
 	if terminal := r.terminal(); terminal != nil {
 		key, err = access.ReadHidden(ctx, terminal, r.cli.Std.Err, "Key of the backups: ")
@@ -165,6 +169,9 @@ func (r *recovery) readKey(ctx context.Context) (key string, err error) {
 		key = string(text)
 	}
 	key = strings.TrimSpace(key)
+	if line := keyLine().FindStringSubmatch(key); line != nil {
+		key = strings.TrimSpace(line[1])
+	}
 	if err == nil && (key == "" || strings.Contains(key, "\n")) {
 		err = exit.UsageError("type the key of the backups when asked, or give it as the only line of standard input")
 	}

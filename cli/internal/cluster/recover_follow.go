@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,21 +98,37 @@ func (r *recovery) awaitRecovery(
 	if err != nil {
 		return nil, err
 	}
-	return status, skipNewBackups(ctx, api, status.Volumes, began)
+	return status, dateByRestores(ctx, api, status.Volumes, began)
 }
 
-// skipNewBackups dates volumes by the former cluster's backups. This one's would make the data look recent.
-func skipNewBackups(ctx context.Context, api *client.Client, volumes []model.VolumeCoverage, began time.Time) error {
+// dateByRestores gives each volume the time and size of the backup that it was restored from. The newest backup may be
+// a damaged one, or one of this cluster.
+func dateByRestores(ctx context.Context, api *client.Client, volumes []model.VolumeCoverage, began time.Time) error {
+	restored := map[string]string{}
+	for j, err := range api.AllVolumeJobs(ctx) { // oldest first
+		if err != nil {
+			return err
+		}
+		for _, o := range j.Volumes {
+			if j.Kind == model.RestoreJob && j.Status == model.JobSucceeded && j.EndedAt.After(began) {
+				restored[o.As] = o.Backup
+			}
+		}
+	}
 	for k, o := range volumes {
-		if o.At == nil || o.At.Before(began) {
+		if o.At == nil {
 			continue
 		}
 		record, err := api.VolumeRecord(ctx, o.Name)
 		if err != nil {
 			return err
 		}
-		if at := slices.IndexFunc(record.Backups, func(b model.VolumeBackup) bool { return b.At.Before(began) }); at >= 0 {
-			volumes[k].At = &record.Backups[at].At
+		at := slices.IndexFunc(record.Backups, func(b model.VolumeBackup) bool { return b.ID == restored[o.Name] })
+		if at < 0 { // the server no longer has the job
+			at = slices.IndexFunc(record.Backups, func(b model.VolumeBackup) bool { return b.At.Before(began) })
+		}
+		if at >= 0 {
+			volumes[k].At, volumes[k].Size = &record.Backups[at].At, cmp.Or(record.Backups[at].Size, o.Size)
 		}
 	}
 	return nil
@@ -175,7 +192,7 @@ func ownAddresses() []string {
 
 func (r recoveryResult) print(w io.Writer) {
 	say := func(format string, args ...any) { _, _ = fmt.Fprintln(w, output.OneLine(fmt.Sprintf(format, args...))) }
-	printVolumes(w, "LAST BACKUP BEFORE THE RECOVERY", r.Volumes)
+	printVolumes(w, "DATA AS OF", r.Volumes)
 	for _, missing := range r.Missing {
 		say("Not back: %s", missing)
 	}

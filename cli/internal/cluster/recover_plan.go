@@ -53,7 +53,14 @@ func (r *recovery) makePlan(ctx context.Context) (*recoveryPlan, error) {
 	if p.key, err = r.readKey(ctx); err != nil {
 		return nil, err
 	}
-	if p.choice, err = restore.Choose(ctx, r.place, wanted, p.key); err != nil {
+	p.choice, err = restore.Choose(ctx, r.place, wanted, p.key)
+	// Generated keys are in upper case. An imported one need not be.
+	if upper := strings.ToUpper(p.key); model.CodeOf(err) == model.Invalid && upper != p.key {
+		if choice, failed := restore.Choose(ctx, r.place, wanted, upper); failed == nil {
+			p.choice, p.key, err = choice, upper, nil
+		}
+	}
+	if err != nil {
 		return nil, err
 	}
 	p.Candidate = p.choice.Candidates[0]
@@ -98,10 +105,14 @@ func formatNames(names []string) string {
 
 func (r *recovery) printPlan(p *recoveryPlan) {
 	w, cluster := r.cli.Std.Err, p.Inventory.Cluster
+	role := "; this machine replaces them"
+	if r.drill {
+		role = "; the drill leaves them alone"
+	}
 	output.PrintFields(w, output.PaintNothing,
 		"backup", p.Name,
 		"server", "as of "+formatMoment(p.At),
-		"machines", formatNames(cluster.Nodes)+"; this one takes their place",
+		"machines", formatNames(cluster.Nodes)+role,
 		"apps", formatNames(cluster.Apps),
 		"hosts", formatNames(cluster.Hosts),
 		"images, files", output.FormatSize(p.Inventory.FilesSize()))

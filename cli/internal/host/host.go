@@ -69,8 +69,8 @@ func PrintHosts(cli *kit.CLI, w io.Writer, hosts List) {
 	t.AddRow("HOST", "APP", "STATUS", "CERTIFICATE", "SETTINGS", "REASON")
 	for _, h := range hosts {
 		source := cmp.Or(h.Certificate, &model.HostCertificate{}).Source
-		t.AddRow(h.URL, cmp.Or(h.AppName, "(console)"), string(h.Status), string(source), formatSettings(h),
-			h.StatusReason)
+		t.AddRow(h.URL, cmp.Or(h.AppName, "(console)"), cmp.Or(h.State, string(h.Status)), string(source),
+			formatSettings(h), cmp.Or(h.StateReason, h.StatusReason))
 	}
 	t.Print(w)
 }

@@ -29,6 +29,7 @@ With a URL, it follows a request through DNS, certificate, ingress, route, repli
 const whyExamples = `  muster why
   muster why bakery
   muster why shop      # a project
+  muster why shop.data # a volume
   muster why i-7
   muster why web-1
   muster why shop/web --to db:5432

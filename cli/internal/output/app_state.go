@@ -8,3 +8,6 @@ import (
 
 // AppState returns the word that `muster why` has for an app, or its status if the server is too old for that.
 func AppState(o *client.App) string { return cmp.Or(o.State, string(o.Status)) }
+
+// AppReason returns why an app is in that state, or "".
+func AppReason(o *client.App) string { return cmp.Or(o.StateReason, o.StatusReason) }

@@ -22,7 +22,7 @@ func PaintStatus(cell string) string {
 		"HOLDS", "WARN", "WARNING", "DEPLOYING", "RESTARTING", "REMOVING", "PAUSED", "ROLLING_OUT",
 		"ROLLED_BACK", "WAITING":
 		return yellow + word + plain + more
-	case "UNHEALTHY", "CRITICAL", "FAILED", "LOST", "UNKNOWN", "PRUNED", "DOWN", "MISSED",
+	case "UNHEALTHY", "CRITICAL", "FAILED", "LOST", "UNKNOWN", "PRUNED", "DOWN", "UNREACHABLE", "MISSED",
 		"REMOVED", "FAIL", "EXPIRED", "REVOKED", "UNAUTHENTICATED", "FORBIDDEN":
 		return red + word + plain + more
 	}

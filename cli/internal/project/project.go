@@ -70,8 +70,9 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 			return cli.PrintResult(all, func(w io.Writer) {
 				t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2}}
 				t.AddRow("NAME", "ACCESS", "APPS", "STATUS", "ALLOWED")
+				open := readProblems(c.Context(), api)
 				for _, p := range all {
-					status := string(cmp.Or(p.Applied, &model.AppliedProject{}).Status)
+					status := open.stateOf(p)
 					t.AddRow(p.Name, access(p), strconv.Itoa(len(p.Apps)), status, strings.Join(p.Allowed, ", "))
 				}
 				t.Print(w)
@@ -97,7 +98,9 @@ func verbCommand(cli *kit.CLI, verb, short string, call projectCall) *cobra.Comm
 			if err != nil {
 				return err
 			}
-			return cli.PrintResult(p, func(w io.Writer) { printProject(cli, w, p) })
+			return cli.PrintResult(p, func(w io.Writer) {
+				printProject(cli, w, readProblems(c.Context(), api).markDegraded(p))
+			})
 		},
 	}
 }

@@ -77,6 +77,10 @@ func (r *round) allClear(key string, o *record) notify.Message {
 	m.Because = []string{"the problem was: " + o.Summary}
 	kind, name, _ := strings.Cut(key, "/")
 	switch verdict, exists := explain.VerdictOf(r.Findings, key); {
+	case key != m.Subject && kind == "node": // its summary has instructions
+		node, condition, _ := strings.Cut(name, " ")
+		m.Summary = fmt.Sprintf("the condition %s has ended on node %s", strings.Replace(condition, " ", " of ", 1), node)
+		m.Because = nil
 	case key != m.Subject:
 		m.Summary = "this is over: " + o.Summary
 		m.Because = nil

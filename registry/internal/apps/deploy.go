@@ -291,7 +291,7 @@ func (r *Area) merge(
 func (r *Area) checkRelease(v View, release *model.Release) error {
 	in := release.Replica(1)
 	launch := in.Launch()
-	if launch.NodeID != nil && v.LiveNode(*launch.NodeID) == nil {
+	if launch.NodeID != nil && core.PinnedNode(v, *launch.NodeID) == nil {
 		return &model.Error{Code: model.NotFound, Field: "nodeId", Message: core.NodeNotFound(*launch.NodeID).Message}
 	}
 	if err := catalog.CheckEnvNames(release.EnvNames, release.Image()); err != nil {

@@ -60,7 +60,7 @@ func (r *Area) CheckRoom(n *model.Node, replicas []volumes.Set, arriving []strin
 
 // tryOn places a replica on a node in a trial.
 func (p *Placer) tryOn(v View, w *Writes, n *model.Node, set volumes.Set, arriving []string) error {
-	if id := set.Release.Spec.NodeID; id != nil && *id != string(n.ID) && *id != string(n.UID) {
+	if id := set.Release.Spec.NodeID; id != nil && core.ValueOrZero(core.PinnedNode(v, *id)).UID != n.UID {
 		return model.Errorf(model.Conflict, "%s may run on %s only: run muster deploy %[1]s --reset node first",
 			core.AppPath(p.app), *id)
 	}

@@ -276,7 +276,7 @@ func (r *Area) NewReplica(
 		i.Lease = r.heartbeats.LeaseTerm()
 	}
 	if launch.NodeID != nil {
-		n := v.LiveNode(*launch.NodeID)
+		n := core.PinnedNode(v, *launch.NodeID)
 		if n == nil {
 			return nil, nil, core.NodeNotFound(*launch.NodeID)
 		}

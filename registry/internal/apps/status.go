@@ -169,7 +169,7 @@ func (o *observedApp) awaited(v View, stopFirst string) model.Reason {
 			return describe(s, "its node does not confirm its end, so its lease has to expire")
 		} else if r.Ending && o.state.Exclusive && !r.Fenced {
 			return about(s, model.Reasonf(model.BecauseNodeLost,
-				"its node has to confirm the removal; if it is off, run %s", volumes.RecoverCommand(o.app)))
+				"its node has to confirm the removal; if it is off, run %s", volumes.RecoverAdvice(v, o.app)))
 		} else if r.Ending && o.app.Member != nil && o.app.Desired == model.WantTerminated {
 			return describe(s, "its node has to confirm the removal; if it will not return, run muster node remove "+
 				string(nodeName(v, s)))
@@ -243,7 +243,7 @@ func afterLoss(v View, s *model.Service) model.Reason {
 			"muster deploy %s --reset node, and muster app recover %[1]s", core.AppPath(a))
 	case release.Tied():
 		return model.Reasonf(model.BecauseNodeLost,
-			", and has its data. Wait for the node, or run %s", volumes.RecoverCommand(a))
+			", and has its data. Check its agent; only if the machine is lost, run %s", volumes.RecoverAdvice(v, a))
 	case v.Holds(model.Brake):
 		return model.Reason{Text: ", and no replica moves while the brake holds"}
 	}

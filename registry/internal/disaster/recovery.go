@@ -51,12 +51,12 @@ func (r *Area) outcomeOf(v View) outcome {
 	return outcome{}
 }
 
-func (r *Area) changeOutcome(ctx context.Context, reason string, change func(*outcome)) error {
+func (r *Area) changeOutcome(ctx context.Context, reason string, change func(*outcome, *core.Succession)) error {
 	r.notePending(nil, true)
 	return r.core.MutateAsSystem(ctx, func(v View, w *Writes) error {
-		o := r.outcomeOf(v)
-		change(&o)
-		return outcomes.Put(w, outcomeKey, &o, nil, reason)
+		o, s := r.outcomeOf(v), core.SuccessionOf(v)
+		change(&o, &s)
+		return cmp.Or(outcomes.Put(w, outcomeKey, &o, nil, reason), s.Write(w, reason))
 	})
 }
 
@@ -118,7 +118,10 @@ func (r *Area) advanceRecovery(ctx context.Context) error {
 // BeginRecovery stores the first step of a recovery that the server has an order for. Call it before any loop runs:
 // the jobs that were open at the time of the backup would fail, and be reported as faults of their volumes.
 func (r *Area) BeginRecovery(ctx context.Context) error {
-	if r.server() == nil || r.server().Recovery() == nil || !r.outcomeOf(r.core.View()).BeganAt.IsZero() {
+	if r.server() == nil || r.server().Recovery() == nil {
+		return r.abandonRecovery(ctx)
+	}
+	if !r.outcomeOf(r.core.View()).BeganAt.IsZero() {
 		return nil
 	}
 	const reason = "the recovery of the cluster has begun"
@@ -135,7 +138,24 @@ func (r *Area) BeginRecovery(ctx context.Context) error {
 				o.Expected[c.Name] = model.VolumeBackup{At: *c.At, VolumeID: v.VolumeRecord(c.Name).VolumeID}
 			}
 		}
-		return outcomes.Put(w, outcomeKey, o, nil, reason)
+		former := slices.Clone(core.SuccessionOf(v).Former)
+		for _, n := range formerNodes(v, r.server().Recovery()) {
+			former = append(former, string(n.ID), string(n.UID))
+		}
+		s := core.Succession{Former: core.Sorted(former), Restoring: true}
+		return cmp.Or(outcomes.Put(w, outcomeKey, o, nil, reason), s.Write(w, reason))
+	})
+}
+
+// abandonRecovery allows changes again on a server without an order, whose state is from the middle of a recovery.
+func (r *Area) abandonRecovery(ctx context.Context) error {
+	s := core.SuccessionOf(r.core.View())
+	if !s.Restoring {
+		return nil
+	}
+	s.Restoring = false
+	return r.core.Commits.CommitNow(ctx, core.SystemActor, func(_ View, w *Writes) error {
+		return s.Write(w, "this server does not continue the recovery")
 	})
 }
 
@@ -189,7 +209,10 @@ func (r *Area) restoreVolumes(ctx context.Context, o outcome, node *model.Node) 
 		if err != nil && model.CodeOf(err) != model.Invalid {
 			return err
 		}
-		return r.changeOutcome(ctx, "the recovery has a node", func(o *outcome) { o.HasNode = true })
+		return r.changeOutcome(ctx, "the recovery has a node", func(o *outcome, s *core.Succession) {
+			o.HasNode = true
+			s.Node = node.ID
+		})
 	}
 	pending, missing, err := backups.RecoverAll(ctx, r.backups)
 	if err != nil {
@@ -200,8 +223,9 @@ func (r *Area) restoreVolumes(ctx context.Context, o outcome, node *model.Node) 
 		return err
 	}
 	missing = append(missing, outdatedVolumes(r.core.View(), o)...)
-	return r.changeOutcome(ctx, "the recovery has restored the volumes", func(o *outcome) {
+	return r.changeOutcome(ctx, "the recovery has restored the volumes", func(o *outcome, s *core.Succession) {
 		o.HasVolumes, o.Missing = true, missing
+		s.Restoring = false
 	})
 }
 
@@ -228,7 +252,7 @@ func outdatedVolumes(v View, o outcome) (sentences []string) {
 func (r *Area) awaitApps(ctx context.Context, v View) error {
 	var pending []string
 	for _, a := range absentApps(v) {
-		if !lacksVolume(v, a) {
+		if !isBlocked(v, a, map[model.AppID]bool{}) {
 			pending = append(pending, model.AppPath(a.Project, a.Name))
 		}
 	}
@@ -239,7 +263,18 @@ func (r *Area) awaitApps(ctx context.Context, v View) error {
 	if r.notePending(pending, busy) < appsPatience && len(pending) > 0 {
 		return nil
 	}
-	return r.changeOutcome(ctx, "the recovery has ended", func(o *outcome) { o.Done = true })
+	return r.changeOutcome(ctx, "the recovery has ended", func(o *outcome, _ *core.Succession) { o.Done = true })
+}
+
+// isBlocked reports whether an app, or one that it needs, lacks a volume. Only a person can end that.
+func isBlocked(v View, a *model.App, seen map[model.AppID]bool) bool {
+	if a == nil || seen[a.ID] {
+		return false
+	}
+	seen[a.ID] = true
+	return lacksVolume(v, a) || a.Member != nil && slices.ContainsFunc(a.Member.DependsOn, func(d model.Dependency) bool {
+		return !d.Optional && isBlocked(v, v.AppAt(model.AppPath(a.Project, d.App)), seen)
+	})
 }
 
 func lacksVolume(v View, a *model.App) bool {

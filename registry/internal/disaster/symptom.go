@@ -61,8 +61,8 @@ func (r *Area) Symptoms() (found []state.Symptom) {
 	if size := setup.OthersSize; size > 0 {
 		notice := newNotice(model.BackupsOfOtherServers,
 			"the place of backups also has those of another or a former server, which nothing deletes",
-			"once nobody needs them, delete the entries of the folder _server without "+v.Meta().Epoch+
-				" in their names; see %s",
+			"once nobody needs them, delete them from the folder _server. Keep each file and folder with "+
+				v.Meta().Epoch+" in its name, which belongs to this server; see %s",
 			"muster backup list '"+r.place()+"'")
 		if setup.OtherCluster {
 			notice = newNotice(model.BackupsOfOtherServers,

@@ -10,6 +10,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
+const servesUnseen = "its visitors are still served, but the agent of its node is silent"
+
 // App explains an app by its status and by the replicas that have a problem.
 func (e Explainer) App(a *model.App) *model.Why {
 	path := model.AppPath(a.Project, a.Name)
@@ -21,6 +23,8 @@ func (e Explainer) App(a *model.App) *model.Why {
 		w.Summary = fmt.Sprintf("app %s (%s) is %s", path, a.ID, w.State)
 	}
 	switch {
+	case w.stillServes(a):
+		w.because(servesUnseen)
 	case a.StatusReason != "":
 		w.because("%s", a.StatusReason)
 	case a.Status == model.AppStopped:
@@ -68,6 +72,7 @@ func (w answer) replicas(a *model.App) (own bool) {
 		w.CauseID, w.Evidence = string(sick[0].ID), w.Facts.ServiceEvidence(sick[0])
 		if n := w.View.NodeByUID(state.NodeOf(w.View.AnyInstance(sick[0].InstanceID))); isSilent(n) {
 			w.CauseID = string(n.UID)
+			w.look("the replica may run without the agent, so check that first: %s", string(n.ID), string(n.ID))
 		}
 	}
 	return own
@@ -103,7 +108,24 @@ func (w answer) room(a *model.App) {
 	}
 }
 
+// adviseOnEmptyRecovery reports whether the recovery of an app would give up data, and then advises it without a
+// mutation: that should take more than a click.
+func (w answer) adviseOnEmptyRecovery(a *model.App) bool {
+	command, emptied := w.Facts.RecoverCommand(a)
+	if len(emptied) > 0 {
+		w.advise(model.Remedy{
+			Title:   "Start without the data",
+			Text:    "there is no backup of " + some(emptied) + "; if that data is lost, start without it: %s",
+			Command: command,
+		})
+	}
+	return len(emptied) > 0
+}
+
 func (w answer) recover(a *model.App) {
+	if w.stillServes(a) || w.adviseOnEmptyRecovery(a) {
+		return
+	}
 	affects := w.Name + " starts on another node"
 	for _, o := range w.Facts.VolumeRecordsOf(a) {
 		if len(o.Backups) > 0 && !o.Backups[0].Foreign {

@@ -67,9 +67,7 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 	case model.Insecure:
 		w.advise(model.Remedy{Title: "Use TLS", Text: "start the server without --insecure"})
 	case model.Restored:
-		w.advise(model.Remedy{
-			Title: "List the instances", Text: "adopt or terminate what is UNKNOWN: %s", Command: "muster instance list",
-		})
+		w.adviseOnRestore()
 	case model.ServersAtRisk:
 		if slices.ContainsFunc(w.Facts.ListServers(), func(s *model.Server) bool { return s.LacksBackups }) {
 			w.advise(model.Remedy{
@@ -98,6 +96,25 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 		})
 	}
 	return w.Why
+}
+
+func (w answer) adviseOnRestore() {
+	r := model.Remedy{Title: "Wait", Text: "nothing: this ends an hour after the restore, once all nodes have reported"}
+	isUnknown := func(s *model.Service) bool { return s.Status == model.ServiceUnknown }
+	for i := range w.View.Instances() {
+		if i.Status == model.Unknown {
+			r = model.Remedy{
+				Title: "List the instances", Text: "adopt or terminate what is UNKNOWN: %s", Command: "muster instance list",
+			}
+			break
+		}
+		if slices.ContainsFunc(w.View.ServicesOf(i.ID), isUnknown) {
+			r = model.Remedy{
+				Title: "List the services", Text: "adopt or remove what is UNKNOWN: %s", Command: "muster service list",
+			}
+		}
+	}
+	w.advise(r)
 }
 
 // dialed matches the address of a NATS server that does not answer.

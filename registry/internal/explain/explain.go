@@ -27,6 +27,14 @@ type Facts interface {
 	WarningsOf(*model.App) []model.Warning
 	Symptoms() []state.Symptom
 	SymptomsOf(*model.App) []state.Symptom
+	// HasIngressReports reports whether the symptoms have the reports of all ingresses.
+	HasIngressReports() bool
+	// ServedAt returns when a request to an app last succeeded; zero: unknown.
+	ServedAt(*model.App) time.Time
+	// ProjectOfVolume returns the project whose app or job uses a volume or has left it behind, or "".
+	ProjectOfVolume(name string) string
+	// RecoverCommand returns the command that recovers an app, and the volumes that it starts empty.
+	RecoverCommand(*model.App) (command string, emptied []string)
 	ListServers() []*model.Server
 	Conditions() []*model.Condition
 	FailedPulls() []FailedPull

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/phrase"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -146,6 +147,20 @@ func (e Explainer) Recall(p *state.Problem, remark ...string) *Finding {
 			w.Remedies = append(w.Remedies, p.Remedies...)
 			return w.Why
 		},
+	}
+}
+
+// addFindings adds the first of some problems, with their reasons and remedies.
+func (w answer) addFindings(found []*Finding) {
+	for _, f := range found[:min(len(found), named)] {
+		why := f.Explain()
+		w.Because = append(append(w.Because, why.Summary), why.Because...)
+		for _, r := range why.Remedies {
+			w.advise(*r)
+		}
+	}
+	if more := len(found) - named; more > 0 {
+		w.because("muster why lists %s", phrase.Counted(more, "further problem"))
 	}
 }
 

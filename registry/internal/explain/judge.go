@@ -55,7 +55,7 @@ func nodeConditionKey(n *model.Node, code, object string) string {
 // judgeNodeCondition makes the instance, service or volume of a condition the subject of its problem.
 func (e Explainer) judgeNodeCondition(n *model.Node, c model.NodeCondition) *Finding {
 	// Visitors of this node are not served. The condition is a notice only to keep the exit code of cluster health.
-	c.Notice = c.Notice && c.Code != model.IngressFailed
+	c.Notice = c.Notice && c.Code != model.IngressFailed && (c.Code != model.IngressPortInUse || e.hasWholeIngress())
 	f := nodeFinding(n, c.Code, model.SeverityWarning)
 	f.Explain = func() *model.Why { return e.nodeCondition(n, c) }
 	i := e.View.Instance(model.InstanceID(c.Object))
@@ -66,6 +66,7 @@ func (e Explainer) judgeNodeCondition(n *model.Node, c model.NodeCondition) *Fin
 		f = e.instanceFinding(i, model.SeverityWarning)
 	} else if c.Code == model.MissingVolume {
 		f.Kind, f.SubjectID, f.Name = model.KindVolume, loggedID(model.KindVolume, c.Object), c.Object
+		f.Project = e.Facts.ProjectOfVolume(c.Object)
 	}
 	if c.Notice {
 		f.Explain = func() *model.Why { return e.nodeCondition(n, c) }
@@ -74,8 +75,29 @@ func (e Explainer) judgeNodeCondition(n *model.Node, c model.NodeCondition) *Fin
 	f.Code = c.Code
 	f.Notice = c.Notice
 	f.Summary = fmt.Sprintf("node %s: %s", n.ID, c.Message)
+	if c.Code == model.MissingVolume {
+		f.Summary = describeMissing(n, c)
+	}
 	f.trace = func(t tracer, f *Finding) { t.traceNodeCondition(f, n, c, i) }
 	return f
+}
+
+func describeMissing(n *model.Node, c model.NodeCondition) string {
+	return fmt.Sprintf("the volume %s is missing on node %s", c.Object, n.ID)
+}
+
+// hasWholeIngress reports whether the ingress of some node has both of its ports.
+func (e Explainer) hasWholeIngress() bool {
+	v := e.View
+	v.Scope = state.Scope{}
+	for n := range v.LiveNodes() {
+		_, https := n.IngressPorts()
+		takesPart := https != 0 && n.Status == model.Healthy && n.Labels[model.IngressLabel] != model.IngressOff
+		if takesPart && !n.HasCondition(model.IngressPortInUse, "") {
+			return true
+		}
+	}
+	return false
 }
 
 // judgeApp keeps a failed release and a paused rollout apart, because they can last for weeks while the app serves.

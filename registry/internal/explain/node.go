@@ -90,6 +90,8 @@ func (e Explainer) nodeCondition(n *model.Node, c model.NodeCondition) *model.Wh
 	w.nodeConditions(&only, c.Object)
 	if c.Notice {
 		w.State, w.Summary, w.Because = c.Code, w.Because[0], []string{}
+	} else if c.Code == model.MissingVolume {
+		w.Summary = describeMissing(n, c)
 	}
 	return w.Why
 }
@@ -188,7 +190,8 @@ func (w answer) nodeConditions(n *model.Node, objects ...string) {
 		if onHost.Command != "" {
 			w.advise(onHost)
 		}
-		if ofNode && !c.Notice && isOfNode(c) && n.Status == model.Healthy && n.Drain == nil {
+		ofIngress := c.Code == model.IngressPortInUse || c.Code == model.IngressFailed // which no drain repairs
+		if ofNode && !ofIngress && !c.Notice && isOfNode(c) && n.Status == model.Healthy && n.Drain == nil {
 			w.drain(n)
 		}
 	}

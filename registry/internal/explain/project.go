@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/internal/phrase"
@@ -9,14 +10,19 @@ import (
 )
 
 // Project explains a project by its apps, which are in the order of their dependencies. id is its id in the change log.
-func (e Explainer) Project(p *model.Project, id string, apps []*model.App) *model.Why {
-	w := e.begin(model.KindProject, p.Name, p.Name, e.projectVerdict(p, apps))
+// It adds the problems of its volumes, jobs and hosts from those of the cluster.
+func (e Explainer) Project(p *model.Project, id string, apps []*model.App, problems map[string]*Finding) *model.Why {
+	own := slices.DeleteFunc(Ranked(problems), func(f *Finding) bool {
+		return f.Project != p.Name || f.Kind == model.KindApp || f.Covered || f.Notice
+	})
+	w := e.begin(model.KindProject, p.Name, p.Name, e.projectVerdict(p, apps, len(own) > 0))
 	w.LogID = id
 	w.CauseID = id
 	w.Well = w.Severity == model.SeverityOK || w.Severity == model.SeverityIdle
 	w.Summary = fmt.Sprintf("project %s is %s with %s", p.Name, w.State, phrase.Counted(len(apps), "app"))
 	w.explainApps(apps)
 	w.adviseOnLostNode(apps...)
+	w.addFindings(own)
 	if p.Applied == nil {
 		return w.Why
 	}
@@ -34,8 +40,8 @@ func (e Explainer) Project(p *model.Project, id string, apps []*model.App) *mode
 	return w.Why
 }
 
-func (e Explainer) projectVerdict(p *model.Project, apps []*model.App) model.Verdict {
-	status, problem := model.ProjectRunning, false
+func (e Explainer) projectVerdict(p *model.Project, apps []*model.App, problem bool) model.Verdict {
+	status := model.ProjectRunning
 	for _, a := range apps {
 		severity := e.AppVerdict(a).Severity
 		problem = problem || severity.IsProblem()
@@ -64,6 +70,9 @@ func (w answer) explainApps(apps []*model.App) {
 	var others []string
 	for _, a := range apps {
 		verdict, reason := w.AppVerdict(a), a.StatusReason
+		if w.stillServes(a) {
+			reason = servesUnseen
+		}
 		if failed := w.failedRelease(a); failed != nil {
 			reason = fmt.Sprintf("release %d has failed: %s", failed.Number, failed.StatusReason)
 		}
@@ -96,9 +105,15 @@ func (w answer) lookAtApp(a *model.App) {
 
 // adviseOnLostNode advises the recovery of a project, if one of its apps waits for that.
 func (w answer) adviseOnLostNode(apps ...*model.App) {
+	if slices.ContainsFunc(apps, w.stillServes) {
+		return
+	}
 	for _, a := range apps {
 		name := strings.ToLower(a.Project)
 		if a.Member != nil && a.ReasonCode().AwaitsRecovery() {
+			if w.adviseOnEmptyRecovery(a) {
+				return
+			}
 			w.advise(model.Remedy{
 				Title:    "Recover " + name,
 				Text:     "if its node or disk will not return: %s",

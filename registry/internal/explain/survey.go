@@ -75,11 +75,7 @@ func (s *surveyor) app(a *model.App) {
 		Reason: a.StatusReason, Release: cmp.Or(a.TargetRelease, a.LatestRelease), Ready: a.ReadyReplicas,
 		Count: a.Replicas,
 	}
-	for _, symptom := range s.Facts.SymptomsOf(a) {
-		if o.Reason == "" && failsVisitors(symptom) {
-			o.Reason = symptom.Summary
-		}
-	}
+	o.Reason = cmp.Or(o.Reason, o.Outage)
 	if release := s.View.Release(a.ID, o.Release); release != nil {
 		o.Image = release.Spec.Image
 	}

@@ -76,6 +76,8 @@ func (e Explainer) judgeSymptom(s state.Symptom) *Finding {
 		f.SubjectID, id = string(s.App), string(s.App)
 	case model.KindProject:
 		f.Project = s.Name
+	case model.KindVolume:
+		f.Project = cmp.Or(f.Project, e.Facts.ProjectOfVolume(s.Name))
 	}
 	if IsCondition(s.Code) || s.Kind == model.KindCluster { // receivers and silences know these subjects
 		f.Key = keyOf(ConditionSubject(model.ConditionName(s.Code)), s.Name)
@@ -134,4 +136,7 @@ func (t tracer) traceSymptom(f *Finding, s state.Symptom) {
 		t.traceDependencies(f, a)
 	}
 	t.setCause(f, t.deadNode(s.Node))
+	if n := t.View.NodeByUID(s.Node); n != nil && s.NodeCondition != "" {
+		t.setCause(f, nodeConditionKey(n, s.NodeCondition, ""))
+	}
 }

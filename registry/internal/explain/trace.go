@@ -75,8 +75,8 @@ func (t tracer) traceNodeCondition(f *Finding, n *model.Node, c model.NodeCondit
 		t.traceInstance(f, i)
 	}
 	f.Covered = f.Cause != ""
-	f.Expected = isSilent(n)         // what it reported last is no news
-	if c.Code == model.IngressFailed {
+	f.Expected = isSilent(n) // what it reported last is no news
+	if c.Code == model.IngressFailed || c.Code == model.IngressPortInUse {
 		t.setCause(f, ConditionSubject(model.NoIngress))
 	}
 	if c.Code == model.PathMissing { // both ends report it

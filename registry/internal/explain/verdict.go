@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/naming"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 const (
@@ -13,6 +14,8 @@ const (
 	stuckAfter = 5 * time.Minute
 	// settleFor is the time for which a service that has crashed repeatedly must run before it counts as healthy.
 	settleFor = 30 * time.Second
+	// servedFor is the time for which a successful request shows that an app on a silent node serves.
+	servedFor = 5 * time.Minute
 )
 
 // The states that are not also a status.
@@ -189,6 +192,7 @@ func (e Explainer) AppVerdict(a *model.App) model.Verdict {
 	for _, s := range e.Facts.SymptomsOf(a) {
 		if failsVisitors(s) && v.Severity != model.SeverityCritical && v.Severity != model.SeverityIdle {
 			v = is(degraded, s.Severity)
+			v.Outage = s.Summary
 		}
 	}
 	return v
@@ -206,7 +210,7 @@ func (e Explainer) replicasVerdict(a *model.App) model.Verdict {
 	sick, works := e.sickReplicas(a)
 	switch {
 	case works == 0 && a.Replicas > 0 && (len(sick) > 0 || a.Status == model.AppDegraded) && a.CurrentRelease > 0:
-		return is("DOWN", model.SeverityCritical)
+		return e.absenceVerdict(a, sick)
 	case a.Status == model.AppPaused:
 		return is(a.Status, model.SeverityWarning)
 	case a.Status == model.AppDegraded, len(sick) > 0:
@@ -223,6 +227,32 @@ func (e Explainer) replicasVerdict(a *model.App) model.Verdict {
 		return is("IDLE", model.SeverityIdle)
 	}
 	return is(a.Status, model.SeverityOK)
+}
+
+// absenceVerdict judges an app of which no replica is known to work. Replicas outlive their agent, unless they need a
+// lease, so only the ingresses can tell whether one on a silent node serves.
+func (e Explainer) absenceVerdict(a *model.App, sick []*model.Service) model.Verdict {
+	v := is("DOWN", model.SeverityCritical)
+	isOutage := func(s state.Symptom) bool { return failsVisitors(s) && s.Severity == model.SeverityCritical }
+	if slices.ContainsFunc(e.Facts.SymptomsOf(a), isOutage) {
+		return v
+	}
+	for _, s := range sick {
+		i := e.View.AnyInstance(s.InstanceID)
+		if e.ServiceVerdict(s).State != unreachable || s.Status != model.ServiceRunning || i.Lease > 0 {
+			continue
+		}
+		v.State = unreachable
+		if at := e.Facts.ServedAt(a); at.After(e.View.NodeByUID(i.NodeUID).StatusSince) && e.Now.Sub(at) < servedFor {
+			v.Severity = model.SeverityWarning
+		}
+	}
+	return v
+}
+
+// stillServes reports whether visitors get answers from an app whose nodes are silent.
+func (e Explainer) stillServes(a *model.App) bool {
+	return e.replicasVerdict(a) == is(unreachable, model.SeverityWarning)
 }
 
 // sickReplicas returns the replicas that should run and have a problem, and the number of serving replicas.

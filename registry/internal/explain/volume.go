@@ -1,10 +1,42 @@
 package explain
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/muster-cloud/muster/internal/phrase"
 	"github.com/muster-cloud/muster/model"
 )
+
+// Volume explains a volume by its problems among those of the cluster. lost says what has happened to it, if it is on
+// no HEALTHY node.
+func (e Explainer) Volume(name, lost string, problems map[string]*Finding) *model.Why {
+	id := loggedID(model.KindVolume, name)
+	own := slices.DeleteFunc(Ranked(problems), func(f *Finding) bool { return f.SubjectID != id })
+	o := cmp.Or(e.View.VolumeRecord(name), &model.VolumeRecord{})
+	w := e.begin(model.KindVolume, id, name, is(degraded, model.SeverityWarning))
+	switch {
+	case len(own) > 0:
+		w.Summary = "the volume " + name + " has " + phrase.Counted(len(own), "problem")
+	case lost != "":
+		w.State = unreachable
+		w.Summary = "the volume " + name + " " + lost
+	default:
+		w.Verdict, w.Well = is("OK", model.SeverityOK), true
+		w.Summary = "nothing is wrong with the volume " + name
+	}
+	w.addFindings(own)
+	if a := e.View.AppAt(o.App); a != nil && lost != "" {
+		w.lookAtApp(a)
+	}
+	if len(o.Backups) > 0 && !o.Backups[0].Foreign {
+		w.because("its newest backup was made %s ago", phrase.Ago(e.Now, o.Backups[0].At))
+	}
+	if o.Every == 0 {
+		w.because("it has no schedule of backups")
+	}
+	return w.Why
+}
 
 // explainVolumes adds the missing volumes of an app, and the warnings about its volumes.
 func (w answer) explainVolumes(a *model.App) {
@@ -24,6 +56,9 @@ func (w answer) explainVolumes(a *model.App) {
 		}
 	}
 	for _, warning := range w.Facts.WarningsOf(a) {
+		if w.Severity.IsProblem() && (warning.Code == model.WarnFeedPrivate || warning.Code == model.WarnPortPublic) {
+			continue // these would read as causes
+		}
 		w.because("%s. To avoid that, %s. If it is intended, %s", warning.Message, warning.Avoid, warning.Acknowledge)
 	}
 }

@@ -105,6 +105,7 @@ func (r *Area) ChangedHost(c *model.Change) *model.Host {
 	if c.Status != "" && c.Status != string(h.Status) && !c.Deleted { // earlier versions recorded no status
 		observed := state.ObservationOf(c.Stored)
 		h.Status, h.StatusReason = observed.Status, observed.Reason
+		h.State, h.StateReason = string(h.Status), h.StatusReason
 	}
 	return h
 }

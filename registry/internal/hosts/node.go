@@ -94,6 +94,16 @@ func (r *Area) whyNotServing(v View, n *model.Node) string {
 	return ""
 }
 
+// whyNoHTTP returns why a node that serves HTTPS does not serve plain HTTP, or "".
+func whyNoHTTP(n *model.Node) string {
+	for _, c := range n.Conditions {
+		if c.Code == model.IngressPortInUse {
+			return c.Message
+		}
+	}
+	return ""
+}
+
 // Ingress returns the nodes and the sources of certificates.
 func (r *Area) Ingress(ctx context.Context) (*model.Ingress, error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
@@ -108,6 +118,9 @@ func (r *Area) Ingress(ctx context.Context) (*model.Ingress, error) {
 		node := model.IngressNode{Node: n.ID, Addr: n.Addr, Reason: r.whyNotServing(v, n)}
 		node.HTTPPort, node.HTTPSPort = n.IngressPorts()
 		node.Serving = node.Reason == ""
+		if reason := whyNoHTTP(n); node.Serving && reason != "" {
+			node.Reason = "only HTTPS: " + reason
+		}
 		out.Nodes = append(out.Nodes, node)
 	}
 	return out, nil

@@ -12,12 +12,15 @@ import (
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // trace follows a request to an app.
 type trace struct {
 	*survey
 	name, path string
+	plain      bool          // the URL has http://
+	partly     bool          // some replicas fail
 	hosts      []*model.Host // of the name, or else of its wildcard
 	links      []*model.Link
 }
@@ -32,7 +35,7 @@ func (r *Area) Reach(ctx context.Context, address string) (*model.Reach, error) 
 		return nil, model.InvalidField("url", "%.80q is not a URL such as https://shop.example/cart", address)
 	}
 	v := r.core.View()
-	t := &trace{survey: r.newSurvey(v), path: path.Clean("/" + u.Path)}
+	t := &trace{survey: r.newSurvey(v), path: path.Clean("/" + u.Path), plain: u.Scheme == "http"}
 	if t.name, err = routing.ParseName(u.Hostname()); err != nil {
 		return nil, model.InvalidField("url", "%v", err)
 	}
@@ -46,6 +49,8 @@ func (r *Area) Reach(ctx context.Context, address string) (*model.Reach, error) 
 		if len(t.cutOff) > 0 {
 			out.Summary += ", unless a node that lacks changes still serves it"
 		}
+	} else if t.partly {
+		out.Summary += ", but some of its requests fail"
 	} else if t.links[0].Status == model.LinkUnknown {
 		out.Summary += ", if its name leads to this cluster"
 	} else if slices.ContainsFunc(t.links, func(l *model.Link) bool { return l.Status == model.LinkUnknown }) {
@@ -136,7 +141,16 @@ func (t *trace) examineIngress() bool {
 		return t.addBroken(model.LinkIngress, cmp.Or(t.ingressProblem(), "the ingress is starting"),
 			"remove the cause on at least one node; muster host nodes lists all")
 	}
-	text := "it listens on " + t.servingNodes()
+	var onlyHTTPS []string
+	for _, n := range t.serving {
+		if reason := whyNoHTTP(n); reason != "" {
+			onlyHTTPS = append(onlyHTTPS, fmt.Sprintf("%s serves only HTTPS: %s", n.ID, reason))
+		}
+	}
+	if t.plain && t.lacksHTTP() {
+		return t.addBroken(model.LinkIngress, joinSome(onlyHTTPS, "; "), "see muster why "+string(t.serving[0].ID))
+	}
+	text := strings.TrimSuffix("it listens on "+t.servingNodes()+"; "+joinSome(onlyHTTPS, "; "), "; ")
 	if len(t.absent) > 0 {
 		text += "; not on " + joinSome(t.absent, "; ")
 	}
@@ -170,6 +184,9 @@ func (t *trace) examineRoute(ctx context.Context) bool {
 	case h.RedirectTo != "":
 		return t.addOK(model.LinkRoute, describeSettings(h))
 	}
+	if gap := t.whyNoAuth(h); gap != "" {
+		return t.addBroken(model.LinkRoute, keyOf(h)+": "+gap, "let that app run; see muster why "+h.AppName)
+	}
 	return t.addOK(model.LinkRoute, describeSettings(h)+" leads to the app "+h.AppName) && t.examineReplicas(ctx, h)
 }
 
@@ -183,10 +200,29 @@ func (t *trace) examineChecks(h *model.Host, replicas []*model.Service) bool {
 	if len(failing) == len(replicas) {
 		return t.addBroken(model.LinkCheck, joinSome(failing, "; "), "see the checks: muster why "+h.AppName)
 	}
+	if reported := t.outages[keyOf(h)]; reported != nil {
+		return t.addOutage(describeOutages(t.stock.view, h, reported))
+	}
 	text := fmt.Sprintf("%d of %d healthy", len(replicas)-len(failing), len(replicas))
 	if recent := t.Requests(h.AppID); recent.ServerErrors > 0 {
 		text += fmt.Sprintf("; %d of %d recent requests have failed, see muster logs %s --access",
 			recent.ServerErrors, recent.Count, h.AppName)
 	}
 	return t.addOK(model.LinkCheck, text)
+}
+
+// addOutage adds what the ingresses have found, although the checks pass.
+func (t *trace) addOutage(outage state.Symptom) bool {
+	var advice []string
+	for _, r := range outage.Remedies {
+		if r.Title != traceTitle {
+			advice = append(advice, strings.Replace(r.Text, "%s", r.Command, 1))
+		}
+	}
+	status := model.LinkBroken
+	if outage.Severity != model.SeverityCritical {
+		status = model.LinkOK
+		t.partly = true
+	}
+	return t.addLink(model.LinkCheck, status, outage.Summary, strings.Join(advice, "; "))
 }

@@ -91,31 +91,55 @@ func (t *trace) probeReplica(
 ) (status model.LinkStatus, problem, advice string) {
 	i := t.stock.view.AnyInstance(s.InstanceID)
 	n := t.stock.view.NodeByUID(i.NodeUID)
-	if n == nil || n.Status == model.Unhealthy {
-		return model.LinkBroken, "the node of " + s.Name + " is UNHEALTHY", "muster why " + h.AppName
-	}
 	port := strconv.Itoa(cmp.Or(targetOf(h, s.Replica.Release).Port, s.Port))
 	target := net.JoinHostPort(i.Addr, port)
+	if n == nil || n.Status == model.Unhealthy {
+		problem, advice = "the node of "+s.Name+" is UNHEALTHY", "muster why "+h.AppName
+		if n == nil || i.Lease > 0 || t.outages[keyOf(h)] != nil || t.findUnconnected(target) != nil {
+			return model.LinkBroken, problem, advice
+		}
+		return model.LinkUnknown, problem + ", but no ingress reports failures, so it may still serve", advice
+	}
 	result, answered := t.askAgent(ctx, i, model.LinkRoute, target)
 	if answered && result != model.ProbeConnected {
 		problem = s.Name + " accepts no connection on port " + port
 		if listeners, known := t.askAgent(ctx, i, model.LinkListener, target); known {
+			if result == model.ProbeNoAnswer && listensAt(listeners, target) {
+				return model.LinkBroken, s.Name + " listens on port " + port + ", but answers nothing: it is frozen or " +
+					"overloaded", "unless a backup has paused it, restart it with muster app restart " + h.AppName
+			}
 			problem += ", and listens on " + cmp.Or(strings.ReplaceAll(listeners, " ", ", "), "no TCP port")
 		}
 		return model.LinkBroken, problem, fmt.Sprintf("make the program listen on 0.0.0.0:%s, or name its port: "+
 			"muster deploy %s --host %s,port=PORT", port, h.AppName, quoteHost(keyOf(h)))
 	}
-	for _, from := range t.serving {
-		if slices.Contains(t.feed.reportOf(from.UID).Unreachable, target) {
-			return model.LinkBroken, fmt.Sprintf("%s cannot connect to %s at %s", from.ID, s.Name, target),
-				connectionAdvice(from, n)
-		}
+	if from := t.findUnconnected(target); from != nil {
+		return model.LinkBroken, fmt.Sprintf("%s cannot connect to %s at %s", from.ID, s.Name, target),
+			connectionAdvice(from, n)
 	}
 	if !answered {
 		return model.LinkUnknown, fmt.Sprintf("%s runs, but its agent has not examined port %s", s.Name, port),
 			"see muster why " + string(n.ID)
 	}
 	return model.LinkOK, "", ""
+}
+
+// findUnconnected returns a node whose ingress cannot connect to an address, or nil.
+func (t *trace) findUnconnected(target string) *model.Node {
+	for _, from := range t.serving {
+		if slices.Contains(t.feed.reportOf(from.UID).Unreachable, target) {
+			return from
+		}
+	}
+	return nil
+}
+
+// listensAt reports whether one of some addresses, which spaces separate, gets the connections to target.
+func listensAt(listeners, target string) bool {
+	_, port, _ := net.SplitHostPort(target)
+	return slices.ContainsFunc(strings.Fields(listeners), func(at string) bool {
+		return at == target || at == "0.0.0.0:"+port || at == "[::]:"+port
+	})
 }
 
 // askAgent returns the result of a probe in an instance, and whether there is one.

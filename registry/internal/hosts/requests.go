@@ -23,9 +23,10 @@ type requestCounts struct {
 }
 
 type appCounts struct {
-	total   *model.RequestCountInput
-	recent  map[int64]*model.RequestCountInput // by slot
-	history series.Requests
+	total    *model.RequestCountInput
+	recent   map[int64]*model.RequestCountInput // by slot
+	history  series.Requests
+	servedAt time.Time // of the last report of a status 2xx
 }
 
 func newCounts() *model.RequestCountInput {
@@ -77,7 +78,20 @@ func (c *requestCounts) add(v View, now time.Time, all []model.RequestCountInput
 		addCounts(a.total, &more)
 		a.history.Add(now, total(more.Statuses), more.Statuses[4])
 		addCounts(a.recent[slot], &more)
+		if more.Statuses[1] > 0 {
+			a.servedAt = now
+		}
 	}
+}
+
+// ServedAt returns when an ingress last reported a successful request to an app; zero: never.
+func ServedAt(r *Area, id model.AppID) time.Time {
+	r.requests.mu.Lock()
+	defer r.requests.mu.Unlock()
+	if a := r.requests.byApp[id]; a != nil {
+		return a.servedAt
+	}
+	return time.Time{}
 }
 
 func (c *requestCounts) forgetRemovedApps(v View) {

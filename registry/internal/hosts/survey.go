@@ -27,6 +27,7 @@ type survey struct {
 	*Area
 	stock   stock
 	edition *edition
+	outages map[string][]nodeOutage // by host
 
 	serving        []*model.Node
 	starting       int      // nodes that take part, and have not reported yet
@@ -37,7 +38,7 @@ type survey struct {
 }
 
 func (r *Area) newSurvey(v View) *survey {
-	s := &survey{Area: r, stock: newStock(v, r.now())}
+	s := &survey{Area: r, stock: newStock(v, r.now()), outages: r.feed.listOutages(v)}
 	s.edition, _ = r.feed.current()
 	s.findCutOff(v)
 	for n := range v.LiveNodes() {
@@ -129,6 +130,7 @@ func (s *survey) describeHost(stored *model.Host) *model.Host {
 		h.Certificate = &c.HostCertificate
 	}
 	h.Status, h.StatusReason = s.judgeHost(h, c)
+	h.State, h.StateReason = s.judgeRequests(h)
 	return h
 }
 

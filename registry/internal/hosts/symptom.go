@@ -3,7 +3,6 @@ package hosts
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -21,11 +20,83 @@ type nodeOutage struct {
 
 // Symptoms returns the hosts whose requests keep failing, sorted by name. The ingresses have damped them already.
 func Symptoms(r *Area, v View) (found []state.Symptom) {
-	byHost := r.feed.listOutages(v)
-	for _, key := range slices.Sorted(maps.Keys(byHost)) {
-		found = append(found, describeOutages(v, storedHosts.Get(v, key), byHost[key]))
+	if !anyHost(v) {
+		return nil
+	}
+	s := r.newSurvey(v)
+	for h := range liveHosts(v, "") {
+		if outage := s.findOutage(h); outage != nil {
+			found = append(found, *outage)
+		}
 	}
 	return found
+}
+
+// HasAllReports reports whether every ingress that takes part has reported to this server.
+func HasAllReports(r *Area, v View) bool {
+	if !anyHost(v) {
+		return true
+	}
+	s := r.newSurvey(v)
+	return s.starting == 0 && len(s.serving) > 0
+}
+
+// findOutage returns why requests to a host fail, or nil.
+func (s *survey) findOutage(h *model.Host) *state.Symptom {
+	v := s.stock.view
+	if reported := s.outages[keyOf(h)]; reported != nil {
+		return new(describeOutages(v, h, reported))
+	}
+	if !h.AllowHTTP || !s.lacksHTTP() || !needsApp(v, h, h.AppID) {
+		return nil
+	}
+	n := s.serving[0]
+	return &state.Symptom{
+		Code:          model.HostNotServed,
+		Kind:          model.KindHost,
+		Name:          keyOf(h),
+		App:           h.AppID,
+		Node:          n.UID,
+		NodeCondition: model.IngressPortInUse,
+		Severity:      model.SeverityWarning,
+		Summary:       "requests to http://" + keyOf(h) + " fail: no ingress has its port for plain HTTP",
+		Because:       []string{fmt.Sprintf("node %s: %s", n.ID, whyNoHTTP(n))},
+		Remedies:      []model.Remedy{{Title: "Look at the node", Text: "see %s", Command: "muster why " + string(n.ID)}},
+	}
+}
+
+// whyNoAuth returns why the forward authentication of a host cannot work, or "".
+func (s *survey) whyNoAuth(h *model.Host) string {
+	if h.ForwardAuth == "" {
+		return ""
+	}
+	if a, name := authApp(s.stock.view, h); isStopped(a) {
+		return "it answers 503 without the app " + name + ", which its forward authentication needs"
+	}
+	return ""
+}
+
+// lacksHTTP reports whether nodes serve, but only HTTPS.
+func (s *survey) lacksHTTP() bool {
+	return len(s.serving) > 0 && !slices.ContainsFunc(s.serving, func(n *model.Node) bool { return whyNoHTTP(n) == "" })
+}
+
+// judgeRequests returns the state of a host that has its status: that, unless its requests fail.
+func (s *survey) judgeRequests(h *model.Host) (word, reason string) {
+	if h.Status != model.HostReady {
+		return string(h.Status), h.StatusReason
+	}
+	if gap := s.whyNoAuth(h); gap != "" {
+		return "DOWN", gap
+	}
+	switch outage := s.findOutage(h); {
+	case outage == nil:
+		return string(h.Status), h.StatusReason
+	case outage.Severity == model.SeverityCritical:
+		return "DOWN", outage.Summary
+	default:
+		return "DEGRADED", outage.Summary
+	}
 }
 
 // listOutages returns the reported outages by host. It omits those of silent nodes, which could never end.
@@ -84,14 +155,15 @@ func describeOutages(v View, h *model.Host, all []nodeOutage) state.Symptom {
 }
 
 func describeCause(v View, o nodeOutage) string {
-	app, replica := core.AppPath(v.App(o.App)), model.Printable(o.Replica, 80)
+	app := core.AppPath(v.App(o.App))
+	replica := model.AppPath(v.App(o.App).Project, model.Printable(o.Replica, 80))
 	switch routing.Cause(o.Cause) {
 	case routing.NoReplica:
 		return app + " has no running replica"
 	case routing.NoConnection:
 		return replica + " accepts no connection"
 	case routing.Frozen:
-		return replica + " accepts connections, but answers nothing"
+		return replica + " answers nothing, so it is frozen or cut off"
 	case routing.Slow:
 		return replica + " no longer answers the front page in time"
 	case routing.Errors:
@@ -102,18 +174,24 @@ func describeCause(v View, o nodeOutage) string {
 	return app + " does not serve them"
 }
 
+const traceTitle = "Trace a request"
+
 func outageRemedies(h *model.Host, app string, cause routing.Cause) []model.Remedy {
+	url := "https://" + strings.Replace(keyOf(h), "*.", "any.", 1)
+	trace := model.Remedy{Title: traceTitle, Text: "trace a request with %s", Command: "muster why " + url}
 	log := model.Remedy{Title: "Read the log", Text: "read its log with %s", Command: "muster logs " + app}
+	restart := model.Remedy{
+		Title:   "Restart the app",
+		Text:    "if it hangs, and no backup has paused it, restart it with %s",
+		Command: "muster app restart " + app,
+	}
 	switch cause {
-	case routing.NoReplica, routing.NoConnection:
-		url := "https://" + strings.Replace(keyOf(h), "*.", "any.", 1)
-		return []model.Remedy{{Title: "Trace a request", Text: "trace a request with %s", Command: "muster why " + url}}
+	case routing.NoReplica:
+		return []model.Remedy{trace, log}
+	case routing.NoConnection: // older agents also say this of a frozen program
+		return []model.Remedy{trace, restart}
 	case routing.Frozen, routing.Slow:
-		return []model.Remedy{log, {
-			Title:   "Restart the app",
-			Text:    "unless a backup has paused it, restart it with %s",
-			Command: "muster app restart " + app,
-		}}
+		return []model.Remedy{log, restart, trace}
 	}
 	return []model.Remedy{log}
 }

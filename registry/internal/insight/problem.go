@@ -19,6 +19,8 @@ import (
 type observation struct {
 	all   []state.Symptom
 	byApp map[model.AppID][]state.Symptom
+
+	hasIngressReports bool
 }
 
 // observeSymptoms asks all areas. A key with a scope sees no symptoms, and the past has only the stored conditions.
@@ -29,6 +31,7 @@ func (r *Area) observeSymptoms(v View) *observation {
 	}
 	o.all = volumes.BackupSymptoms(v, r.Opts.Now(), r.past != nil || backups.HasKey(r.backups))
 	if r.past == nil {
+		o.hasIngressReports = hosts.HasAllReports(r.hosts, v) // first, because a report may arrive meanwhile
 		o.all = slices.Concat(o.all,
 			r.catalog.FileSymptoms(v),
 			hosts.SettingSymptoms(r.hosts, v),
@@ -63,6 +66,9 @@ func (r *Area) findings(ctx context.Context, e explain.Explainer, patient bool) 
 		return r.problems.Current(ctx)
 	}
 	found := e.JudgeAll()
+	maps.DeleteFunc(found, func(_ string, f *explain.Finding) bool { // as in the stream
+		return f.Kind == model.KindCluster && !state.SeesCondition(e.View.Scope, model.ConditionName(f.Code))
+	})
 	for _, p := range state.Problems.From(e.View, "") {
 		if found[p.Key] == nil && p.Kind == model.KindHost && !explain.IsCondition(p.Code) {
 			found[p.Key] = e.Recall(p)

@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/jobs"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -87,6 +88,27 @@ func (f facts) Symptoms() []state.Symptom { return f.observed().all }
 
 func (f facts) SymptomsOf(a *model.App) []state.Symptom { return f.observed().byApp[a.ID] }
 
+func (f facts) HasIngressReports() bool { return f.observed().hasIngressReports }
+
+func (f facts) ServedAt(a *model.App) time.Time {
+	if f.past != nil {
+		return time.Time{}
+	}
+	return hosts.ServedAt(f.hosts, a.ID)
+}
+
+func (f facts) ProjectOfVolume(name string) string {
+	if apps := volumes.AppsOf(f.v, name); len(apps) > 0 {
+		return strings.ToLower(apps[0].Project)
+	}
+	if users := volumes.JobsOf(f.v, name); len(users) > 0 {
+		return strings.ToLower(users[0].Project)
+	}
+	return explain.ProjectOfPath(volumes.OwnerOf(f.v, name))
+}
+
+func (f facts) RecoverCommand(a *model.App) (string, []string) { return volumes.RecoverCommand(f.v, a) }
+
 func (f facts) Conditions() []*model.Condition { return f.conditions(f.v) }
 
 func (f facts) FailedPulls() []explain.FailedPull {
@@ -143,7 +165,7 @@ func (r *Area) WhyApp(ctx context.Context, a *model.App) *model.Why {
 // WhyCluster lists the problems of the cluster.
 func (r *Area) WhyCluster(ctx context.Context) *model.Why { return r.recentSurvey(ctx, false).Why }
 
-// Why explains the node, instance, service, app, project or job with an id or name, or returns nil for none. With
+// Why explains the node, instance, service, app, project, job or volume with an id or name, or returns nil. With
 // lookUpTag, it asks the registry of the object's image whether its tag has moved. CONFLICT: the name is ambiguous.
 func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Why, error) {
 	if err := model.CheckID("id", given); err != nil {
@@ -174,10 +196,15 @@ func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Wh
 	}
 	p, apps := projects.SettingsOf(e.View, given), projects.AppsOf(e.View, given)
 	if p.Applied != nil || len(apps) > 0 {
-		return e.Project(p, core.Projects.ID(p.Name), projects.InOrder(apps)), nil
+		return e.Project(p, core.Projects.ID(p.Name), projects.InOrder(apps), r.findings(ctx, e, false)), nil
 	}
 	if j, _ := jobs.Find(e.View, strings.TrimPrefix(given, state.Jobs.ID(""))); j != nil {
 		return e.Job(j), nil
+	}
+	if name := strings.TrimPrefix(given, "volume/"); e.View.Scope.All() {
+		if lost := volumes.WhereLost(e.View, name); lost != "" || volumes.Exists(e.View, name) {
+			return e.Volume(name, lost, r.findings(ctx, e, false)), nil
+		}
 	}
 	return nil, nil
 }

@@ -142,7 +142,7 @@ func VolumeRecords(v View, from model.LinkSource, page model.PageInput) (*model.
 	c := &model.VolumeRecordConnection{Edges: []*model.VolumeRecordEdge{}, Count: func() int { return len(all) }}
 	var err error
 	c.PageInfo, err = takePage(all, "record:", key, page, func(cursor string, o *model.VolumeRecord) {
-		c.Edges = append(c.Edges, &model.VolumeRecordEdge{Cursor: cursor, Node: o})
+		c.Edges = append(c.Edges, &model.VolumeRecordEdge{Cursor: cursor, Node: volumes.WithoutLostCopies(v, o)})
 	})
 	return c, err
 }

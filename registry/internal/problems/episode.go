@@ -64,7 +64,7 @@ func (r *Area) observe(e explain.Explainer) (all []*explain.Finding) {
 	}
 	r.tolerated = tolerated
 	for key, o := range r.episodes {
-		if o.inherited && !seen[key] && r.awaitsObservation(e.View, o.open) {
+		if o.inherited && !seen[key] && r.awaitsObservation(e, o.open) {
 			all = append(all, e.Recall(o.open,
 				"this was found before the server started or took over, and has not been checked again yet"))
 		}

@@ -3,6 +3,7 @@ package problems
 import (
 	"time"
 
+	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -34,13 +35,17 @@ func (r *Area) takeOver(v state.View) {
 }
 
 // awaitsObservation reports false for the problems that the stored state or the server's settings decide.
-func (r *Area) awaitsObservation(v state.View, p *state.Problem) bool {
+func (r *Area) awaitsObservation(e explain.Explainer, p *state.Problem) bool {
 	if p.Code == explain.PullFailed {
-		image := v.Image(p.Subject)
+		image := e.View.Image(p.Subject)
 		return r.now().Sub(p.Since).Abs() < explain.PullFailureKept && (image == nil || image.ImportedAt.Before(p.Since))
 	}
 	switch name := model.ConditionName(p.Code); {
 	case name == model.Insecure, !state.IsDerived(name):
+		return false
+	case p.Code == routing.WarnAuthMissing:
+		return false
+	case (p.Code == model.HostNotServed || name == model.NoIngress) && e.Facts.HasIngressReports():
 		return false
 	case p.Notice:
 		return p.Kind == model.KindCluster && time.Since(r.began) < slowestPoll

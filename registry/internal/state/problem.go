@@ -54,6 +54,9 @@ func WalkProblems(v View, keep func(*Problem) bool) Walk {
 	})
 }
 
+// SeesCondition reports whether a scope gets the changes of a condition of the cluster.
+func SeesCondition(s Scope, name model.ConditionName) bool { return s.seesCondition(name) }
+
 // SeesProblem reports whether the subject of a problem is in a scope.
 func SeesProblem(v View, s Scope, p *Problem) bool {
 	if name := model.ConditionName(p.Code); p.Kind == model.KindCluster {

@@ -19,6 +19,8 @@ type Symptom struct {
 	Node     model.NodeUID    // the node whose silence would explain it, if any
 	Severity model.Severity   // WARNING or CRITICAL
 	Since    time.Time        // only needed if Code is a condition of the cluster
+	// NodeCondition is the code of a condition of Node from which it follows, if any.
+	NodeCondition string
 	// Notice marks a missing precaution. It sends no alert, and changes no status or exit code.
 	Notice   bool
 	Summary  string // one sentence that names the subject, without ages or counters

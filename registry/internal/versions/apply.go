@@ -61,6 +61,9 @@ func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, fi
 	if err := core.RequireWholeCluster(ctx); err != nil {
 		return nil, err
 	}
+	if err := core.CheckRestored(r.core.View()); err != nil {
+		return nil, err
+	}
 	t, err := newTarget(in)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
@@ -42,10 +43,57 @@ func WithComposeAdvice(warnings []model.Warning) []model.Warning {
 	return all
 }
 
-// RecoverCommand returns the command that recovers an app from the loss of its node.
-func RecoverCommand(a *model.App) string {
-	if a.Member != nil || a.ID == "" { // without an id, it stands in for a job
-		return "muster project recover " + strings.ToLower(a.Project)
+// RecoverCommand returns the command that recovers an app from the loss of its node, and the lost volumes that it
+// would start empty, because they have no backup. more has volumes besides those of the app.
+func RecoverCommand(v View, a *model.App, more ...string) (command string, emptied []string) {
+	ofProject := a.Member != nil || a.ID == "" // without an id, it stands in for a job
+	saved, emptied := splitLost(v, slices.Concat(more, backedUpNames(v, a)))
+	switch {
+	case !ofProject && len(emptied) == 0:
+		return "muster app recover " + core.AppPath(a), nil
+	case !ofProject && len(saved) == 0: // --empty would also give up the volumes that have backups
+		return "muster app recover " + core.AppPath(a) + " --empty", emptied
 	}
-	return "muster app recover " + core.AppPath(a)
+	for other := range v.Apps() {
+		if strings.EqualFold(other.Project, a.Project) {
+			emptied = append(emptied, backedUpNames(v, other)...)
+		}
+	}
+	command = "muster project recover " + strings.ToLower(a.Project)
+	if _, emptied = splitLost(v, emptied); len(emptied) > 0 {
+		command += " --allow-empty"
+	}
+	return command, emptied
 }
+
+// RecoverAdvice is RecoverCommand as the end of a sentence.
+func RecoverAdvice(v View, a *model.App) string {
+	command, emptied := RecoverCommand(v, a)
+	if len(emptied) > 0 {
+		return command + ", which gives up what has no backup: " + core.JoinFirst(emptied, ", ")
+	}
+	return command
+}
+
+func backedUpNames(v View, a *model.App) (names []string) {
+	for _, set := range SetsOf(v, a) {
+		names = append(names, set.BackedUp...)
+	}
+	return names
+}
+
+// splitLost returns the lost ones of some volumes, with and without a backup.
+func splitLost(v View, names []string) (saved, unsaved []string) {
+	for _, name := range core.Sorted(names) {
+		switch o := v.VolumeRecord(name); {
+		case WhereLost(v, name) == "" || RestoreOf(v, name) != nil:
+		case o != nil && hasBackup(o):
+			saved = append(saved, name)
+		default:
+			unsaved = append(unsaved, name)
+		}
+	}
+	return saved, unsaved
+}
+
+func hasBackup(o *model.VolumeRecord) bool { return len(o.Backups) > 0 && !o.Backups[0].Foreign }

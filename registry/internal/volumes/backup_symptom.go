@@ -20,9 +20,9 @@ func BackupSymptoms(v View, now time.Time, hasKey bool) (found []state.Symptom) 
 		return nil
 	}
 	for o := range v.VolumeRecords() {
-		if since, reason := whyLate(o, now); reason != "" {
+		if since, summary, reason := whyLate(v, o, now); reason != "" {
 			s := symptomOf(v, o, model.VolumeBackupLate, since, reason)
-			s.Summary = "the backup of the volume " + o.Name + " is late"
+			s.Summary = summary
 			s.Node = o.Home
 			s.Remedies = []model.Remedy{backUpRemedy(o, hasKey)}
 			found = append(found, s)
@@ -56,16 +56,29 @@ func BackupConditions(v View, now time.Time) []*model.Condition {
 	return all
 }
 
-func whyLate(o *model.VolumeRecord, now time.Time) (since time.Time, reason string) {
+func whyLate(v View, o *model.VolumeRecord, now time.Time) (since time.Time, summary, reason string) {
 	switch {
 	case o.Every == 0:
 	case o.Failure != "":
-		return *cmp.Or(o.AttemptedAt, &now), o.Failure
-	case len(o.Backups) > 0 && !o.Backups[0].Foreign && now.Sub(o.Backups[0].At) > 2*o.Every+lateAfter:
+		return *cmp.Or(o.AttemptedAt, &now), "the backup of the volume " + o.Name + " has failed", o.Failure
+	case hasBackup(o) && now.Sub(o.Backups[0].At) > 2*o.Every+lateAfter:
 		at := o.Backups[0].At
-		return at.Add(o.Every), "its newest backup is from " + at.Format(time.RFC3339)
+		return at.Add(o.Every), "the backup of the volume " + o.Name + " is late",
+			"its newest backup is from " + at.Format(time.RFC3339)
+	case !hasBackup(o) && o.AttemptedAt != nil && !awaitsBackup(v, o, now):
+		return *o.AttemptedAt, "the volume " + o.Name + " has no backup", "the place of backups has none of this volume"
 	}
-	return since, ""
+	return since, "", ""
+}
+
+// awaitsBackup reports whether a backup of a volume is under way, and not overdue.
+func awaitsBackup(v View, o *model.VolumeRecord, now time.Time) bool {
+	for j := range v.OpenVolumeJobs() {
+		if j.Kind == model.BackupJob && IsInJob(j, o.Name) {
+			return now.Sub(*o.AttemptedAt) <= 2*o.Every+lateAfter
+		}
+	}
+	return false
 }
 
 func symptomOf(v View, o *model.VolumeRecord, name model.ConditionName, since time.Time, reason string) state.Symptom {

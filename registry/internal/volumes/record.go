@@ -16,7 +16,7 @@ const recordEdge = "record:"
 // VolumeRecord returns the record of a volume, or nil. A key that is limited to some nodes sees none.
 func (r *Area) VolumeRecord(scope state.Scope, name string) *model.VolumeRecord {
 	if v := r.ViewOf(scope); v.Scope.All() {
-		return v.VolumeRecord(name)
+		return WithoutLostCopies(v, v.VolumeRecord(name))
 	}
 	return nil
 }
@@ -39,6 +39,7 @@ func (r *Area) VolumeRecords(scope state.Scope, page model.PageInput) (*model.Vo
 	c := &model.VolumeRecordConnection{PageInfo: info, Count: func() int { return core.Count(all) }}
 	c.Edges = []*model.VolumeRecordEdge{}
 	for _, o := range records {
+		o = WithoutLostCopies(v, o)
 		c.Edges = append(c.Edges, &model.VolumeRecordEdge{Cursor: core.EdgeCursor(key(o)), Node: o})
 	}
 	return c, nil
@@ -50,11 +51,29 @@ func (r *Area) VolumeRecordsOf(a *model.App) []*model.VolumeRecord {
 	for _, set := range SetsOf(v, a) {
 		for _, name := range set.BackedUp {
 			if o := v.VolumeRecord(name); o != nil {
-				records = append(records, o)
+				records = append(records, WithoutLostCopies(v, o))
 			}
 		}
 	}
 	return records
+}
+
+// WithoutLostCopies returns a record for readers, without the kept copies on nodes that were given up. The stored
+// record has them, because such a machine may join again. o may be nil.
+func WithoutLostCopies(v View, o *model.VolumeRecord) *model.VolumeRecord {
+	if o == nil || len(o.Kept) == 0 {
+		return o
+	}
+	shown := o.Clone()
+	shown.Kept = slices.DeleteFunc(slices.Clone(o.Kept), func(kept model.KeptVolume) bool {
+		for n := range v.NodesNamed(kept.Node) { // a new machine may have the name of a lost one
+			if !n.Forgotten && (n.HasVolume(kept.Name) || IsSetAside(v, n.UID, o.Name)) {
+				return false
+			}
+		}
+		return true
+	})
+	return shown
 }
 
 // ChangeRecord writes the record of a volume if change makes it differ. It deletes a record that has nothing to say.
@@ -179,12 +198,19 @@ func WhyAwaited(v View, a *model.App, i *model.Instance) model.Reason {
 			return model.Reason{Text: fmt.Sprintf("its volume %s is being restored on %s (%s)", name, j.Node, j.ID)}
 		}
 		if where := WhereLost(v, name); where != "" {
+			if core.SuccessionOf(v).Restoring {
+				return model.Reason{Text: "the recovery of the cluster has not restored its volume " + name + " yet"}
+			}
 			code := model.BecauseVolumeLost
 			if len(trueHolders(v, name)) == 0 && whereMissing(v, name) != "" {
 				code = model.BecauseVolumeMissing
 			}
-			return model.ReasonAbout(code, "its volume %s %s. To continue from a backup, run %s",
-				name, where, RecoverCommand(a))
+			aim := "from a backup"
+			command, emptied := RecoverCommand(v, a, NamesOf(i.Volumes)...)
+			if len(emptied) > 0 {
+				aim = "without what has no backup (" + core.JoinFirst(emptied, ", ") + ")"
+			}
+			return model.ReasonAbout(code, "its volume %s %s. To continue %s, run %s", name, where, aim, command)
 		}
 	}
 	return model.Reason{}

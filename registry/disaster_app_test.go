@@ -1,0 +1,61 @@
+package registry_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/inventory"
+	"github.com/muster-cloud/muster/model"
+)
+
+// burn loses all nodes, and restarts the server with the order to recover.
+func (f *farm) burn() {
+	order := &inventory.Recovery{BeganAt: time.Now()}
+	for _, n := range f.nodes {
+		order.Nodes = append(order.Nodes, n.UID)
+		f.silent[n.UID] = true
+	}
+	f.restartWithArchive(&slowArchive{order: order})
+}
+
+func TestRecovery_PinnedAppsFollowTheirMachine(t *testing.T) {
+	t.Parallel()
+	withData(t, func(t *testing.T, f *farm) {
+		f.runs(model.DeployAppInput{AppSettings: model.AppSettings{NodeID: new("n1")}})
+		for range 2 {
+			f.burn()
+			f.add(8192)
+			f.pass(time.Minute)
+			same(t, "the recovery", "&{DONE [] []}", fmt.Sprint(f.backupStatus().Recovery))
+			same(t, "the data", "saved", f.disks.volumes[f.nodes[len(f.nodes)-1].UID]["data"])
+			f.has(f.explain("web"), "RUNNING", "!kept")
+		}
+		f.runs(model.DeployAppInput{Env: model.Map{"A": "an update keeps the former name"}})
+	})
+}
+
+func TestRecovery_WaitsForNoVolumeWithoutBackups(t *testing.T) {
+	t.Parallel()
+	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
+		s.must(s.SetVolumeBackupKey(ctx, "", false))
+		in := shopFile("cache @cache", "db @data cache:STARTED")
+		in.Apps[1].App.BackupEvery = new(time.Hour)
+		s.up(in)
+		s.pass(time.Minute)
+		s.burn()
+		_, _, err := s.Versions().Apply(ctx, in)
+		s.has(err, "is being recovered")
+		s.has(s.explain("shop/db"), "the recovery of the cluster", "!project recover")
+
+		s.add(4096)
+		s.pass(30 * time.Second)
+		const command = "muster project recover shop --allow-empty"
+		s.has(s.backupStatus().Recovery, "DONE", "cache has no backup", command)
+		s.has(s.explain("shop/cache"), "start without it: "+command, "!from a backup")
+		_, err = s.Backups().RecoverProject(ctx, model.RecoverProjectInput{Name: "shop", AllowEmpty: true})
+		wantCode(t, err, "")
+		s.reach(model.ProjectRunning, "")
+		s.up(in)
+	})
+}

@@ -2,10 +2,10 @@ package agent
 
 import (
 	"context"
-	"log/slog"
-	"time"
 
+	"github.com/muster-cloud/muster/agent/internal/loop"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
@@ -17,6 +17,20 @@ type Registry interface {
 	Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error)
 	Peers(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Peers, error)
 	ReportInstances(ctx context.Context, input model.ReportInstancesInput) (remove []string, err error)
+}
+
+// Requests is an optional ability of a Registry: over a permanent connection, the agent receives the registry's
+// questions about the node, and answers them. *client.Client implements it.
+type Requests interface {
+	// AgentRequests calls each for every request until the connection is lost.
+	AgentRequests(ctx context.Context, uid model.NodeUID, incarnation int64, each func(model.AgentRequest)) error
+	AnswerAgentRequest(ctx context.Context, input model.AgentAnswerInput) (wanted bool, err error)
+}
+
+// Sessions is an optional ability of a Registry: it connects the streams of commands.
+type Sessions interface {
+	// ServeExec connects to a session, calls run to run its command, and returns after the command has ended.
+	ServeExec(ctx context.Context, session string, run func(context.Context, client.ExecStreams) model.ExecExited) error
 }
 
 // final reports whether an error ends the agent, because it must not register again by itself or will never be
@@ -41,45 +55,21 @@ func (a *Agent) hopeless(err error) bool {
 	return final(err)
 }
 
-// complaint logs failures of a repeated operation, and when it works again.
-type complaint struct {
-	*slog.Logger
-	text string
-	last string // the last error; empty: none
-}
-
-func (a *Agent) complaint(text string) *complaint {
-	return &complaint{Logger: a.o.Logger.With("node", a.o.ID), text: text}
-}
-
-// log logs a new error as a warning, and repetitions for debugging only: a server can be down for days.
-func (c *complaint) log(ctx context.Context, err error, pause time.Duration) {
-	level := slog.LevelWarn
-	if err.Error() == c.last {
-		level = slog.LevelDebug
-	}
-	c.last = err.Error()
-	c.Log(ctx, level, c.text, "err", err, "again_in", pause)
-}
-
-func (c *complaint) end() {
-	if c.last != "" {
-		c.Info("the server answers again", "over", c.text)
-	}
-	c.last = ""
+func (a *Agent) newFailureLog(text string) *loop.FailureLog {
+	return loop.NewFailureLog(a.o.Logger.With("node", a.o.ID), text)
 }
 
 // whenever calls ask each time that due is raised, and retries until it succeeds. It returns an error when the agent
 // must stop.
-func (a *Agent) whenever(ctx context.Context, due signal, failure string, ask func(context.Context) error) error {
-	p, unknown, away := a.newPauses(), 0, a.complaint(failure)
-	for due.wait(ctx) {
+func (a *Agent) whenever(ctx context.Context, due loop.Signal, failure string, ask func(context.Context) error) error {
+	p, unknown, away := a.newPauses(), 0, a.newFailureLog(failure)
+	for due.Wait(ctx) {
 		err := ask(ctx)
 		switch {
 		case err == nil:
 			p.reset()
 			unknown = 0
-			away.end()
+			away.LogRecovery()
 			continue
 		case ctx.Err() != nil:
 			return nil
@@ -94,11 +84,11 @@ func (a *Agent) whenever(ctx context.Context, due signal, failure string, ask fu
 			}
 		}
 		pause := p.next(a.interval())
-		away.log(ctx, err, pause)
-		if !sleep(ctx, pause, nil) {
+		away.LogFailure(ctx, err, pause)
+		if !delay.Sleep(ctx, pause) {
 			return nil
 		}
-		due.raise()
+		due.Raise()
 	}
 	return nil
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/muster-cloud/muster/internal/notify/sender"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/watch"
+	"github.com/muster-cloud/muster/server/internal/exec"
+	"github.com/muster-cloud/muster/server/internal/feed"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 	"github.com/muster-cloud/muster/server/internal/zone"
 )
@@ -29,8 +31,8 @@ type term struct {
 	registry  *registry.Registry
 	transport *transport.Handler
 	auth      *authenticator
-	execs     execs
-	discovery *discovery
+	execs     *exec.Sessions
+	discovery *feed.Discovery
 	backups   *backups
 	zone      *zone.Zone
 	members   members
@@ -49,7 +51,7 @@ type term struct {
 // close the term, also after an error.
 func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 	o := s.options
-	t = &term{Server: s, hub: watch.New(s.store, watch.Options{}), discovery: &discovery{}}
+	t = &term{Server: s, hub: watch.New(s.store, watch.Options{}), discovery: &feed.Discovery{}}
 	t.deposed = make(chan struct{})
 	t.lostFiles.folders = s.folders
 	t.members.t, t.backups = t, &backups{s: t}
@@ -76,12 +78,19 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 	if t.registry, err = registry.Open(ctx, deps, rules); err != nil {
 		return t, err
 	}
-	if err := t.discovery.open(ctx, t); err != nil {
+	if err := t.openFeed(ctx); err != nil {
 		return t, err
 	}
 	t.auth = newAuthenticator(t)
 	t.zone = zone.New(t.feedEntries)
 	t.transport = t.graphql()
+	t.execs = exec.New(exec.Options{
+		Registry:     t.registry,
+		Ping:         o.ping(),
+		CheckOrigin:  t.transport.SameOrigin,
+		RefuseCaller: refuseCaller,
+		WriteError:   writeError,
+	})
 	t.handler = ownPages(o.AllowedOrigins, t.mux())
 	return t, nil
 }
@@ -108,7 +117,7 @@ func (t *term) run(stop context.Context, begun func(), drain func(context.Contex
 	group.Go(func() error { return t.updateZone(background) })
 	publishing, stopPublishing := context.WithCancel(background)
 	defer stopPublishing()
-	group.Go(func() error { return t.discovery.run(publishing) })
+	group.Go(func() error { return t.discovery.Run(publishing) })
 	group.Go(func() error { return t.backups.run(background) })
 	group.Go(func() error { return t.members.watch(background) })
 	group.Go(func() error { return t.moveFeed(publishing) })
@@ -151,7 +160,7 @@ func (t *term) serve(w http.ResponseWriter, r *http.Request) {
 
 // endStreams ends commands and subscriptions.
 func (t *term) endStreams(ctx context.Context) error {
-	t.execs.close()
+	t.execs.Close()
 	return t.transport.Shutdown(ctx)
 }
 
@@ -167,7 +176,7 @@ func (t *term) awaitRequests(ctx context.Context) {
 
 // close releases the term after run. It can be called repeatedly.
 func (t *term) close() (err error) {
-	t.released.Do(func() { err = t.discovery.close() })
+	t.released.Do(func() { err = t.discovery.Close() })
 	return err
 }
 
@@ -186,7 +195,7 @@ func (t *term) welcome(ctx context.Context) error {
 // expel ends the streams and commands of callers whose access keys became invalid.
 func (t *term) expel() {
 	t.transport.Expel()
-	t.execs.expel(t.registry.Admitted)
+	t.execs.Expel()
 }
 
 // heard returns the probe, which always succeeds during the shutdown: a port that was closed on purpose is no reason to

@@ -6,6 +6,7 @@ import type { AppTrafficQuery } from '../operations';
 import { Card } from '../parts/card';
 import { Charts } from '../parts/charts';
 import { FailingRequests, mostlyFail } from '../parts/failing';
+import { hostVerdict } from '../parts/host-state';
 import { Lines } from '../parts/lines';
 import { ExternalLink } from '../parts/link';
 import { Facts } from '../parts/page';
@@ -70,10 +71,8 @@ function Addresses({ app, release: { spec }, traffic }: Props): ReactNode {
   const hosts = traffic?.hosts.map((h) => (
     <div key={h.name + h.path}>
       <ExternalLink url={h.url} />{' '}
-      {h.status !== 'READY' && (
-        <State of={{ state: h.status, severity: h.status === 'PENDING' ? 'BUSY' : 'CRITICAL' }} />
-      )}
-      {h.statusReason && <bdi className="muted clamp">{sentence(h.statusReason)}</bdi>}
+      {h.state !== 'READY' && <State of={hostVerdict(h)} />}
+      {h.stateReason && <bdi className="muted clamp">{sentence(h.stateReason)}</bdi>}
     </div>
   ));
   const ports = spec.ports.map((p) => {

@@ -13,6 +13,7 @@ import { counted, quoted, some } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Card, Empty } from '../parts/card';
+import { hostVerdict } from '../parts/host-state';
 import { ExternalLink } from '../parts/link';
 import { Page, Trouble } from '../parts/page';
 import { Buttons, Note, pollEvery, Subject, Totals, useFilter } from '../parts/resource';
@@ -25,7 +26,6 @@ type Certificate = NonNullable<api.CertificateListQuery['hostCertificates']>['ed
 type Entrance = NonNullable<api.HostIngressQuery['ingress']>['nodes'][number];
 
 const concerns = ofKinds('HOST', 'CERTIFICATE');
-const severities: Record<api.HostStatus, api.Severity> = { PENDING: 'BUSY', READY: 'OK', FAILING: 'CRITICAL' };
 const sources: Record<api.CertificateSource, string> = {
   ACME: 'Automatic',
   INTERNAL: 'Internal authority',
@@ -38,10 +38,10 @@ export function HostsPage(): ReactNode {
   const issued = usePages(api.CertificateList, {}, { pick: (r) => r.hostCertificates, concerns, pages: 100 });
   const ingress = useQuery(api.HostIngress, {}, concerns, 2 * pollEvery).data?.ingress;
   const hosts = loaded.data?.map(({ node }) => node) ?? [];
-  const names = useFilter('hosts', hosts, (h) => `${h.url} ${h.appName} ${h.status}`);
+  const names = useFilter('hosts', hosts, (h) => `${h.url} ${h.appName} ${h.state}`);
   const certificates = useFilter('certificates', issued.data?.map(({ node }) => node) ?? [], (c) => c.names.join(' '));
   const machines = useFilter('machines', ingress?.nodes ?? [], (n) => `${n.node} ${n.addr} ${n.reason}`);
-  const failing = hosts.filter((h) => h.status === 'FAILING').length;
+  const failing = hosts.filter((h) => hostVerdict(h).severity === 'CRITICAL').length;
   const expiry = hosts.flatMap((h) => h.certificate?.notAfter ?? []).sort()[0];
   return (
     <Page
@@ -68,7 +68,7 @@ export function HostsPage(): ReactNode {
             {
               label: 'Ready',
               icon: Globe,
-              value: `${hosts.filter((h) => h.status === 'READY').length} of ${hosts.length}`,
+              value: `${hosts.filter((h) => h.state === 'READY').length} of ${hosts.length}`,
             },
             { label: 'Failing', icon: TriangleAlert, value: failing, severity: failing > 0 && 'CRITICAL' },
             {
@@ -152,8 +152,8 @@ const columns: Column<Host>[] = [
     title: 'State',
     cell: (h) => (
       <>
-        <State of={{ state: h.status, severity: severities[h.status] }} />
-        <Note>{h.statusReason}</Note>
+        <State of={hostVerdict(h)} />
+        <Note>{h.stateReason}</Note>
       </>
     ),
   },

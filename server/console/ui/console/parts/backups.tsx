@@ -209,19 +209,16 @@ function RevealDialog(): ReactNode {
 
 function ScanDialog(): ReactNode {
   const { client, say } = useConsole();
-  const submit = async (form: FormData): Promise<undefined> => {
-    await client.run(api.DataScan, { name: textOf(form, 'name') });
-    say('Looking for backups. If there are any, they appear in the list.');
+  const submit = async (): Promise<undefined> => {
+    const { volumeBackupPlace } = await client.run(api.DataPlace, {});
+    const names = new Set(volumeBackupPlace?.lines.flatMap((line) => line.volumes));
+    if (names.size === 0) throw new Error('The place has no backups of volumes. Check that it is mounted.');
+    for (const name of names) await client.run(api.DataScan, { name });
+    say('Reading the backups. They appear in the list.');
   };
   return (
     <Ask title="Find backups" submit="Find" onSubmit={submit}>
-      <Input
-        label="Volume"
-        name="name"
-        required
-        autoFocus
-        hint="Finds the backups that this server does not know, such as those of a former cluster."
-      />
+      <p>Finds the backups at the place that this server does not know, such as those of a former cluster.</p>
     </Ask>
   );
 }

@@ -137,7 +137,7 @@ function Reason({ app }: { app: App }): ReactNode {
   const reason =
     failed && app.state === 'ROLLED_BACK'
       ? `release ${failed.number} has failed: ${failed.statusReason}`
-      : app.statusReason;
+      : app.stateReason;
   const lastLine = failed?.output.trimEnd().split('\n').at(-1) ?? '';
   return (
     <>

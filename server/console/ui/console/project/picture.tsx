@@ -15,6 +15,7 @@ import { useCluster } from '../context';
 import { bytes, sentence, some, word } from '../format';
 import { periods, type Reach, sum, useTraffic } from '../overview/traffic';
 import type { Line } from '../line';
+import { hostVerdict } from '../parts/host-state';
 import { ExternalLink } from '../parts/link';
 import { Name, State, type Verdict } from '../parts/state';
 import { Ago } from '../parts/time';
@@ -190,7 +191,7 @@ function Address({ replicas, ports }: Row): ReactNode {
 }
 
 function HostBox({ host }: { host: App['hosts'][number] }): ReactNode {
-  const severity = ({ READY: 'ok', PENDING: 'busy', FAILING: 'critical' } as const)[host.status];
+  const severity = hostVerdict(host).severity.toLowerCase();
   const ready = host.redirectTo
     ? `Redirects to ${host.redirectTo.replace('https://', '')}`
     : `${host.url.split(':')[0]!.toUpperCase()} ready`;
@@ -201,10 +202,10 @@ function HostBox({ host }: { host: App['hosts'][number] }): ReactNode {
       title={<ExternalLink url={host.url} />}
       hint={
         <>
-          <i className={`project-dot ${severity}`} /> {host.status === 'READY' ? ready : word(host.status)}
+          <i className={`project-dot ${severity}`} /> {host.state === 'READY' ? ready : word(host.state)}
         </>
       }
-      reason={host.status === 'READY' ? '' : host.statusReason}
+      reason={host.state === 'READY' ? '' : host.stateReason}
     />
   );
 }
@@ -220,7 +221,7 @@ function AppBox({ app, replicas, reach }: Row & { reach?: Reach }): ReactNode {
       title={<Name kind="APP" id={app.id} name={app.name} />}
       hint={specOf(app)?.image}
       verdict={lines.APP.get(app.id) ?? app}
-      reason={app.severity === 'BUSY' ? app.statusReason : ''}
+      reason={app.severity === 'BUSY' ? app.stateReason : ''}
     >
       {reach && sum(reach.requests) > 0 && <Requests {...reach} />}
       <div className="project-foot">

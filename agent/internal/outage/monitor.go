@@ -25,6 +25,7 @@ type Monitor struct {
 	visits visits
 
 	probing  bool
+	thawing  bool          // a frozen replica has woken during the last round, and so has seemed slow
 	due      time.Time     // of the next round
 	fault    routing.Fault // of the last round
 	since    time.Time     // the start of the first round in a row with a fault
@@ -42,6 +43,8 @@ func (m *Monitor) Check(now time.Time, replicas func() []Replica) routing.Fault 
 		time.AfterFunc(0, func() { m.runRound(now, front, all) })
 	}
 	switch {
+	case m.thawing && m.reported.Cause != "":
+		m.seen = now
 	case m.fault.Cause != "" && (m.reported.Cause != "" || now.Sub(m.since) >= raiseAfter):
 		m.reported = m.fault
 		m.seen = now
@@ -60,7 +63,9 @@ func (m *Monitor) runRound(now time.Time, front Front, replicas []Replica) {
 		m.since = now
 	}
 	m.probing = false
+	wasFrozen := m.fault.Cause == routing.Frozen
 	m.fault = m.judgeRound(replicas, causes)
+	m.thawing = wasFrozen && m.fault.Cause == routing.Slow
 	if m.fault.Cause != "" {
 		m.due = now.Add(time.Since(began) + faultPause)
 		return

@@ -167,7 +167,7 @@ func TestProblems_AFrozenReplicaIsNoWrongPort(t *testing.T) {
 		in.Hosts = []model.HostInput{{Host: "shop.localhost"}}
 		f.deployApp(in)
 		f.runUntil(model.AppRunning)
-		f.answerProbes(t, map[model.LinkKind]string{model.LinkRoute: model.ProbeNoAnswer, model.LinkListener: "[::]:8080"})
+		f.answerProbes(t, map[model.LinkKind]string{model.LinkRoute: model.ProbeNoAnswer, model.LinkListener: "[::]:80"})
 		f.wantWhy("https://shop.localhost", "muster app restart web")
 	})
 }

@@ -170,7 +170,7 @@ func TestRecoverApp_IncludesItsGroup(t *testing.T) {
 		same(t, "the places", "n1 db, n2 media: saved, n2 queue: saved, n2 web, n2 worker", f.shopPlaces())
 		for _, name := range []string{"shop", "shop/db"} {
 			why, _ := f.Why(ctx, name, false)
-			same(t, "the remedy", "muster project recover shop", why.Remedies[len(why.Remedies)-1].Command)
+			same(t, "the remedy", "muster project recover shop --allow-empty", why.Remedies[len(why.Remedies)-1].Command)
 		}
 		done, err := f.Backups().RecoverProject(ctx, model.RecoverProjectInput{Name: "shop", AllowEmpty: true})
 		wantCode(t, err, "")

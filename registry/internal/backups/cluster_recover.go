@@ -132,8 +132,7 @@ func (r *Area) restoreLost(v View, w *Writes, names []string) error {
 func noBackupText(v View, name string) string {
 	text := "the volume " + name + " has no backup"
 	if apps := volumes.AppsOf(v, name); len(apps) > 0 {
-		command, _ := volumes.RecoverCommand(v, apps[0], name)
-		return text + "; to start without its data, run " + command
+		return text + "; to start without its data, run muster app recover " + core.AppPath(apps[0]) + " --empty"
 	}
 	if jobs := volumes.JobsOf(v, name); len(jobs) > 0 {
 		return text + "; to do without its data, run muster project recover " + jobs[0].Project + " --allow-empty"

@@ -13,7 +13,8 @@ import (
 // It adds the problems of its volumes, jobs and hosts from those of the cluster.
 func (e Explainer) Project(p *model.Project, id string, apps []*model.App, problems map[string]*Finding) *model.Why {
 	own := slices.DeleteFunc(Ranked(problems), func(f *Finding) bool {
-		return f.Project != p.Name || f.Kind == model.KindApp || f.Covered || f.Notice
+		ofApp := f.Kind == model.KindApp || f.Instance != "" && f.Cause != ""
+		return f.Project != p.Name || ofApp || f.Covered || f.Notice
 	})
 	w := e.begin(model.KindProject, p.Name, p.Name, e.projectVerdict(p, apps, len(own) > 0))
 	w.LogID = id
@@ -21,8 +22,8 @@ func (e Explainer) Project(p *model.Project, id string, apps []*model.App, probl
 	w.Well = w.Severity == model.SeverityOK || w.Severity == model.SeverityIdle
 	w.Summary = fmt.Sprintf("project %s is %s with %s", p.Name, w.State, phrase.Counted(len(apps), "app"))
 	w.explainApps(apps)
-	w.adviseOnLostNode(apps...)
 	w.addFindings(own)
+	w.adviseOnLostNode(apps...)
 	if p.Applied == nil {
 		return w.Why
 	}

@@ -19,9 +19,11 @@ type crowd struct {
 	api    *client.Client
 	oracle *oracle
 	node   string
+	settled int64 // the revision at which the test begins
 }
 
-// newCrowd registers the node: a change, and one for each of its machines.
+// newCrowd registers the node: a change, and one for each of its machines. Those are UNKNOWN, so each also gets a
+// problem.
 func newCrowd(t *testing.T, machines int) *crowd {
 	t.Helper()
 	s := newServer(t, "--registration-publish", "noop", "--unhealthy-after", "1h", "--prune-after", "2h")
@@ -38,19 +40,34 @@ func newCrowd(t *testing.T, machines int) *crowd {
 		t.Fatal(err)
 	}
 	c := &crowd{server: s, api: api, oracle: newOracle(t, s.dir, joined.Server.Epoch), node: string(input.ID)}
-	c.read(int64(machines + 1))
+	c.settled = int64(2*machines + 1)
+	until(t, "the problems have begun", func() bool {
+		c.read(int64(machines + 1))
+		return c.oracle.head() == c.settled
+	})
 	return c
 }
 
-// read has the oracle read everything, which has to be so many changes.
+// read has the oracle read everything, which has to be so many changes besides those of problems.
 func (c *crowd) read(want int64) {
 	c.t.Helper()
 	if err := c.oracle.read(c.t.Context()); err != nil {
 		c.t.Fatal(err)
 	}
-	if got := c.oracle.head(); got != want {
+	if got := int64(len(c.revisionsAfter(0))); got != want {
 		c.t.Fatalf("there are %d changes, want %d", got, want)
 	}
+}
+
+// revisionsAfter omits the changes of problems, which the subscriptions of these tests do not ask for.
+func (c *crowd) revisionsAfter(revision int64) (found []int64) {
+	rows, _ := c.oracle.all()
+	for _, r := range rows[revision:] {
+		if string(r.kind) != string(model.KindProblem) {
+			found = append(found, r.revision)
+		}
+	}
+	return found
 }
 
 // wire connects and is acknowledged.
@@ -121,13 +138,10 @@ func (c *crowd) heard(w *wire, streams, changes int, rest func()) (map[string][]
 	return told, nil
 }
 
-// wantAll compares what the streams of a wire were told with the revisions after one.
-func (c *crowd) wantAll(who string, told map[string][]int64, streams int, after int64) {
+// wantAll compares what the streams of a wire were told with the changes since the test began.
+func (c *crowd) wantAll(who string, told map[string][]int64, streams int) {
 	c.t.Helper()
-	var want []int64
-	for revision := after + 1; revision <= c.oracle.head(); revision++ {
-		want = append(want, revision)
-	}
+	want := c.revisionsAfter(c.settled)
 	if len(told) != streams {
 		c.t.Errorf("%s: %d streams were told something, want %d", who, len(told), streams)
 	}
@@ -169,9 +183,7 @@ func TestWatch_OneExecutionForAll(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.read(sockets*each + 2)
-		c.wantAll("a subscriber", told, each, sockets*each+1)
-	}
-	after := c.metrics()
+		c.wantAll("a subscriber", told, each)
 	for name, want := range map[string]float64{
 		"muster_transport_executions_total": 1, "muster_transport_deliveries_total": sockets * each,
 		`muster_transport_served_total{source="ring"}`: 1, `muster_transport_served_total{source="cache"}`: sockets*each - 1,
@@ -197,15 +209,12 @@ func TestWatch_ASlowReaderIsToldAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.read(2 * (machines + 1))
-	c.wantAll("the other one", told, 1, machines+1)
-	pace := time.NewTicker(8 * time.Millisecond) // longer in all than a write may go without progress
-	defer pace.Stop()
+	c.wantAll("the other one", told, 1)
 	told, err = c.heard(slow, streams, machines+1, func() { <-pace.C })
 	if err != nil {
 		t.Errorf("the slow one was cut off: %v", err)
 	}
-	c.wantAll("the slow one", told, streams, machines+1)
-	if n := c.metrics(); n["muster_transport_stalled_total"] != 0 || n["muster_transport_connections"] != 2 {
+	c.wantAll("the slow one", told, streams); n["muster_transport_stalled_total"] != 0 || n["muster_transport_connections"] != 2 {
 		t.Errorf("%v were taken for stalled, %v are open", n["muster_transport_stalled_total"], n["muster_transport_connections"])
 	}
 }
@@ -239,7 +248,7 @@ func TestWatch_AClientThatReadsNothing(t *testing.T) {
 	wait.Wait()
 	c.read(2 * (machines + 1))
 	for _, told := range heard {
-		c.wantAll("another one", told, 1, machines+1)
+		c.wantAll("another one", told, 1)
 	}
 	// None a stream, that is; some come and go.
 	if now := c.metrics()["go_goroutines"]; now > before["go_goroutines"]+streams/4 {

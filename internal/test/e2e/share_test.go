@@ -16,9 +16,9 @@ import (
 // crowd is a server with one node that has brought many machines along.
 type crowd struct {
 	*server
-	api    *client.Client
-	oracle *oracle
-	node   string
+	api     *client.Client
+	oracle  *oracle
+	node    string
 	settled int64 // the revision at which the test begins
 }
 
@@ -184,6 +184,8 @@ func TestWatch_OneExecutionForAll(t *testing.T) {
 		}
 		c.read(sockets*each + 2)
 		c.wantAll("a subscriber", told, each)
+	}
+	after := c.metrics()
 	for name, want := range map[string]float64{
 		"muster_transport_executions_total": 1, "muster_transport_deliveries_total": sockets * each,
 		`muster_transport_served_total{source="ring"}`: 1, `muster_transport_served_total{source="cache"}`: sockets*each - 1,
@@ -210,11 +212,14 @@ func TestWatch_ASlowReaderIsToldAll(t *testing.T) {
 	}
 	c.read(2 * (machines + 1))
 	c.wantAll("the other one", told, 1)
+	pace := time.NewTicker(8 * time.Millisecond) // longer in all than a write may go without progress
+	defer pace.Stop()
 	told, err = c.heard(slow, streams, machines+1, func() { <-pace.C })
 	if err != nil {
 		t.Errorf("the slow one was cut off: %v", err)
 	}
-	c.wantAll("the slow one", told, streams); n["muster_transport_stalled_total"] != 0 || n["muster_transport_connections"] != 2 {
+	c.wantAll("the slow one", told, streams)
+	if n := c.metrics(); n["muster_transport_stalled_total"] != 0 || n["muster_transport_connections"] != 2 {
 		t.Errorf("%v were taken for stalled, %v are open", n["muster_transport_stalled_total"], n["muster_transport_connections"])
 	}
 }

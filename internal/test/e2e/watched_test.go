@@ -26,12 +26,12 @@ func everyWatched(nodes []string) []watched {
 	every := []watched{
 		{"nodeChanges", nil, node},
 		{"instanceChanges", nil, instance},
-		{"healthChanges", nil, func(*row) bool { return true }},
+		{"healthChanges", nil, func(r *row) bool { return r.kind != "PROBLEM" }},
 		{"nodeChanges", map[string]any{"schedulable": true}, func(r *row) bool { return node(r) && r.own.Schedulable }},
 		{"nodeChanges", map[string]any{"labels": map[string]string{"half": "even"}, "status": []string{"HEALTHY"}}, even},
 		{"instanceChanges", map[string]any{"status": []string{"RUNNING"}}, running},
 		{"instanceChanges", map[string]any{"status": []string{"FAILED", "LOST"}}, func(r *row) bool { return instance(r) && (r.own.Status == "FAILED" || r.own.Status == "LOST") }},
-		{"healthChanges", map[string]any{"kinds": []string{"NODE", "CLUSTER"}}, func(r *row) bool { return !instance(r) }},
+		{"healthChanges", map[string]any{"kinds": []string{"NODE", "CLUSTER"}}, func(r *row) bool { return node(r) || r.kind == "CLUSTER" }},
 	}
 	for _, uid := range nodes {
 		on := func(r *row) bool { return instance(r) && r.own.NodeUID == uid }

@@ -66,6 +66,17 @@ func (c *Client) RevokeAccessKey(ctx context.Context, id model.KeyID) (*AccessKe
 	return once(ctx, c, newCall(operations.RevokeAccessKey, string(id), pick))
 }
 
+// GrantAccessKey changes the grants of a DEPLOYER key.
+func (c *Client) GrantAccessKey(ctx context.Context, in model.GrantAccessKeyInput) (*AccessKey, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*AccessKey, error) {
+		answer, err := operations.GrantAccessKey(ctx, api, in.ID, in.Add, in.Remove)
+		if err != nil {
+			return nil, err
+		}
+		return orZero(answer.GrantAccessKey).AccessKey, nil
+	})
+}
+
 // RotateAccessKey gives a key a new secret. The old one stays valid for overlap.
 func (c *Client) RotateAccessKey(ctx context.Context, id model.KeyID, overlap time.Duration) (*RotatedKey, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*RotatedKey, error) {

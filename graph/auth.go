@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/99designs/gqlgen/graphql"
+	"github.com/vektah/gqlparser/v2/ast"
 
 	"github.com/muster-cloud/muster/graph/transport"
 	"github.com/muster-cloud/muster/model"
@@ -12,14 +13,18 @@ import (
 )
 
 // gate enforces the access levels of fields and records attempted changes in the audit log.
-type gate struct{ registry *registry.Registry }
+type gate struct {
+	registry *registry.Registry
+	schema   *ast.Schema
+	rules    func() deployerRules
+}
 
 // auth implements @auth. It returns UNAUTHENTICATED without an access key, and FORBIDDEN if the key's role is not
 // sufficient.
 func (g gate) auth(ctx context.Context, _ any, next graphql.Resolver, requires model.Access) (any, error) {
 	p := model.PrincipalOf(ctx)
 	field := graphql.GetFieldContext(ctx)
-	if err := p.Check(requires); err != nil {
+	if err := g.admit(ctx, field, requires); err != nil {
 		g.registry.AuditRefused(doing(ctx, transport.Caller(ctx), field), err)
 		return nil, err
 	}

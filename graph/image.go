@@ -8,14 +8,14 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-func (r *queryResolver) Image(_ context.Context, name string) (*model.Image, error) {
+func (r *queryResolver) Image(ctx context.Context, name string) (*model.Image, error) {
 	if bare, isID := strings.CutPrefix(name, "image/"); isID && r.registry.Image(name) == nil {
 		name = bare
 	}
 	if err := model.CheckImageName("name", name); err != nil {
 		return nil, err
 	}
-	return r.registry.Image(name), nil
+	return r.registry.UsableImage(ctx, name)
 }
 
 func (r *queryResolver) Images(
@@ -24,7 +24,7 @@ func (r *queryResolver) Images(
 	if filter.Selects() {
 		return r.registry.Seen(ctx).LinkedImages(filter.Source(), pageOf(first, after))
 	}
-	return r.registry.Images(model.PageInput{First: first, After: after})
+	return r.registry.Seen(ctx).Images(model.PageInput{First: first, After: after})
 }
 
 func (r *mutationResolver) RemoveImage(ctx context.Context, input generated.RemoveImageInput) (*generated.RemoveImagePayload, error) {
@@ -45,6 +45,9 @@ func (r *imageResolver) SharedSize(ctx context.Context, i *model.Image) (int64, 
 
 func (r *queryResolver) ImageTag(ctx context.Context, name string) (*model.ImageTag, error) {
 	if err := model.CheckImageName("name", name); err != nil {
+		return nil, err
+	}
+	if i, err := r.registry.UsableImage(ctx, name); i == nil {
 		return nil, err
 	}
 	return r.registry.ImageTag(ctx, name), nil

@@ -110,3 +110,13 @@ func (r *joinTokenResolver) Role(_ context.Context, t *model.JoinToken) (*model.
 	}
 	return &t.Role, nil
 }
+
+func (r *mutationResolver) GrantAccessKey(
+	ctx context.Context, input model.GrantAccessKeyInput,
+) (*generated.GrantAccessKeyPayload, error) {
+	k, revision, err := r.registry.GrantAccessKey(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.GrantAccessKeyPayload{AccessKey: k, Revision: revision}, nil
+}

@@ -1,6 +1,8 @@
 package graph
 
 import (
+	"sync"
+
 	"github.com/99designs/gqlgen/graphql"
 
 	"github.com/muster-cloud/muster/graph/generated"
@@ -14,9 +16,10 @@ type Resolver struct{ registry *registry.Registry }
 // which a list's `changes` needs. Serve its subscriptions with graph/transport, which reads their arguments `since`
 // and `initial`.
 func NewSchema(r *registry.Registry) graphql.ExecutableSchema {
+	schema := portable(generated.NewExecutableSchema(generated.Config{}).Schema())
 	return generated.NewExecutableSchema(generated.Config{
-		Schema:     portable(generated.NewExecutableSchema(generated.Config{}).Schema()),
+		Schema:     schema,
 		Resolvers:  &Resolver{r},
-		Directives: generated.DirectiveRoot{Auth: gate{r}.auth},
+		Directives: generated.DirectiveRoot{Auth: gate{r, schema, sync.OnceValue(parseDeployerRules)}.auth},
 	})
 }

@@ -13,8 +13,8 @@ type secretChangeResolver struct{ *Resolver }
 // SecretChange returns the resolver of a change's secret.
 func (r *Resolver) SecretChange() generated.SecretChangeResolver { return &secretChangeResolver{r} }
 
-func (r *secretChangeResolver) Secret(_ context.Context, e *model.Event) (*model.Secret, error) {
-	return r.registry.ChangedSecret(e.Change), nil
+func (r *secretChangeResolver) Secret(ctx context.Context, e *model.Event) (*model.Secret, error) {
+	return r.registry.Seen(ctx).ChangedSecret(e.Change), nil
 }
 
 func (r *queryResolver) Secret(ctx context.Context, id string) (*model.Secret, error) {

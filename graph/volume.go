@@ -2,6 +2,7 @@ package graph
 
 import (
 	"context"
+	"slices"
 
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/model"
@@ -38,7 +39,8 @@ func (r *volumeResolver) Node(ctx context.Context, o *model.Volume) (*model.Node
 
 // Instances returns the instances that use a volume.
 func (r *volumeResolver) Instances(ctx context.Context, o *model.Volume) ([]*model.Instance, error) {
-	return r.at(ctx).VolumeUsers(o), nil
+	isHidden := func(i *model.Instance) bool { return r.seen(ctx).Instance(i.ID) == nil }
+	return slices.DeleteFunc(r.at(ctx).VolumeUsers(o), isHidden), nil
 }
 
 // AcceptVolume accepts the directory that is in the place of a volume.

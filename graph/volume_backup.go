@@ -2,6 +2,7 @@ package graph
 
 import (
 	"context"
+	"slices"
 
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/model"
@@ -20,7 +21,8 @@ func (r *appResolver) BackupPolicy(_ context.Context, a *model.App) (*model.Back
 }
 
 func (r *appResolver) VolumeRecords(ctx context.Context, a *model.App) ([]*model.VolumeRecord, error) {
-	return r.at(ctx).VolumeRecordsOf(a), nil
+	isHidden := func(o *model.VolumeRecord) bool { return r.seen(ctx).VolumeRecord(o.Name) == nil }
+	return slices.DeleteFunc(r.at(ctx).VolumeRecordsOf(a), isHidden), nil
 }
 
 func (r *queryResolver) VolumeRecord(ctx context.Context, name string) (*model.VolumeRecord, error) {

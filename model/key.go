@@ -45,6 +45,9 @@ type KeyScope struct {
 	// Clusters and Services are patterns for the names that a REGISTRAR can register.
 	Clusters []string `json:"clusters,omitempty"`
 	Services []string `json:"services,omitempty"`
+	// Project is the project of a DEPLOYER, and Grants what it may use beyond that, such as host=shop.example.
+	Project string   `json:"project,omitempty"`
+	Grants  []string `json:"grants,omitempty"`
 }
 
 // HasNode reports whether the scope includes a node.
@@ -57,7 +60,9 @@ func (s KeyScope) HasService(name string) bool { return matchesAny(s.Services, n
 func (s KeyScope) HasCluster(name string) bool { return matchesAny(s.Clusters, name) }
 
 // Unlimited reports whether the scope is the whole cluster.
-func (s KeyScope) Unlimited() bool { return len(s.Nodes)+len(s.Clusters)+len(s.Services) == 0 }
+func (s KeyScope) Unlimited() bool {
+	return len(s.Nodes)+len(s.Clusters)+len(s.Services) == 0 && s.Project == ""
+}
 
 func matchesAny(patterns []string, name string) bool {
 	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(p string) bool {
@@ -168,7 +173,7 @@ func (in *CreateAccessKeyInput) Validate(now time.Time) error {
 	switch {
 	case !in.Role.Valid():
 		return InvalidField("role",
-			"%q is not a role of access keys; use ADMIN, OPERATOR, VIEWER, NODE or REGISTRAR", in.Role)
+			"%q is not a role of access keys; use ADMIN, OPERATOR, VIEWER, DEPLOYER, NODE or REGISTRAR", in.Role)
 	case in.ExpiresAt != nil && !in.ExpiresAt.After(now):
 		return InvalidField("expiresAt", "%s is in the past; use a later time", in.ExpiresAt.UTC().Format(time.RFC3339))
 	case in.ExpiresAt != nil && in.ExpiresAt.UTC().Year() > 9999:
@@ -186,6 +191,7 @@ func (in *CreateAccessKeyInput) Validate(now time.Time) error {
 		CheckText("name", in.Name, MaxNameBytes),
 		CheckName("name", in.Name),
 		scope.Validate(),
+		scope.validateProject(in.Role),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
 	)
 }

@@ -8,20 +8,21 @@ import (
 // Role is the role of an access key, which determines what it allows.
 type Role string
 
-// The roles. Each of VIEWER, OPERATOR and ADMIN includes the previous one. NODE and REGISTRAR are separate.
+// The roles. Each of VIEWER, OPERATOR and ADMIN includes the previous one. The others are separate.
 const (
 	Viewer      Role = "VIEWER"
 	Operator    Role = "OPERATOR"
 	Admin       Role = "ADMIN"
 	NodeAgent   Role = "NODE"
 	Registrar   Role = "REGISTRAR"
-	JoiningNode Role = "JOINING" // a caller with a join token; no access key has this role
+	Deployer    Role = "DEPLOYER" // for one project; no access level admits it, but single operations do
+	JoiningNode Role = "JOINING"  // a caller with a join token; no access key has this role
 )
 
 // Valid reports whether an access key can have the role.
 func (r Role) Valid() bool {
 	switch r {
-	case Viewer, Operator, Admin, NodeAgent, Registrar:
+	case Viewer, Operator, Admin, NodeAgent, Registrar, Deployer:
 		return true
 	}
 	return false

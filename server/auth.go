@@ -113,7 +113,7 @@ func (a *authenticator) guard(route route) http.Handler {
 		p, err := a.authenticate(r.Context(), r, nil)
 		if err == nil {
 			p.Action, p.Target = route.action(), cmp.Or(r.PathValue("name"), r.PathValue("instance"))
-			if err = p.Check(route.access); err != nil {
+			if err = route.check(p); err != nil {
 				a.s.registry.AuditRefused(p, err)
 			}
 		}

@@ -21,10 +21,10 @@ import (
 // KeyCommand returns `muster key`.
 func KeyCommand(cli *kit.CLI) *cobra.Command {
 	c := kit.NewGroup("key", "Access keys for people and programs",
-		keyCreateCommand(cli), keyListCommand(cli), keyRevokeCommand(cli), keyRotateCommand(cli))
+		keyCreateCommand(cli), keyListCommand(cli), keyGrantCommand(cli), keyRevokeCommand(cli), keyRotateCommand(cli))
 	cli.SetCompletion("KEY", completeKeys)
 	cli.SetCompletionIn(c, "ROLE",
-		kit.CompleteWords(model.Viewer, model.Operator, model.Admin, model.NodeAgent, model.Registrar))
+		kit.CompleteWords(model.Viewer, model.Deployer, model.Operator, model.Admin, model.NodeAgent, model.Registrar))
 	return c
 }
 
@@ -33,13 +33,14 @@ const keyCreateLong = `Create an access key. Its role determines what it may do:
     VIEWER      read everything except keys and the audit
     OPERATOR    also deploy apps and run any command in instances, which amounts to root on every node
     ADMIN       everything
+    DEPLOYER    deploy and operate only the project in --project, and be root on no node
     NODE        work as the agent of the nodes in --node; machines that join get such a key by themselves
     REGISTRAR   publish entries in the discovery feed, for --cluster and --service
 
 --node, --cluster and --service limit the key; in a pattern, * matches any characters.
 The key is printed once on standard output and cannot be shown again.`
 
-const keyCreateExamples = `  (umask 077; muster key create ci --role OPERATOR --expires 2160h >ci.key)
+const keyCreateExamples = `  (umask 077; muster key create ci --project shop --grant host=shop.example >ci.key)
   muster key create lab --role OPERATOR --node 'lab-*'`
 
 func keyCreateCommand(cli *kit.CLI) *cobra.Command {
@@ -55,7 +56,13 @@ func keyCreateCommand(cli *kit.CLI) *cobra.Command {
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			in := model.CreateAccessKeyInput{Name: args[0], Role: model.Role(strings.ToUpper(role))}
-			if !scope.Unlimited() {
+			if c.Flags().Changed("project") && !c.Flags().Changed("role") {
+				in.Role = model.Deployer
+			}
+			if c.Flags().Changed("project") && scope.Project == "" { // as from a variable that is not set
+				return model.InvalidField("project", "it is empty; name the project of the key")
+			}
+			if !scope.Unlimited() || len(scope.Grants) > 0 {
 				in.Scope = &scope
 			}
 			if c.Flags().Changed("expires") {
@@ -70,6 +77,8 @@ func keyCreateCommand(cli *kit.CLI) *cobra.Command {
 	}
 	f := c.Flags()
 	f.StringVar(&role, "role", string(model.Viewer), "`ROLE` of the key")
+	f.StringVar(&scope.Project, "project", "", "make it a DEPLOYER key for `PROJECT`, which need not exist yet")
+	f.StringArrayVar(&scope.Grants, "grant", nil, "give a DEPLOYER key a `GRANT`, as muster key grant does; may be repeated")
 	f.StringSliceVar(&scope.Nodes, "node", nil,
 		"limit the key to nodes that match `PATTERN`, and their instances; may be repeated")
 	f.StringSliceVar(&scope.Clusters, "cluster", nil,
@@ -93,6 +102,10 @@ func createKey(ctx context.Context, cli *kit.CLI, in model.CreateAccessKeyInput)
 		return model.Errorf(model.Internal,
 			"the server created %s but did not return its text; rotate or revoke it", made.AccessKey.ID)
 	}
+	if scope := made.AccessKey.Scope; scope.Project != "" && cli.Format == output.AsTable {
+		cli.Notify("the key is for %s", output.OneLine(scopeText(scope)))
+	}
+	warnOfGrants(cli, made.AccessKey.Scope)
 	return writeSecret(cli, made, made.AccessKey, *made.Text)
 }
 
@@ -140,10 +153,13 @@ func printKeys(cli *kit.CLI, w io.Writer, keys ...*client.AccessKey) {
 // scopeText describes the limits of a key.
 func scopeText(s model.KeyScope) string {
 	var parts []string
+	if s.Project != "" {
+		parts = append(parts, "project "+s.Project)
+	}
 	for _, limit := range []struct {
 		what     string
 		patterns []string
-	}{{"nodes", s.Nodes}, {"clusters", s.Clusters}, {"services", s.Services}} {
+	}{{"nodes", s.Nodes}, {"clusters", s.Clusters}, {"services", s.Services}, {"grants", s.Grants}} {
 		if len(limit.patterns) > 0 {
 			parts = append(parts, limit.what+" "+strings.Join(limit.patterns, ","))
 		}

@@ -45,6 +45,10 @@ func (r *Area) CreateAccessKey(
 	if err := in.Validate(r.Opts.Now()); err != nil {
 		return nil, "", 0, err
 	}
+	scope, err := r.initialScope(ctx, in)
+	if err != nil {
+		return nil, "", 0, err
+	}
 	p := model.PrincipalOf(ctx)
 	request := r.NewRequest(p, in.RequestID, in)
 	secret := auth.NewSecret()
@@ -62,9 +66,7 @@ func (r *Area) CreateAccessKey(
 			return nil
 		}
 		k = r.newKey(v, p, in.Name, in.Role, secret)
-		if in.Scope != nil {
-			k.Scope = *in.Scope
-		}
+		k.Scope = scope
 		if in.ExpiresAt != nil {
 			k.ExpiresAt = new(state.Stamp(*in.ExpiresAt))
 		}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/confine"
 	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
@@ -86,6 +87,9 @@ func (r *Area) openSession(
 	ctx context.Context, id model.InstanceID, request model.ExecRequest, audited string,
 ) (model.NodeUID, error) {
 	i, err := sessionInstance(r.ViewFor(ctx), id, request)
+	if err == nil && request.Port == 0 {
+		err = core.CheckDeployer(ctx, r.Core, func(k *confine.Key, v View) error { return k.CheckInstance(v, i) })
+	}
 	if err != nil {
 		return "", err
 	}

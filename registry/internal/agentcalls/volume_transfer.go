@@ -15,6 +15,9 @@ func (r *Area) TransferVolume(ctx context.Context, session string, t model.Volum
 	if err := cmp.Or(core.RequireWholeCluster(ctx), model.CheckName("volume", t.Volume)); err != nil {
 		return "", err
 	}
+	if err := core.CheckDeployerVolume(ctx, r.Core, t.Volume); err != nil {
+		return "", err
+	}
 	n, err := transferNode(r.View(), t)
 	if err != nil {
 		return "", err

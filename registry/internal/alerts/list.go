@@ -20,7 +20,9 @@ func (r *Area) List(ctx context.Context) *model.Alerting {
 	for _, t := range allTargets(v) {
 		out.Targets = append(out.Targets, r.describeTarget(v, t))
 	}
-	if open := core.ValueOrZero(r.open.Load()); len(out.Targets) > 0 {
+	isHidden := func(a *model.Alert) bool { return !v.Scope.SeesSubject(a.Subject) }
+	open := slices.DeleteFunc(slices.Clone(core.ValueOrZero(r.open.Load())), isHidden)
+	if len(allTargets(r.core.View())) > 0 {
 		out.AlertCount = len(open)
 		out.Alerts = append(out.Alerts, open[:min(len(open), model.MaxPage)]...)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 )
 
@@ -41,7 +42,7 @@ func (r *Area) PlanApp(ctx context.Context, in model.DeployAppInput, source mode
 		}
 		return nil
 	}
-	failed := r.Commits.Try(func(_ View, w *Writes) error {
+	failed := core.Try(ctx, r.Core, func(_ View, w *Writes) error {
 		if inspected != nil {
 			w.Image(inspected, "planned")
 		}

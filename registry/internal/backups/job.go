@@ -13,7 +13,7 @@ import (
 
 // VolumeJob returns a job, or nil. A key that is limited to some nodes sees none.
 func (r *Area) VolumeJob(scope state.Scope, id string) *model.VolumeJob {
-	if v := r.ViewOf(scope); v.Scope.All() {
+	if v := r.ViewOf(scope); v.Scope.SeesApps() {
 		return v.VolumeJob(id)
 	}
 	return nil
@@ -31,7 +31,7 @@ func (r *Area) VolumeJobs(scope state.Scope, page model.PageInput) (*model.Volum
 		return nil, err
 	}
 	v := r.ViewOf(scope)
-	all := state.Where(v.VolumeJobs(), func(*model.VolumeJob) bool { return v.Scope.All() })
+	all := state.Where(v.VolumeJobs(), func(*model.VolumeJob) bool { return v.Scope.SeesApps() })
 	past := func(j *model.VolumeJob) bool { return state.SequenceNumber(j.ID) > state.SequenceNumber(after) }
 	jobs, info := core.TakePage(state.Where(all, past), limit, after, func(j *model.VolumeJob) string { return j.ID })
 	c := &model.VolumeJobConnection{PageInfo: info, Count: func() int { return core.Count(all) }}
@@ -47,6 +47,7 @@ const cancelledBy = "cancelled by "
 // CancelVolumeJob fails a job. CONFLICT: it has ended, or is renaming volumes.
 func (r *Area) CancelVolumeJob(ctx context.Context, id string) (*model.VolumeJob, int64, error) {
 	return r.orderJob(ctx, model.CheckID("id", id), func(v View, w *Writes) (*model.VolumeJob, error) {
+		v.Scope = state.ScopeOf(ctx)
 		switch j := v.VolumeJob(id); {
 		case j == nil:
 			return nil, model.Errorf(model.NotFound,

@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"reflect"
+	"slices"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -16,7 +17,7 @@ func (r *Area) namedImage(v View, name string) *model.Image {
 	if i := v.Image(name); i != nil {
 		return i
 	}
-	return r.referenced(v, name)
+	return state.PulledImage(v, name, r.Opts.DefaultRegistry)
 }
 
 // SharedSize returns the bytes of an image that the server stores for other images too.
@@ -51,11 +52,20 @@ func (r *Area) StoredLayers(ctx context.Context, digests []string) ([]string, er
 		return nil, model.InvalidField("digests",
 			"there are %d, at most %d are allowed", len(digests), model.MaxReported)
 	}
+	if v := r.ViewFor(ctx); !v.Scope.All() {
+		seen := seenLayers(v)
+		digests = slices.DeleteFunc(slices.Clone(digests), func(digest string) bool { return !seen[digest] })
+	}
 	return r.ImageSource.HasLayers(digests), nil
 }
 
 // Images returns a page of the server's images in order of their name.
 func (r *Area) Images(page model.PageInput) (*model.ImageConnection, error) {
+	return r.ImagesIn(r.View(), page)
+}
+
+// ImagesIn returns a page of the images in a view's scope.
+func (r *Area) ImagesIn(v View, page model.PageInput) (*model.ImageConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -66,15 +76,15 @@ func (r *Area) Images(page model.PageInput) (*model.ImageConnection, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := r.View()
+	seen := func(i *model.Image) bool { return v.Scope.SeesImage(v, i.Name) }
 	images, info := core.TakePage(state.Where(v.ImagesFrom(after), func(i *model.Image) bool {
-		return i.Name != after
+		return i.Name != after && seen(i)
 	}),
 		limit, after, func(i *model.Image) string { return core.ImageEdge + i.Name })
 	c := &model.ImageConnection{
 		Edges:    make([]*model.ImageEdge, 0, len(images)),
 		PageInfo: info,
-		Count:    func() int { return core.Count(v.Images()) },
+		Count:    func() int { return core.Count(state.Where(v.Images(), seen)) },
 	}
 	for _, i := range images {
 		c.Edges = append(c.Edges, &model.ImageEdge{Cursor: core.EdgeCursor(core.ImageEdge + i.Name), Node: i})
@@ -178,4 +188,26 @@ func DigestsInUse(v View) map[string]bool {
 		needed[i.Digest] = true
 	}
 	return needed
+}
+
+func seenLayers(v View) map[string]bool {
+	seen := map[string]bool{}
+	for i := range v.Images() {
+		if i.OCI != nil && v.Scope.SeesImage(v, i.Name) {
+			for _, l := range i.OCI.Layers {
+				seen[l.Digest] = true
+			}
+		}
+	}
+	return seen
+}
+
+// UsableImage returns the image with a name or reference, or nil if there is none that the caller may run.
+func (r *Area) UsableImage(ctx context.Context, name string) (*model.Image, error) {
+	k, err := core.DeployerOf(ctx, r.Core)
+	i := r.Image(name)
+	if err != nil || i == nil || k != nil && !k.MayUseImage(r.View(), i) {
+		return nil, err
+	}
+	return i, nil
 }

@@ -22,7 +22,7 @@ type imageInspector interface {
 func (r *Area) InspectImage(ctx context.Context, name string, always bool) (*model.Image, error) {
 	v := r.View()
 	if !always && !r.needsPull(v, &model.LaunchInstanceInput{Image: name}) {
-		return nil, nil
+		return nil, r.checkSeenImage(ctx, name)
 	}
 	in := model.PullImageInput{Reference: name}
 	if from := pulledFrom(v.Image(name)); from != "" && model.CheckName("image", name) == nil {
@@ -34,7 +34,7 @@ func (r *Area) InspectImage(ctx context.Context, name string, always bool) (*mod
 	}
 	image, err := r.readConfiguration(ctx, ref.In(r.Opts.DefaultRegistry))
 	if known, ok := errors.AsType[*model.Error](err); ok && !always && model.CheckName("image", name) == nil {
-		return nil, notPullable(v, name, known)
+		return nil, notPullable(r.ViewFor(ctx), name, known)
 	}
 	if err != nil {
 		return nil, err

@@ -21,52 +21,22 @@ const launchWait = 3 * time.Second
 // FindImage returns the server's image that a name or reference means in a launch, or nil. A name that the server or a
 // node has wins over a reference.
 func (r *Area) FindImage(v View, name string) *model.Image {
-	if i := v.Image(name); i != nil {
-		return i
-	}
-	if name == model.DefaultImage || IsLocalImage(v, name) {
-		return nil
-	}
-	return r.referenced(v, name)
-}
-
-// referenced returns the image that was pulled from a reference, or nil.
-func (r *Area) referenced(v View, reference string) *model.Image {
-	ref, err := imageref.Parse(reference)
-	if err != nil {
-		return nil
-	}
-	if i := v.Image(imageName(ref, r.Opts.DefaultRegistry)); i != nil || ref.Digest == "" {
-		return i
-	}
-	for i := range v.Images() {
-		if i.Digest == ref.Digest && i.OCI != nil {
-			return i
-		}
-	}
-	return nil
+	return state.FindImage(v, name, r.Opts.DefaultRegistry)
 }
 
 // IsLocalImage reports whether a node has an image of this name.
-func IsLocalImage(v View, name string) bool {
-	for n := range v.LiveNodes() {
-		if n.HasImage(name, "") {
-			return true
-		}
-	}
-	return false
-}
+func IsLocalImage(v View, name string) bool { return state.IsLocalImage(v, name) }
 
 // ProvideImage pulls the image of a launch if the cluster lacks it. While the pull continues, the error has its id as
 // the detail "pulling".
 func (r *Area) ProvideImage(ctx context.Context, in *model.LaunchInstanceInput) error {
 	v, plain := r.View(), model.CheckName("image", in.Image) == nil
 	if !r.needsPull(v, in) {
-		return nil
+		return r.checkSeenImage(ctx, in.Image)
 	}
 	pulled, _, err := r.pullImage(ctx, model.PullImageInput{Reference: in.Image, Wait: new(launchWait)}, true)
 	if known, ok := errors.AsType[*model.Error](err); ok && plain {
-		return notPullable(v, in.Image, known)
+		return notPullable(r.ViewFor(ctx), in.Image, known)
 	}
 	if err != nil || pulled.Image != nil {
 		return err
@@ -114,7 +84,9 @@ func noImage(v View, name string) string {
 		}
 	}
 	for image := range v.Images() {
-		names = append(names, image.Name)
+		if v.Scope.SeesImage(v, image.Name) {
+			names = append(names, image.Name)
+		}
 	}
 	slices.Sort(names)
 	have := "none"
@@ -238,4 +210,12 @@ func WhyUnfit(n *model.Node, architectures []string) string {
 			n.Architecture(), strings.Join(architectures, " and "))
 	}
 	return ""
+}
+
+// checkSeenImage refuses an unknown image for a DEPLOYER, because the refusal of the commit would list all images.
+func (r *Area) checkSeenImage(ctx context.Context, name string) error {
+	if v := r.ViewFor(ctx); v.Scope.Project() != "" && r.FindImage(v, name) == nil {
+		return CheckImage(v, &model.LaunchInstanceInput{Image: name})
+	}
+	return nil
 }

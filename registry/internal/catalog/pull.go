@@ -13,8 +13,10 @@ import (
 
 	"github.com/muster-cloud/muster/internal/imageref"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/confine"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 const (
@@ -33,8 +35,9 @@ type pulls struct {
 }
 
 type pull struct {
-	name string
-	done chan struct{}
+	project string // of the DEPLOYER who began it, whose refusal must not reach others
+	name    string
+	done    chan struct{}
 
 	// Guarded by pulls.mu.
 	state    model.ImagePull
@@ -112,16 +115,8 @@ func (r *Area) checkPull(ctx context.Context, in model.PullImageInput) (ref imag
 		return ref, "", model.InvalidField("reference", "%s names no registry, and the server has no "+
 			"--default-registry; put the registry before it, as in %s", ref, ref.In(imageref.DockerHub))
 	}
-	return ref, cmp.Or(in.Name, imageName(ref, r.Opts.DefaultRegistry)), nil
-}
-
-// imageName returns the name under which the image of a reference is stored: without the default registry, and with a
-// tag or digest, which no other name has.
-func imageName(ref imageref.Ref, defaultRegistry string) string {
-	if ref.Registry == defaultRegistry {
-		ref.Registry = ""
-	}
-	return ref.String()
+	err = core.CheckDeployer(ctx, r.Core, func(k *confine.Key, v View) error { return k.CheckPull(v, ref, in.Name) })
+	return ref, cmp.Or(in.Name, state.PulledName(ref, r.Opts.DefaultRegistry)), err
 }
 
 func (r *Area) joinPull(ctx context.Context, name string, ref imageref.Ref, id string, noID bool) (*pull, error) {
@@ -131,10 +126,10 @@ func (r *Area) joinPull(ctx context.Context, name string, ref imageref.Ref, id s
 	maps.DeleteFunc(r.Pulls.jobs, func(_ string, j *pull) bool {
 		return !j.ended.IsZero() && time.Since(j.ended) > pullKept
 	})
-	running := 0
+	running, project := 0, state.ScopeOf(ctx).Project()
 	for _, j := range r.Pulls.jobs {
 		wanted := j.ended.IsZero() || j.state.ID == id || noID && j.err != nil && !j.fetched
-		if wanted && j.name == name && j.state.Reference == ref.String() {
+		if wanted && j.project == project && j.name == name && j.state.Reference == ref.String() {
 			return j, nil
 		}
 		if j.ended.IsZero() {
@@ -144,7 +139,7 @@ func (r *Area) joinPull(ctx context.Context, name string, ref imageref.Ref, id s
 	if running >= maxPulls {
 		return nil, model.Errorf(model.Unavailable, "the server is pulling %d other images: try again", running)
 	}
-	job := &pull{name: name, done: make(chan struct{})}
+	job := &pull{project: project, name: name, done: make(chan struct{})}
 	job.state = model.ImagePull{ID: rand.Text(), Reference: ref.String()}
 	by := model.PrincipalOf(ctx)
 	by.Action, by.Target = "pullImage", name
@@ -185,7 +180,9 @@ func (r *Area) runPull(ctx context.Context, job *pull, ref imageref.Ref) {
 	r.Pulls.mu.Lock()
 	defer r.Pulls.mu.Unlock()
 	job.state.Image, job.revision, job.err, job.ended = image, revision, err, time.Now()
-	r.Pulls.record(job, r.Opts.Now())
+	if job.project == "" || model.CodeOf(err) != model.Forbidden { // a refused key is no problem of the cluster
+		r.Pulls.record(job, r.Opts.Now())
+	}
 }
 
 // ofRegistry marks an error as concerning a registry, and not the connection to this server.

@@ -19,6 +19,7 @@ func isActive(u state.User) bool { return u.Kind != state.VersionUser && u.Kind 
 type secretValueIDs map[string][]string
 
 func findValueIDs(v View) secretValueIDs {
+	v.Scope = state.Scope{} // values are in no scope, but their secrets and users are
 	ids := secretValueIDs{}
 	for id, value := range core.SecretValues.From(v, "") {
 		ids[value.Secret] = append(ids[value.Secret], id)
@@ -115,8 +116,12 @@ func (r *Area) WatchSecrets(ctx context.Context, q watch.Request) (<-chan *model
 
 // ChangedSecret returns the secret of a change with its present users, or nil for a change of another kind.
 func (r *Area) ChangedSecret(c *model.Change) *model.Secret {
+	return DescribeChangedSecret(r.View(), c)
+}
+
+// DescribeChangedSecret is ChangedSecret for a view.
+func DescribeChangedSecret(v View, c *model.Change) *model.Secret {
 	if s := secrets.Changed(c); s != nil {
-		v := r.View()
 		return findValueIDs(v).describe(v, s)
 	}
 	return nil

@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"slices"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -21,6 +22,10 @@ func (r *Core) IsAdmitted(v View, p model.Principal) bool {
 	if k == nil || k.StatusAt(now) != model.KeyActive {
 		return false
 	}
+	wasRemoved := func(grant string) bool { return !k.Scope.HasGrant(grant) }
+	if !slices.Equal(p.Scope.Grants, k.Scope.Grants) && slices.ContainsFunc(p.Scope.Grants, wasRemoved) {
+		return false
+	}
 	return p.Secret == k.Secret || p.Secret == k.Secret-1 && k.FormerUntil != nil && now.Before(*k.FormerUntil)
 }
 
@@ -36,7 +41,7 @@ func (r *Core) Ready() error { return r.Commits.Ready() }
 // Mutate runs a mutation as the context's principal and returns its revision.
 func (r *Core) Mutate(ctx context.Context, m state.Mutation) (int64, error) {
 	p := model.PrincipalOf(ctx)
-	return r.Commits.Submit(ctx, p.Actor(), r.WithKeyCheck(p, r.WithAudit(p, withRequest(ctx, m))))
+	return r.Commits.Submit(ctx, p.Actor(), r.WithKeyCheck(p, r.WithAudit(p, withRequest(ctx, Confined(ctx, r, m)))))
 }
 
 // WithKeyCheck runs m only if the caller's key is still valid at the commit, so no change of a key follows its

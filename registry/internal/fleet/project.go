@@ -9,7 +9,7 @@ import (
 
 // ProjectOfInstance returns the project of an instance in lower case. It is empty for nil, and in a view with a scope.
 func ProjectOfInstance(v View, i *model.Instance) string {
-	if i == nil || !v.Scope.All() {
+	if i == nil || !v.Scope.SeesApps() {
 		return ""
 	}
 	project, _ := core.OwnerOf(v, i)

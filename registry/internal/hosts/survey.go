@@ -37,6 +37,9 @@ type survey struct {
 }
 
 func (r *Area) newSurvey(v View) *survey {
+	if v.Scope.Project() != "" { // the status of its hosts depends on certificates, which it does not see
+		v.Scope = state.Scope{}
+	}
 	s := &survey{Area: r, stock: newStock(v, r.now())}
 	s.edition, _ = r.feed.current()
 	s.findCutOff(v)

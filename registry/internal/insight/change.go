@@ -2,6 +2,7 @@ package insight
 
 import (
 	"context"
+	"slices"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -101,7 +102,20 @@ func (r *Area) changePage(changes []*model.Change, limit int, later bool) *model
 
 // LastChanges returns the n newest changes of each object, newest first. It reads the log once.
 func (r *Area) LastChanges(ctx context.Context, objectIDs []string, n int) (map[string][]*model.Change, error) {
-	return r.History.LastChanges(ctx, objectIDs, n)
+	found, err := r.History.LastChanges(ctx, objectIDs, n)
+	for id, changes := range found {
+		found[id] = r.keepOwnChanges(ctx, changes)
+	}
+	return found, err
+}
+
+// keepOwnChanges drops what a DEPLOYER may not read of an object that it sees, such as a host's former app.
+func (r *Area) keepOwnChanges(ctx context.Context, changes []*model.Change) []*model.Change {
+	v, scope := r.View(), state.ScopeOf(ctx)
+	if scope.Project() == "" {
+		return changes
+	}
+	return slices.DeleteFunc(changes, func(c *model.Change) bool { return !scope.SeesChange(v, c) })
 }
 
 // WatchNodes streams the changes of the nodes that match the filter.

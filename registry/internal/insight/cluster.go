@@ -31,7 +31,7 @@ func (r *Area) ClusterHealth(scope state.Scope) *model.ClusterHealth {
 		Nodes: tally(model.NodeStatuses(), nodes), Instances: tally(model.InstanceStatuses(), instances),
 		Conditions: conditions, NodeConditions: inNodes, Brake: brake(v),
 	}
-	if r.Backups != nil {
+	if r.Backups != nil && scope.Project() == "" {
 		h.LastBackup = r.Backups.Last()
 	}
 	if len(h.DegradedBecause) > 0 {
@@ -53,6 +53,9 @@ func tally[S ~string](order []S, counts map[S]int) []*model.StatusCount {
 // conditions returns the conditions that hold: the stored ones, and those computed from the present situation.
 func (r *Area) conditions(v View) []*model.Condition {
 	out := []*model.Condition{}
+	if v.Scope.Project() != "" { // their reasons name places, hosts and volumes
+		return out
+	}
 	for c := range v.Conditions() {
 		if c.Status == model.Holds && (!state.IsDerived(c.Name) || r.past != nil && v.Scope.All()) {
 			out = append(out, c)

@@ -179,5 +179,6 @@ func (r *Area) ChangesOf(ctx context.Context, objectID string, until int64, n in
 	if err != nil {
 		return nil, err
 	}
-	return archive.ChangesBefore(ctx, model.TimelineFilter{ObjectID: &objectID}, until+1, n)
+	changes, err := archive.ChangesBefore(ctx, model.TimelineFilter{ObjectID: &objectID}, until+1, n)
+	return r.keepOwnChanges(ctx, changes), err
 }

@@ -23,13 +23,14 @@ type observation struct {
 
 // observeSymptoms asks all areas. A key with a scope sees no symptoms, and the past has only the stored conditions.
 func (r *Area) observeSymptoms(v View) *observation {
-	o := &observation{byApp: map[model.AppID][]state.Symptom{}}
-	if !v.Scope.All() {
-		return o
+	if !v.Scope.SeesApps() {
+		return &observation{}
 	}
-	o.all = volumes.BackupSymptoms(v, r.Opts.Now(), r.past != nil || backups.HasKey(r.backups))
+	seen := v
+	v.Scope = state.Scope{}
+	all := volumes.BackupSymptoms(v, r.Opts.Now(), r.past != nil || backups.HasKey(r.backups))
 	if r.past == nil {
-		o.all = slices.Concat(o.all,
+		all = slices.Concat(all,
 			r.catalog.FileSymptoms(v),
 			hosts.SettingSymptoms(r.hosts, v),
 			alerts.Symptoms(r.alerts, v),
@@ -39,8 +40,17 @@ func (r *Area) observeSymptoms(v View) *observation {
 			core.DrillSymptoms(v),
 		)
 	}
-	for _, s := range o.all {
-		o.byApp[s.App] = append(o.byApp[s.App], s)
+	return newObservation(seen, all)
+}
+
+// newObservation has the symptoms that are in a view's scope.
+func newObservation(v View, all []state.Symptom) *observation {
+	o := &observation{byApp: map[model.AppID][]state.Symptom{}}
+	for _, s := range all {
+		if v.Scope.All() || v.App(s.App) != nil || s.Kind == model.KindProject && v.Scope.SeesProject(s.Name) {
+			o.all = append(o.all, s)
+			o.byApp[s.App] = append(o.byApp[s.App], s)
+		}
 	}
 	return o
 }

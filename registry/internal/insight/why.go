@@ -36,8 +36,10 @@ func (r *Area) explainer(ctx context.Context, lookUpTag bool) explain.Explainer 
 // quickExplainer returns one with the symptoms of the last poll, for the rows of lists.
 func (r *Area) quickExplainer(ctx context.Context) explain.Explainer {
 	v, polled := r.ViewFor(ctx), r.symptoms.Load()
-	if polled == nil || !v.Scope.All() {
+	if polled == nil {
 		polled = &observation{}
+	} else if !v.Scope.All() {
+		polled = newObservation(v, polled.all)
 	}
 	return r.explainerOf(facts{r, ctx, v, false, func() *observation { return polled }})
 }

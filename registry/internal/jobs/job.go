@@ -16,8 +16,15 @@ import (
 // Create creates a job, and pulls its image if the cluster lacks it. CONFLICT: the job exists with other settings, and
 // replace is false; or it would overwrite the files of another project's job.
 func (r *Area) Create(ctx context.Context, given model.JobInput, replace bool) (*model.Job, int64, error) {
-	_, err := completeInput(r.core.View(), given)
-	if err = cmp.Or(core.RequireWholeCluster(ctx), err); err == nil && given.Image != "" {
+	completed, err := completeInput(r.core.ViewFor(ctx), given)
+	if err = cmp.Or(core.RequireWholeCluster(ctx), err); err == nil {
+		err = core.RequireProject(ctx, completed.Project)
+	}
+	if err == nil {
+		asApp := &model.DeployAppInput{Name: completed.Name, Project: completed.Project, AppSettings: appSettings(completed)}
+		err = core.CheckDeployerInput(ctx, r.core, asApp)
+	}
+	if err == nil && given.Image != "" {
 		err = r.uses.Catalog.ProvideImage(ctx, &model.LaunchInstanceInput{Image: given.Image})
 	}
 	if err != nil {
@@ -100,7 +107,9 @@ func (r *Area) changeJob(
 		return 0, err
 	}
 	return r.core.Mutate(ctx, func(v View, w *Writes) error {
-		j, err := Find(v, name)
+		seen := v
+		seen.Scope = state.ScopeOf(ctx)
+		j, err := Find(seen, name)
 		if err != nil {
 			return err
 		}

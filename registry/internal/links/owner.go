@@ -13,7 +13,7 @@ import (
 // Project returns the project of an object, or nil if it has none.
 func Project(v View, from model.LinkSource) *model.Project {
 	name := projectName(v, from)
-	if name == "" || !v.Scope.All() {
+	if name == "" || !v.Scope.SeesProject(name) {
 		return nil
 	}
 	return projects.SettingsOf(v, name)

@@ -100,7 +100,7 @@ func volumeNames(v View, from model.LinkSource) map[string]bool {
 	for _, name := range usesOf(v, from).volumes {
 		names[name] = true
 	}
-	if from.Project == nil || !v.Scope.All() {
+	if from.Project == nil || !v.Scope.SeesApps() {
 		return names
 	}
 	for o := range v.VolumeRecords() {

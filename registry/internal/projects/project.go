@@ -44,10 +44,13 @@ func AppsOf(v View, project string) []*model.App {
 
 // projectNames returns the names of the default project and of those with apps, jobs or settings, sorted.
 func projectNames(v View) []string {
-	if !v.Scope.All() {
+	if !v.Scope.SeesApps() {
 		return nil
 	}
-	names := []string{model.DefaultProject}
+	var names []string
+	if v.Scope.All() {
+		names = append(names, model.DefaultProject)
+	}
 	for a := range v.Apps() {
 		names = append(names, a.Project)
 	}

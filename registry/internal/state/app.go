@@ -67,10 +67,10 @@ func (w *Writes) ForgetRelease(r *model.Release, reason string) { w.add(releases
 
 // App returns the app, or nil. Apps span nodes, so a scope that is limited to some nodes has none.
 func (v View) App(id model.AppID) *model.App {
-	if !v.Scope.All() {
-		return nil
+	if a := tableApp.get(v, byID, id); a != nil && v.Scope.SeesProject(a.Project) {
+		return a
 	}
-	return tableApp.get(v, byID, id)
+	return nil
 }
 
 // AppAt returns the app with a path, as model.AppPath returns it, or nil.
@@ -83,12 +83,12 @@ func (v View) AppAt(path string) *model.App {
 
 // Apps walks the apps in order of their number.
 func (v View) Apps() iter.Seq[*model.App] {
-	return Where(tableApp.all(v, byID), func(*model.App) bool { return v.Scope.All() })
+	return Where(tableApp.all(v, byID), func(a *model.App) bool { return v.Scope.SeesProject(a.Project) })
 }
 
 // WalkApps walks the apps that keep selects.
 func (v View) WalkApps(keep func(*model.App) bool) Walk {
-	return apps().walk(v, byID, func(a *model.App) bool { return v.Scope.All() && keep(a) })
+	return apps().walk(v, byID, func(a *model.App) bool { return v.Scope.SeesProject(a.Project) && keep(a) })
 }
 
 // Release returns a release of an app, or nil.

@@ -81,9 +81,10 @@ func (b *Batch) Run(actor model.Actor, mutation Mutation) (err error) {
 		return err
 	}
 	applying = true
-	for _, s := range w.steps {
-		s.apply(b, actor)
+	if w.verify != nil {
+		return b.applyVerified(actor, w)
 	}
+	b.applySteps(actor, w)
 	return nil
 }
 

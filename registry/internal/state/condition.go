@@ -57,7 +57,7 @@ func (s Scope) seesCondition(name model.ConditionName) bool {
 	switch name {
 	case model.Brake, model.ExpiryPostponed, model.Restored, model.ReadOnly, model.FeedUnreachable, model.FeedFlawed,
 		model.BackupLate, model.ServersAtRisk, model.AuthorityExpiring, model.DiskLow, model.DiskFailed, model.Insecure:
-		return !s.blind
+		return !s.blind && s.Project() == ""
 	}
 	return s.All()
 }

@@ -75,7 +75,9 @@ func (w *Writes) AssignNode(n *model.Node, reason string) { w.add(nodes().assign
 func (w *Writes) ForgetNode(n *model.Node, reason string) { w.add(nodes().remove(n, reason)) }
 
 // NodeByUID returns the node, pruned and removed ones included, or nil.
-func (v View) NodeByUID(uid model.NodeUID) *model.Node { return tableNode.get(v, byID, uid) }
+func (v View) NodeByUID(uid model.NodeUID) *model.Node {
+	return v.redactNode(tableNode.get(v, byID, uid))
+}
 
 // NodeByBirth returns the node whose agent registered with the birth token of that hash, or nil.
 func (v View) NodeByBirth(hash string) *model.Node { return tableNode.get(v, byBirth, hash) }
@@ -94,19 +96,19 @@ func (v View) LiveNode(id string) *model.Node {
 }
 
 // Nodes walks all nodes in order of their id, pruned and removed ones included.
-func (v View) Nodes() iter.Seq[*model.Node] { return tableNode.all(v, byName) }
+func (v View) Nodes() iter.Seq[*model.Node] { return v.redactNodes(tableNode.all(v, byName)) }
 
 // NodesFrom walks the nodes from an id on. An empty id means all nodes.
 func (v View) NodesFrom(id model.NodeID) iter.Seq[*model.Node] {
 	if id == "" {
 		return v.Nodes()
 	}
-	return tableNode.from(v, byName, id)
+	return v.redactNodes(tableNode.from(v, byName, id))
 }
 
 // NodesNamed walks the nodes of that id: at most one is live, the others were pruned or removed.
 func (v View) NodesNamed(id model.NodeID) iter.Seq[*model.Node] {
-	return tableNode.all(v, byName, id)
+	return v.redactNodes(tableNode.all(v, byName, id))
 }
 
 // NodesInSubnet walks the nodes with that subnet, pruned and removed ones included.
@@ -119,7 +121,9 @@ func (v View) LiveNodes() iter.Seq[*model.Node] {
 	return Where(v.Nodes(), func(n *model.Node) bool { return n.Live() && v.Scope.SeesNode(n) })
 }
 
-// WalkNodes walks the live nodes that keep selects.
+// WalkNodes walks the live nodes that keep selects. The scope of a project has no events of nodes.
 func (v View) WalkNodes(keep func(*model.Node) bool) Walk {
-	return nodes().walk(v, byName, func(n *model.Node) bool { return n.Live() && v.Scope.SeesNode(n) && keep(n) })
+	return nodes().walk(v, byName, func(n *model.Node) bool {
+		return n.Live() && v.Scope.Project() == "" && v.Scope.SeesNode(n) && keep(n)
+	})
 }

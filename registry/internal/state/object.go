@@ -15,7 +15,7 @@ import (
 //	const routes state.Kind[model.Route] = "ROUTE"
 //
 // Storage, the change log and past states need nothing else. T is stored as JSON, so a field may be added but must
-// never change its type. Keys with a scope see none of these objects. Values are shared: change a copy.
+// never change its type. Keys with a scope see only what seesObject lists. Values are shared: change a copy.
 type Kind[T any] model.ChangeKind
 
 const tableObject table[model.Object] = "object"
@@ -84,10 +84,10 @@ func (k Kind[T]) Delete(v View, w *Writes, key, reason string) bool {
 
 // Row returns the stored form of an object, with its revision and its sealed part, or nil.
 func (k Kind[T]) Row(v View, key string) *model.Object {
-	if !v.Scope.All() {
-		return nil
+	if o := tableObject.get(v, byID, k.ID(key)); v.Scope.seesObject(v, o) {
+		return o
 	}
-	return tableObject.get(v, byID, k.ID(key))
+	return nil
 }
 
 // Get returns an object, or nil.
@@ -96,12 +96,12 @@ func (k Kind[T]) Get(v View, key string) *T { return k.decode(k.Row(v, key)) }
 // From walks the objects and their keys in order, from a key on. An empty key means all objects.
 func (k Kind[T]) From(v View, key string) iter.Seq2[string, *T] {
 	return func(yield func(string, *T) bool) {
-		if !v.Scope.All() {
+		if !v.Scope.SeesApps() {
 			return
 		}
 		prefix := k.ID("")
 		for o := range tableObject.from(v, byID, prefix+key) {
-			if key, ok := strings.CutPrefix(o.ID, prefix); !ok || !yield(key, k.decode(o)) {
+			if key, ok := strings.CutPrefix(o.ID, prefix); !ok || v.Scope.seesObject(v, o) && !yield(key, k.decode(o)) {
 				return
 			}
 		}
@@ -111,7 +111,7 @@ func (k Kind[T]) From(v View, key string) iter.Seq2[string, *T] {
 // Walk walks the objects as the first events of a subscription.
 func (k Kind[T]) Walk(v View) Walk {
 	all := objects(model.ChangeKind(k))
-	return all.walk(v, byID, func(o *model.Object) bool { return v.Scope.All() && o.Kind == all.log })
+	return all.walk(v, byID, func(o *model.Object) bool { return o.Kind == all.log && v.Scope.seesObject(v, o) })
 }
 
 // Changed returns the object of a change, or nil if the change is of another kind.

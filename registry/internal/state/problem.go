@@ -56,6 +56,9 @@ func WalkProblems(v View, keep func(*Problem) bool) Walk {
 
 // SeesProblem reports whether the subject of a problem is in a scope.
 func SeesProblem(v View, s Scope, p *Problem) bool {
+	if s.Project() != "" {
+		return s.SeesProject(p.Project) || p.Kind == model.KindVolume && s.SeesVolume(v, p.Subject)
+	}
 	if name := model.ConditionName(p.Code); p.Kind == model.KindCluster {
 		return s.All() || s.seesCondition(name) && name != model.Brake // whose texts name the silent nodes
 	}

@@ -22,13 +22,18 @@ func ScopeOf(ctx context.Context) Scope {
 		return Scope{}
 	case model.Registrar:
 		return Scope{blind: true}
+	case model.Deployer:
+		return ProjectScope(p.Scope)
 	default:
 		return Scope{Key: p.Scope}
 	}
 }
 
+// ProjectScope returns the scope of a DEPLOYER. It has nothing if an older server has stored the key without its project.
+func ProjectScope(key model.KeyScope) Scope { return Scope{Key: key, blind: key.Project == ""} }
+
 // All reports whether the scope is the whole cluster.
-func (s Scope) All() bool { return !s.blind && len(s.Key.Nodes) == 0 }
+func (s Scope) All() bool { return !s.blind && len(s.Key.Nodes) == 0 && s.Key.Project == "" }
 
 // SeesNode reports whether the node is in the scope.
 func (s Scope) SeesNode(n *model.Node) bool {
@@ -43,6 +48,9 @@ func (s Scope) SeesInstance(v View, i *model.Instance) bool {
 	}
 	if i == nil {
 		return false
+	}
+	if s.Project() != "" {
+		return s.projectHasInstance(v, i)
 	}
 	on := i.NodeUID
 	if on == "" {
@@ -59,6 +67,8 @@ func (s Scope) SeesChange(v View, c *model.Change) bool {
 		return false
 	case s.All():
 		return true
+	case s.Project() != "":
+		return s.projectHasChange(v, c)
 	}
 	switch c.Kind {
 	case model.KindNode:

@@ -87,22 +87,30 @@ func (w *Writes) ForgetVolumeJob(j *model.VolumeJob, reason string) {
 
 // VolumeRecord returns the record of a volume, or nil. It ignores the scope, as the following methods do.
 func (v View) VolumeRecord(name string) *model.VolumeRecord {
+	if !v.Scope.SeesVolume(v, name) {
+		return nil
+	}
 	return tableVolumeRecord.get(v, byID, name)
 }
 
 // VolumeRecords walks the records in order of their name.
-func (v View) VolumeRecords() iter.Seq[*model.VolumeRecord] { return tableVolumeRecord.all(v, byID) }
+func (v View) VolumeRecords() iter.Seq[*model.VolumeRecord] {
+	return Where(tableVolumeRecord.all(v, byID), func(o *model.VolumeRecord) bool { return v.Scope.SeesVolume(v, o.Name) })
+}
 
 // VolumeJob returns the job, or nil.
 func (v View) VolumeJob(id string) *model.VolumeJob {
-	if j := tableVolumeJob.get(v, byID, id); j != nil && j.ID == id { // the index has only the number
+	j := tableVolumeJob.get(v, byID, id)
+	if j != nil && j.ID == id && v.Scope.seesVolumeJob(v, j) { // the index has only the number
 		return j
 	}
 	return nil
 }
 
 // VolumeJobs walks the jobs, oldest first.
-func (v View) VolumeJobs() iter.Seq[*model.VolumeJob] { return tableVolumeJob.all(v, byID) }
+func (v View) VolumeJobs() iter.Seq[*model.VolumeJob] {
+	return Where(tableVolumeJob.all(v, byID), func(j *model.VolumeJob) bool { return v.Scope.seesVolumeJob(v, j) })
+}
 
 // OpenVolumeJobs walks the jobs that have not ended, oldest first.
 func (v View) OpenVolumeJobs() iter.Seq[*model.VolumeJob] {

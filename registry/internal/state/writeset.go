@@ -10,7 +10,10 @@ import (
 
 // Writes collects the changes of a mutation. The committer checks and applies them together after the mutation has
 // returned.
-type Writes struct{ steps []step }
+type Writes struct {
+	steps  []step
+	verify Verifier // nil: none
+}
 
 // step is one change.
 type step interface {

@@ -112,13 +112,13 @@ func (r *Area) commitTarget(
 }
 
 // tryTarget writes a target to a copy of the state, and places its replicas there.
-func (r *Area) tryTarget(t *target) (*model.ProjectPlan, error) {
+func (r *Area) tryTarget(ctx context.Context, t *target) (*model.ProjectPlan, error) {
 	c := r.newChange(t, newPlan())
 	err := r.core.Commits.TryRequired(func(_ View, w *Writes) error {
 		for _, image := range t.assumedImages {
 			w.Image(image, "planned")
 		}
-		w.Require(c.write)
+		w.Require(core.Confined(ctx, r.core, c.write))
 		w.Require(c.placeReplicas)
 		return nil
 	})

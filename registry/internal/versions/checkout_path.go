@@ -28,7 +28,7 @@ func (r *Area) comparePaths(ctx context.Context, t *target) {
 	if len(t.Checkout.Paths) == 0 {
 		return
 	}
-	for _, other := range core.Projects.From(r.core.View(), "") {
+	for _, other := range core.Projects.From(r.core.ViewFor(ctx), "") {
 		if other.Applied == nil || strings.EqualFold(other.Name, t.Name) {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/jobs"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // File is the text from which a version was made, with the values of its variables.
@@ -21,7 +22,7 @@ type File struct {
 
 // FileOf returns the file of a version, or nil. The number 0 means the latest version.
 func (r *Area) FileOf(ctx context.Context, project string, number int) (*File, error) {
-	if err := core.RequireWholeCluster(ctx); err != nil {
+	if err := core.RequireProject(ctx, cmp.Or(project, state.ScopeOf(ctx).Project())); err != nil {
 		return nil, err
 	}
 	v := r.core.View()

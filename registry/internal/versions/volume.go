@@ -27,7 +27,7 @@ func (c *change) checkExternalVolumes(v View) error {
 
 // tryWithBackups is tryTarget that also refuses to let apps start without data that another cluster has backed up.
 func (r *Area) tryWithBackups(ctx context.Context, t *target) (*model.ProjectPlan, error) {
-	plan, err := r.tryTarget(t)
+	plan, err := r.tryTarget(ctx, t)
 	if err != nil || t.rollbackOf > 0 {
 		return plan, err
 	}

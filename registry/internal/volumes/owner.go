@@ -52,7 +52,7 @@ func IsInProject(owner, project string) bool {
 
 // VolumeOwner returns the app or job that owns a volume, or "". A key that is limited to some nodes sees none.
 func (r *Area) VolumeOwner(scope state.Scope, o *model.Volume) string {
-	if v := r.ViewOf(scope); v.Scope.All() {
+	if v := r.ViewOf(scope); v.Scope.SeesApps() {
 		return OwnerOf(v, o.Name)
 	}
 	return ""
@@ -61,7 +61,7 @@ func (r *Area) VolumeOwner(scope state.Scope, o *model.Volume) string {
 // VolumeApps returns the paths of the apps that use a volume, including stopped ones. A key that is limited to some
 // nodes sees none.
 func (r *Area) VolumeApps(scope state.Scope, o *model.Volume) []string {
-	if v := r.ViewOf(scope); v.Scope.All() {
+	if v := r.ViewOf(scope); v.Scope.SeesApps() {
 		return appPaths(claimsOf(v, o.Name, ""))
 	}
 	return []string{}

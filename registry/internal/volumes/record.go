@@ -15,7 +15,7 @@ const recordEdge = "record:"
 
 // VolumeRecord returns the record of a volume, or nil. A key that is limited to some nodes sees none.
 func (r *Area) VolumeRecord(scope state.Scope, name string) *model.VolumeRecord {
-	if v := r.ViewOf(scope); v.Scope.All() {
+	if v := r.ViewOf(scope); v.Scope.SeesApps() {
 		return v.VolumeRecord(name)
 	}
 	return nil
@@ -32,7 +32,7 @@ func (r *Area) VolumeRecords(scope state.Scope, page model.PageInput) (*model.Vo
 		return nil, err
 	}
 	v := r.ViewOf(scope)
-	all := state.Where(v.VolumeRecords(), func(*model.VolumeRecord) bool { return v.Scope.All() })
+	all := state.Where(v.VolumeRecords(), func(*model.VolumeRecord) bool { return v.Scope.SeesApps() })
 	key := func(o *model.VolumeRecord) string { return recordEdge + o.Name }
 	past := state.Where(all, func(o *model.VolumeRecord) bool { return o.Name > after })
 	records, info := core.TakePage(past, limit, after, key)

@@ -1,0 +1,114 @@
+package graph
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/99designs/gqlgen/graphql"
+	"github.com/vektah/gqlparser/v2/ast"
+
+	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
+)
+
+//go:embed deployer_rules.txt
+var deployerRulesText string
+
+// deployerRules has the rule of each argument or input field, by operation (as in Query.app) or by input type.
+type deployerRules map[string]map[string]string
+
+func parseDeployerRules() deployerRules {
+	rules := deployerRules{}
+	for line := range strings.Lines(strings.ReplaceAll(deployerRulesText, "\n  ", " ")) {
+		words := strings.Fields(line)
+		if len(words) == 0 || words[0] == "#" {
+			continue
+		}
+		rules[words[0]] = map[string]string{}
+		for _, word := range words[1:] {
+			name, rule, _ := strings.Cut(word, ":")
+			rules[words[0]][name] = cmp.Or(rule, "free")
+		}
+	}
+	return rules
+}
+
+func (r *queryResolver) DeployerOperations(context.Context) (names []string, _ error) {
+	for owner := range parseDeployerRules() {
+		if _, name, isOperation := strings.Cut(owner, "."); isOperation {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
+}
+
+// admit returns an error unless the caller may use a field with these arguments.
+func (g gate) admit(ctx context.Context, field *graphql.FieldContext, requires model.Access) error {
+	p := model.PrincipalOf(ctx)
+	if p.Role != model.Deployer || p.Scope.Project == "" {
+		return p.Check(requires)
+	}
+	operation := field.Object + "." + field.Field.Name
+	if g.rules()[operation] == nil {
+		return transport.Caller(ctx).BeyondProject("use %s: that needs the role %s", field.Field.Name, requires)
+	}
+	given := field.Field.ArgumentMap(graphql.GetOperationContext(ctx).Variables)
+	for _, arg := range field.Field.Definition.Arguments {
+		if err := g.checkValue(ctx, operation, arg.Name, arg.Type, given[arg.Name]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkValue applies the rule of an argument or an input field, and those of the fields within it.
+func (g gate) checkValue(ctx context.Context, owner, name string, of *ast.Type, value any) error {
+	rule := g.rules()[owner][name]
+	if value != nil && rule == "" {
+		return transport.Caller(ctx).BeyondProject("set %s of %s: omit it", name, owner)
+	}
+	if list := reflect.ValueOf(value); list.Kind() == reflect.Slice {
+		for _, element := range list.Seq2() {
+			if err := g.checkValue(ctx, owner, name, of, element.Interface()); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	fields, isObject := value.(map[string]any)
+	if !isObject {
+		return g.applyRule(ctx, rule, value)
+	}
+	for _, f := range g.schema.Types[of.Name()].Fields {
+		if err := g.checkValue(ctx, of.Name(), f.Name, f.Type, fields[f.Name]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (g gate) applyRule(ctx context.Context, rule string, value any) error {
+	if value == nil || rule == "free" || rule == "seen" || rule == "commit" {
+		return nil
+	}
+	name := fmt.Sprint(value)
+	switch rule {
+	case "volume":
+		if name == "" {
+			return nil
+		}
+	case "peer":
+		project := model.PrincipalOf(ctx).Scope.Project
+		host, _, _ := strings.Cut(name, ":")
+		rule, name = "app", project+"/"+strings.TrimSuffix(host, "."+project+".internal")
+	case "subject":
+		rule = string(model.KindAlertSilence)
+	}
+	return g.registry.CheckOwnName(ctx, model.ChangeKind(strings.ToUpper(rule)), name)
+}

@@ -1,0 +1,86 @@
+package model
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/internal/grant"
+)
+
+// MaxGrants is the number of grants that an ADMIN can give to a key.
+const MaxGrants = 256
+
+const maxGrantBytes = 1024
+
+// GrantAccessKeyInput changes the grants of a DEPLOYER key.
+type GrantAccessKeyInput struct {
+	ID     string   `json:"id"` // or the name
+	Add    []string `json:"add,omitempty"`
+	Remove []string `json:"remove,omitempty"`
+}
+
+// Validate refuses invalid grants.
+func (in *GrantAccessKeyInput) Validate() error {
+	return first(checkGrants("add", in.Add), checkGrants("remove", in.Remove))
+}
+
+func checkGrants(field string, texts []string) error {
+	if len(texts) > MaxGrants {
+		return InvalidField(field, "there are %d, at most %d are allowed", len(texts), MaxGrants)
+	}
+	for _, text := range texts {
+		if err := CheckText(field, text, maxGrantBytes); err != nil {
+			return err
+		}
+		g := grant.Of(text)
+		if err := g.Check(); err != nil {
+			return InvalidField(field, "%.80q is not a grant; %v", text, err)
+		}
+		if err := checkCapabilities(field, []string{g.Value}); err != nil && g.Kind == grant.Capability {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s KeyScope) validateProject(role Role) error {
+	switch {
+	case role != Deployer && (s.Project != "" || len(s.Grants) > 0):
+		return InvalidField("scope", "only DEPLOYER keys have a project and grants; use that role, or omit them")
+	case role != Deployer:
+		return nil
+	case s.Project == "":
+		return InvalidField("scope.project", "a DEPLOYER key is for one project; name it")
+	case strings.EqualFold(s.Project, DefaultProject):
+		return InvalidField("scope.project", "the default project has everything that is in no other; name another")
+	case len(s.Nodes) > 0:
+		return InvalidField("scope.nodes", "a DEPLOYER key cannot be limited by nodes; omit them")
+	}
+	return first(CheckProjectName("scope.project", s.Project), checkGrants("scope.grants", s.Grants))
+}
+
+// Warnings returns a sentence for each grant that gives power over a node.
+func (s KeyScope) Warnings() []string {
+	all := []string{}
+	for _, text := range s.Grants {
+		if risk := grant.Of(text).Risk(); risk != "" {
+			all = append(all, text+": "+risk)
+		}
+	}
+	return all
+}
+
+// HasGrant reports whether the scope has exactly this grant.
+func (s KeyScope) HasGrant(text string) bool { return slices.Contains(s.Grants, text) }
+
+// OwnsName reports whether the name of a volume or an image has the form PROJECT.NAME for the scope's project.
+func (s KeyScope) OwnsName(name string) bool {
+	project, _, found := strings.Cut(name, ".")
+	return found && s.Project != "" && strings.EqualFold(project, s.Project) && !strings.ContainsAny(name, "/:@")
+}
+
+// BeyondProject returns the FORBIDDEN of a DEPLOYER. The text continues the words "and cannot".
+func (p Principal) BeyondProject(format string, args ...any) *Error {
+	return Errorf(Forbidden, "the key %s is for the project %s, and cannot "+format,
+		append([]any{p.Name, p.Scope.Project}, args...)...)
+}

@@ -1,0 +1,100 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/internal/grant"
+	"github.com/muster-cloud/muster/internal/imageref"
+	"github.com/muster-cloud/muster/internal/routing"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// initialScope returns the scope of a new key. A DEPLOYER is granted the names that its project has, so that it can
+// return to them after a removal or a rollback.
+func (r *Area) initialScope(ctx context.Context, in model.CreateAccessKeyInput) (model.KeyScope, error) {
+	scope := core.ValueOrZero(in.Scope)
+	scope.Project = strings.ToLower(scope.Project)
+	k, err := core.DeployerOf(model.WithPrincipal(ctx, model.Principal{Role: in.Role, Scope: scope}), r.Core)
+	if k == nil {
+		return scope, err
+	}
+	grants, err := normalizeGrants("scope.grants", scope.Grants)
+	for _, g := range k.Holdings(r.View()) {
+		grants = append(grants, g.String())
+	}
+	scope.Grants = core.Sorted(grants)
+	return scope, err
+}
+
+// normalizeGrants spells validated grants as the server spells their uses.
+func normalizeGrants(field string, texts []string) (normal []string, err error) {
+	for _, text := range texts {
+		g := grant.Of(text)
+		switch g.Kind {
+		case grant.Host:
+			var name, path string
+			name, path, err = routing.ParseHost(g.Value)
+			g.Value = name + path
+		case grant.Registry:
+			g.Value, err = imageref.Host(g.Value)
+		}
+		if err != nil {
+			return nil, model.InvalidField(field, "%v", err)
+		}
+		normal = append(normal, g.String())
+	}
+	return normal, nil
+}
+
+// GrantAccessKey changes the grants of a DEPLOYER key and of its sessions.
+func (r *Area) GrantAccessKey(ctx context.Context, in model.GrantAccessKeyInput) (*model.AccessKey, int64, error) {
+	if err := in.Validate(); err != nil {
+		return nil, 0, err
+	}
+	return r.changeKey(ctx, model.KeyID(in.ID), func(v View, w *Writes, k *model.AccessKey) (*model.AccessKey, error) {
+		if k.Role != model.Deployer || k.Parent != "" || r.KeyStatus(k) != model.KeyActive {
+			return nil, model.Errorf(model.Conflict, "%s (%s) is not an active key of a project: see muster key list",
+				k.ID, k.Name)
+		}
+		grants, err := changeGrants(k, in)
+		if err != nil || slices.Equal(grants, k.Scope.Grants) {
+			return k, err
+		}
+		write := func(k *model.AccessKey) *model.AccessKey {
+			k = k.Clone()
+			k.Scope.Grants = grants
+			w.Key(k, "its grants were changed")
+			return k
+		}
+		k = write(k)
+		for session := range v.Keys() {
+			if session.Parent == k.ID && r.KeyStatus(session) == model.KeyActive {
+				write(session)
+			}
+		}
+		return k, nil
+	})
+}
+
+func changeGrants(k *model.AccessKey, in model.GrantAccessKeyInput) ([]string, error) {
+	added, addErr := normalizeGrants("add", in.Add)
+	removed, removeErr := normalizeGrants("remove", in.Remove)
+	if err := cmp.Or(addErr, removeErr); err != nil {
+		return nil, err
+	}
+	for _, text := range removed {
+		if !k.Scope.HasGrant(text) {
+			return nil, model.Errorf(model.NotFound, "the key %s has no grant %s: see muster key list", k.Name, text)
+		}
+	}
+	grants := core.Sorted(slices.Concat(k.Scope.Grants, added))
+	grants = slices.DeleteFunc(grants, func(text string) bool { return slices.Contains(removed, text) })
+	if len(grants) > max(model.MaxGrants, len(k.Scope.Grants)) {
+		return nil, model.InvalidField("add", "a key has at most %d grants; use wildcards and ranges", model.MaxGrants)
+	}
+	return grants, nil
+}

@@ -1,0 +1,127 @@
+package confine
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Verify returns FORBIDDEN unless the key may make all these changes. It is a state.Verifier.
+func (k Key) Verify(before, after View, changes []*model.Change) error {
+	r := k.newReview(before)
+	for _, c := range changes {
+		switch {
+		case c.Image != nil && !c.Deleted:
+			r.checkImage(after, c.Image)
+		case r.isBookkeeping(after, c):
+		case !r.scope.SeesChange(before, c) && (isOfVolume(c) || !r.scope.SeesChange(after, c)):
+			r.refuse("do this, because it would change something outside of it: ask an OPERATOR")
+		default:
+			r.checkChange(after, c)
+		}
+	}
+	return r.result()
+}
+
+// isOfVolume reports whether a change could make a volume the project's own, so that only the earlier state can judge it.
+func isOfVolume(c *model.Change) bool { return c.VolumeRecord != nil || c.VolumeJob != nil }
+
+// isBookkeeping reports whether a change belongs to no project, and only accompanies others.
+func (r *review) isBookkeeping(after View, c *model.Change) bool {
+	switch {
+	case c.Key != nil: // signing in and out
+		return c.Key.Parent != "" && c.Key.Role == model.Deployer && c.Key.Scope.Project == r.Scope.Project
+	case c.Release != nil:
+		return c.Deleted && after.App(c.Release.AppID) == nil
+	case c.Kind == model.KindAlertSilence:
+		return c.Deleted && !r.Now.Before(state.Kind[model.AlertSilence](c.Kind).Changed(c).Until)
+	}
+	return c.Kind == model.KindAddress || c.Kind == model.KindSecretValue
+}
+
+// checkChange judges a change within the project. Stopping and removing need no grant.
+func (r *review) checkChange(after View, c *model.Change) {
+	switch {
+	case c.Kind == model.KindProject:
+		r.checkProject(after)
+	case c.Image != nil:
+		r.refuse("remove images: ask an OPERATOR")
+	case c.Deleted:
+	case c.App != nil:
+		r.checkApp(after, c.App)
+	case c.Release != nil && c.PreviousRevision == 0:
+		r.checkWorkload(after, ofRelease(after.App(c.Release.AppID), c.Release))
+	case c.Instance != nil && c.PreviousRevision == 0:
+		r.checkWorkload(after, ofInstance(after, c.Instance)...)
+	case c.Service != nil && c.Service.Desired == model.WantRunning && !c.Service.Gone():
+		r.checkWorkload(after, ofInstance(after, after.AnyInstance(c.Service.InstanceID))...)
+	case c.VolumeJob != nil && c.PreviousRevision == 0:
+		r.checkVolumeJob(after, c.VolumeJob)
+	case c.Kind == model.KindJob:
+		r.checkWorkload(after, r.ofJob(after, state.Jobs.Changed(c)))
+	case c.Kind == model.KindHost:
+		h := hosts.Changed(c)
+		r.require(h.AppName, r.hostUses(h.Name+h.Path, h.ForwardAuth)...)
+	case c.Kind == model.KindSecret:
+		_, key, _ := strings.Cut(c.ObjectID, ":")
+		r.checkUsers(after, state.SecretName, key)
+	}
+}
+
+func (r *review) checkApp(after View, a *model.App) {
+	former := r.before.App(a.ID)
+	if former == nil {
+		r.checkProject(after)
+	}
+	if a.Desired != model.WantRunning {
+		return
+	}
+	r.checkWorkload(after, ofApp(after, a))
+	current := after.Release(a.ID, a.CurrentRelease)
+	if current != nil && former != nil && !reflect.DeepEqual(former.Backup, a.Backup) { // its hooks run in those replicas
+		r.checkWorkload(after, ofRelease(a, current))
+	}
+}
+
+// checkProject refuses whatever lets others in, or an isolated project out. A new project must begin closed.
+func (r *review) checkProject(after View) {
+	name := r.Scope.Project
+	was := state.Projects.Get(r.before, name)
+	if was == nil {
+		was = &model.Project{Closed: !r.hasApps(r.before)}
+	}
+	is := cmp.Or(state.Projects.Get(after, name), &model.Project{})
+	if was.Closed && !is.Closed {
+		r.refuse("deploy it open to other projects: run muster project close %s first", name)
+	}
+	if was.Isolated != is.Isolated || !slices.Equal(was.Allowed, is.Allowed) {
+		r.refuse("change who connects to it: ask an OPERATOR")
+	}
+}
+
+func (r *review) hasApps(v View) bool {
+	v.Scope = r.scope
+	for range v.Apps() {
+		return true
+	}
+	return false
+}
+
+func (r *review) checkVolumeJob(after View, j *model.VolumeJob) {
+	for _, o := range j.Volumes {
+		isForeign := func(b model.VolumeBackup) bool {
+			return b.Foreign && o.Backup != "" && strings.HasPrefix(b.ID, o.Backup)
+		}
+		record := cmp.Or(r.before.VolumeRecord(o.Name), &model.VolumeRecord{})
+		if o.Foreign || slices.ContainsFunc(record.Backups, isForeign) {
+			r.refuse("read the backups of another cluster: ask an OPERATOR")
+		}
+		if o.As != "" {
+			r.checkUsers(after, state.Volume, o.As)
+		}
+	}
+}

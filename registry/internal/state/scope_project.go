@@ -1,0 +1,153 @@
+package state
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/internal/grant"
+	"github.com/muster-cloud/muster/model"
+)
+
+// Project returns the project that the scope is limited to, in lower case, or "".
+func (s Scope) Project() string { return s.Key.Project }
+
+// SeesApps reports whether the scope has apps, jobs and records of volumes: all, or those of its project.
+func (s Scope) SeesApps() bool { return !s.blind && len(s.Key.Nodes) == 0 }
+
+// SeesProject reports whether a project is in the scope.
+func (s Scope) SeesProject(name string) bool {
+	return s.All() || s.Project() != "" && strings.ToLower(name) == s.Project()
+}
+
+// SeesPath reports whether PROJECT/NAME is in the scope. A bare name is of the default project.
+func (s Scope) SeesPath(path string) bool {
+	project, _, qualified := strings.Cut(path, "/")
+	return s.All() || qualified && s.SeesProject(project)
+}
+
+// SeesVolume reports whether a volume, which need not exist, is of the scope's project or was granted. Its owner
+// decides, or else its name. Other scopes hide no volume by name.
+func (s Scope) SeesVolume(v View, name string) bool {
+	if s.Project() == "" || s.Key.HasGrant(grant.Volume.With(name).String()) {
+		return true
+	}
+	if o := tableVolumeRecord.get(v, byID, name); o != nil && cmp.Or(o.Owner, o.App) != "" {
+		return s.SeesPath(strings.TrimPrefix(cmp.Or(o.Owner, o.App), JobPrefix))
+	}
+	return s.Key.OwnsName(name)
+}
+
+func (s Scope) seesVolumeJob(v View, j *model.VolumeJob) bool {
+	return s.Project() == "" || len(j.Volumes) > 0 && !slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool {
+		return !s.SeesVolume(v, o.Name) || !s.SeesVolume(v, cmp.Or(o.As, o.Name))
+	})
+}
+
+// SeesImage reports whether the scope's project has built an image, uses it, or was granted it. Other scopes hide none.
+func (s Scope) SeesImage(v View, name string) bool {
+	v.Scope = s
+	return s.Project() == "" || s.Key.OwnsName(name) || s.Key.HasGrant(grant.Image.With(name).String()) ||
+		HasUser(v, ImageName, name, AnyUser)
+}
+
+func (s Scope) seesAppID(v View, id model.AppID) bool {
+	a := tableApp.get(v, byID, id)
+	return a != nil && s.SeesProject(a.Project)
+}
+
+func (s Scope) seesReplica(v View, service *model.Service) bool {
+	return service.Replica != nil && s.seesAppID(v, service.Replica.AppID)
+}
+
+func (s Scope) projectHasInstance(v View, i *model.Instance) bool {
+	if i.AppPath != "" { // earlier versions stored none
+		return s.SeesPath(i.AppPath)
+	}
+	return slices.ContainsFunc(v.ServicesOf(i.ID), func(o *model.Service) bool { return s.seesReplica(v, o) })
+}
+
+// seesObject reports whether an object of the shared table is in the scope. A project has only the kinds listed here.
+func (s Scope) seesObject(v View, o *model.Object) bool {
+	if s.Project() == "" || o == nil {
+		return s.All()
+	}
+	switch _, key, _ := strings.Cut(o.ID, ":"); o.Kind {
+	case model.KindProject, model.KindProjectMove:
+		return s.SeesProject(key)
+	case model.KindProjectVersion, model.KindJob, model.KindJobRun, model.KindSecret:
+		return s.SeesPath(key)
+	case model.KindHost:
+		return s.SeesPath(Kind[model.Host](o.Kind).decode(o).AppName)
+	case model.KindAlertSilence:
+		return s.SeesSubject(key)
+	case model.KindProblem:
+		return SeesProblem(v, s, Problems.decode(o))
+	}
+	return false
+}
+
+// SeesSubject reports whether the subject of an alert or a silence, such as app/shop/web, is in the scope.
+func (s Scope) SeesSubject(subject string) bool {
+	kind, name, _ := strings.Cut(subject, "/")
+	return s.All() || kind == "project" && s.SeesProject(name) || (kind == "app" || kind == "job") && s.SeesPath(name)
+}
+
+func (s Scope) projectHasChange(v View, c *model.Change) bool {
+	switch {
+	case c.App != nil:
+		return s.SeesProject(c.App.Project)
+	case c.Release != nil:
+		return s.seesAppID(v, c.Release.AppID)
+	case c.Instance != nil:
+		return s.SeesInstance(v, c.Instance)
+	case c.Service != nil:
+		return s.seesReplica(v, c.Service) || s.SeesInstance(v, v.AnyInstance(c.Service.InstanceID))
+	case c.Image != nil:
+		return s.SeesImage(v, c.Image.Name)
+	case c.VolumeRecord != nil:
+		return s.SeesVolume(v, c.VolumeRecord.Name)
+	case c.VolumeJob != nil:
+		return s.seesVolumeJob(v, c.VolumeJob)
+	}
+	return s.seesObject(v, c.Stored)
+}
+
+// redactNode returns a node without what it says of other projects. The scope of a project has all nodes, because
+// their addresses, architectures and states concern its apps.
+func (v View) redactNode(n *model.Node) *model.Node {
+	if n == nil || v.Scope.Project() == "" {
+		return n
+	}
+	hidden := func(name string) bool { return !v.Scope.SeesVolume(v, name) }
+	n = new(*n)
+	n.HostPaths = nil
+	n.Volumes = without(n.Volumes, hidden)
+	n.RemovingVolumes = without(n.RemovingVolumes, hidden)
+	n.VolumeIdentities = without(n.VolumeIdentities, func(o model.VolumeIdentity) bool { return hidden(o.Name) })
+	n.Images = without(n.Images, func(ref string) bool {
+		name, _, _ := strings.Cut(ref, "@")
+		return name != model.DefaultImage && !v.Scope.SeesImage(v, name)
+	})
+	n.Conditions = without(n.Conditions, func(c model.NodeCondition) bool {
+		if c.Code == model.MissingVolume {
+			return hidden(c.Object)
+		}
+		return v.Instance(model.InstanceID(c.Object)) == nil && v.Service(model.ServiceID(c.Object)) == nil
+	})
+	return n
+}
+
+func (v View) redactNodes(all iter.Seq[*model.Node]) iter.Seq[*model.Node] {
+	if v.Scope.Project() == "" {
+		return all
+	}
+	return func(yield func(*model.Node) bool) {
+		all(func(n *model.Node) bool { return yield(v.redactNode(n)) })
+	}
+}
+
+func without[T any](list []T, drop func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(list), drop)
+}

@@ -77,7 +77,7 @@ func (t *term) putImage() http.Handler {
 
 func (t *term) importImage(ctx context.Context, w http.ResponseWriter, r *http.Request) (*model.Image, error) {
 	name := r.PathValue("name")
-	if err := wholeCluster(model.PrincipalOf(ctx)); err != nil { // before the body is read
+	if err := checkImporter(model.PrincipalOf(ctx), name); err != nil { // before the body is read
 		return nil, err
 	}
 	if err := model.CheckName("name", name); err != nil {

@@ -64,7 +64,7 @@ func (r *Area) checkDeployment(ctx context.Context, in *model.DeployAppInput) er
 	if err := cmp.Or(core.RequireWholeCluster(ctx), in.Validate()); err != nil {
 		return err
 	}
-	return r.fleet.CheckTTLs(in.RegisterWhenStable)
+	return cmp.Or(core.CheckDeployerInput(ctx, r.Core, in), r.fleet.CheckTTLs(in.RegisterWhenStable))
 }
 
 // identifyMountedFiles replaces the checksums of an input's mounted files by ids.

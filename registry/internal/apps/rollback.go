@@ -39,7 +39,7 @@ func (r *Area) PlanRollback(ctx context.Context, in model.RollbackAppInput) (*mo
 	}
 	choose := r.prepareRollback(ctx, in)
 	plan := &model.AppPlan{}
-	err := r.Commits.Try(func(v View, w *Writes) error {
+	err := core.Try(ctx, r.Core, func(v View, w *Writes) error {
 		before := core.FindApp(v, in.ID)
 		d, err := switchRelease(v, w, in.ID, choose)
 		if err != nil {

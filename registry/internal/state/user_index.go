@@ -58,9 +58,11 @@ func nextResource(v View, kind ResourceKind, after string) (name string) {
 func (row *userRow) resolve(v View) (User, bool) {
 	switch row.id[:1] {
 	case releaseRow:
-		return releaseUser(v, v.ReleaseByID(row.object)), v.Scope.All()
+		u := releaseUser(v, v.ReleaseByID(row.object))
+		return u, v.Scope.All() || u.App != nil
 	case jobRow:
-		return User{Kind: JobUser, Job: Jobs.decode(tableObject.get(v, byID, row.object)), Pins: true}, v.Scope.All()
+		j := Jobs.decode(tableObject.get(v, byID, row.object))
+		return User{Kind: JobUser, Job: j, Pins: true}, v.Scope.SeesProject(j.Project)
 	case instanceRow:
 		i := v.Instance(model.InstanceID(row.object))
 		return User{Kind: InstanceUser, Instance: i, Pins: true}, i != nil

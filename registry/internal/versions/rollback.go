@@ -14,7 +14,7 @@ func (r *Area) PlanRollback(ctx context.Context, in model.RollbackProjectInput) 
 	if err != nil {
 		return nil, err
 	}
-	return r.tryTarget(t)
+	return r.tryTarget(ctx, t)
 }
 
 // Rollback applies an earlier version of a project again, as a new one. CONFLICT: no earlier version has completed, or

@@ -15,6 +15,19 @@ type Checkout struct {
 	EnvFiles []string       `json:"envFiles,omitempty"`
 	Paths    []CheckoutPath `json:"paths,omitempty"`
 	Files    []CheckoutFile `json:"files,omitempty"`
+	// Commit is stored with a new version, not with the checkout; nil for none.
+	Commit *GitCommit `json:"commit,omitempty"`
+}
+
+// MaxCommitSubjectBytes limits the subject of a GitCommit.
+const MaxCommitSubjectBytes = 256
+
+// GitCommit is a commit of a git repository, as a client has described it.
+type GitCommit struct {
+	Hash    string `json:"hash"`
+	Subject string `json:"subject"`
+	// Clean reports that the working tree had neither changes nor untracked files; nil if git did not tell.
+	Clean *bool `json:"clean"`
 }
 
 // CheckoutVariable is a variable that the files of a project read.

@@ -41,6 +41,8 @@ type ComposePlan struct {
 	Risks         []string `json:"risks"`
 	MissingImages []string `json:"missingImages"`
 	StaleImages   []string `json:"staleImages"` // they are pulled again
+	// ServerVariables has the name of each ProjectVariable that the file reads.
+	ServerVariables []string `json:"serverVariables"`
 }
 
 // ComposeFinding is a note on a line of a ComposeInput, or its refusal.

@@ -117,6 +117,10 @@ type ProjectVersion struct {
 	CreatedAt time.Time `json:"createdAt"`
 	// Variables are those of its checkout, for a rollback. They are not part of the API.
 	Variables []CheckoutVariable `json:"variables,omitempty"`
+	// ValueIDs has the ids of its values of each ProjectVariable, by name. They are not part of the API.
+	ValueIDs Map `json:"valueIds,omitempty"`
+	// Commit is that of its checkout, or of the version that it restores; nil for none.
+	Commit *GitCommit `json:"commit,omitempty"`
 }
 
 // VersionApp is an app in a ProjectVersion. The server retains its release, also after the removal of the app.

@@ -37,7 +37,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 	return kit.NewGroup("project", "Projects: apps that belong together, and who may connect to them",
 		listCommand(cli),
 		verbCommand(cli, "show", "Show the status and names of a project, and who gets in", (*client.Client).Project),
-		historyCommand(cli), rollbackCommand(cli),
+		historyCommand(cli), rollbackCommand(cli), envCommand(cli),
 		backupCommand(cli), recoverCommand(cli), moveCommand(cli),
 		closing,
 		verbCommand(cli, "open", "Accept connections from every instance again", (*client.Client).OpenProject),

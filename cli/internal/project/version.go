@@ -39,7 +39,11 @@ func historyCommand(cli *kit.CLI) *cobra.Command {
 
 func printVersions(cli *kit.CLI, w io.Writer, all []model.ProjectVersion) {
 	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2}}
-	t.AddRow("VERSION", "RAN", "CREATED", "BY", "CHANGES")
+	titles := []string{"VERSION", "RAN", "CREATED", "BY", "CHANGES"}
+	if slices.ContainsFunc(all, func(version model.ProjectVersion) bool { return version.Commit != nil }) {
+		titles = append(titles, "COMMIT")
+	}
+	t.AddRow(titles...)
 	for k, version := range all {
 		ran, changes := "no", output.FormatCount(len(version.Apps), "app")
 		if version.Completed {
@@ -50,9 +54,26 @@ func printVersions(cli *kit.CLI, w io.Writer, all []model.ProjectVersion) {
 		} else if k+1 < len(all) {
 			changes = compareVersions(all[k+1].Apps, version.Apps)
 		}
-		t.AddRow(strconv.Itoa(version.Number), ran, output.FormatTime(version.CreatedAt), version.Actor, changes)
+		cells := []string{
+			strconv.Itoa(version.Number), ran, output.FormatTime(version.CreatedAt), version.Actor, changes,
+			describeCommit(version.Commit),
+		}
+		t.AddRow(cells[:len(titles)]...)
 	}
 	t.Print(w)
+}
+
+func describeCommit(c *model.GitCommit) string {
+	if c == nil {
+		return ""
+	}
+	tree := "clean"
+	if c.Clean == nil {
+		tree = "not checked"
+	} else if !*c.Clean {
+		tree = "modified"
+	}
+	return fmt.Sprintf("%.7s (%s) %s", c.Hash, tree, c.Subject)
 }
 
 // compareVersions marks the apps that were added (+), changed (~) and removed (-).

@@ -21,6 +21,7 @@ func (u *up) describeCheckout(ctx context.Context) *model.Checkout {
 		ID:         filemeta.Identity(dir),
 		Repository: projectdir.Repository(ctx, dir),
 		Files:      u.project.LocalFiles,
+		Commit:     projectdir.Commit(ctx, dir),
 	}
 	untracked := map[string]bool{"": false}
 	isUntracked := func(file string) bool {
@@ -41,7 +42,7 @@ func (u *up) describeCheckout(ctx context.Context) *model.Checkout {
 		if r.Value != "" {
 			o.Checksum = fmt.Sprintf("%x", sha256.Sum256([]byte(u.result.Project+"/"+r.Name+"="+r.Value)))
 		}
-		if o.EnvFile == "" || o.Untracked {
+		if o.EnvFile == "" || o.Untracked || u.project.Files.IsFromServer(r) {
 			c.Variables = append(c.Variables, o)
 		}
 	}

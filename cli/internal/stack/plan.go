@@ -35,6 +35,7 @@ func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
 	}
 	printSection(w, "services", rows)
 	printSection(w, "jobs", jobRows(plan))
+	printSection(w, "variables", variableRows(u.result.Variables))
 	if plan.Changed {
 		printSection(w, "volumes", append(u.volumeRows(plan), leftVolumeRows(plan)...))
 	}

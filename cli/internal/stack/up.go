@@ -43,6 +43,8 @@ type Result struct {
 	Plan      *model.ProjectPlan    `json:"plan,omitzero"`
 	Paths     []LocalPath           `json:"paths,omitzero"`
 	Questions []Question            `json:"questions,omitzero"`
+	// Variables is empty unless the project has some on the server.
+	Variables []composefile.VariableSource `json:"variables,omitzero"`
 	// The other fields need --wait.
 	Status    model.ProjectStatus `json:"status,omitzero"`
 	Apps      []*client.App       `json:"apps,omitzero"`
@@ -109,10 +111,16 @@ func (u *up) readProject(ctx context.Context) error {
 		return err
 	}
 	source.Profiles = u.flags.profiles
+	var unreachable error
+	if !u.flags.check {
+		source, unreachable = withServerVariables(ctx, u.CLI, source)
+	}
 	files := composefile.Load(ctx, source)
 	options := compose.Options{NoBuild: u.flags.noBuild, Preview: u.flags.check || u.flags.plan}
-	var unreachable error
-	if !u.flags.check && files.Refusals() == 0 {
+	if unreachable != nil && files.Refusals() > 0 && u.Format == output.AsTable {
+		u.Notify("the variables on the server could not be read: %v", unreachable)
+	}
+	if !u.flags.check && files.Refusals() == 0 && unreachable == nil {
 		options.Binds, unreachable = u.readBinds(ctx, files.Name)
 	}
 	u.project = compose.Translate(files, options)
@@ -121,6 +129,7 @@ func (u *up) readProject(ctx context.Context) error {
 		return nil
 	}
 	u.result.Binds = u.project.Input().Binds
+	u.result.Variables = files.VariableSources()
 	if err := u.addHosts(); err != nil {
 		return err
 	}

@@ -70,6 +70,7 @@ func (p *project) fillPlan(ctx context.Context, out *model.ComposePlan) error {
 			out.Risks = append(out.Risks, w.Message)
 		}
 	}
+	p.describeServerVariables(out)
 	out.MissingImages = p.missingImages
 	out.StaleImages = slices.Sorted(maps.Keys(p.staleImages))
 	return nil

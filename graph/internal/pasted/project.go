@@ -84,7 +84,7 @@ func translate(ctx context.Context, r *registry.Registry, in model.ComposeInput)
 	return p, nil
 }
 
-// readSource sets p.base, and returns the input with the stored variables of that version.
+// readSource sets p.base, and returns the input with the stored variables of that version and of the project.
 func (p *project) readSource(ctx context.Context) (composefile.Source, error) {
 	source := composefile.Source{
 		Name:     p.in.Name,
@@ -98,13 +98,18 @@ func (p *project) readSource(ctx context.Context) (composefile.Source, error) {
 		p.base = *known.Applied
 	}
 	stored, err := p.registry.Versions().FileOf(ctx, source.Name, p.base.Version)
+	if err != nil {
+		return source, err
+	}
 	if stored != nil {
 		source.Stored = stored.Variables
 	}
 	for _, name := range p.in.RemoveVariables {
 		delete(source.Stored, name)
 	}
-	return source, err
+	return source.WithServerVariables(func(project string) (*model.ProjectVariables, error) {
+		return p.registry.Versions().Variables(ctx, project)
+	})
 }
 
 // complete adds to a project without refusals its hosts, the volumes of its local paths, and the images to pull.
@@ -166,5 +171,7 @@ func (p *project) input() model.ApplyProjectInput {
 // file returns what is stored with the version. A byte order mark and the kind of line ends make no new version.
 func (p *project) file() *registry.ProjectFile {
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(p.in.File, "\ufeff"))
-	return &registry.ProjectFile{Text: text, Variables: p.Files.Env}
+	variables := maps.Clone(p.Files.Env)
+	maps.DeleteFunc(variables, func(name, _ string) bool { return p.Files.IsOnServer(name) })
+	return &registry.ProjectFile{Text: text, Variables: variables}
 }

@@ -142,6 +142,10 @@ func (f *Files) readServiceFiles(s *types.ServiceConfig) {
 }
 
 func (f *Files) readServiceFile(at Path, file types.EnvFile, into types.Mapping, lookup func(string) (string, bool)) {
+	if server := f.serverVariablesOf(file); len(server) > 0 && at[2] == "env_file" {
+		file.Required = false
+		defer maps.Copy(into, server)
+	}
 	switch text, err := f.readText(File{Name: file.Path}); {
 	case errors.Is(err, ErrNoDisk) && at[2] == "env_file" && filepath.Clean(file.Path) == ".env" && file.Format == "":
 		maps.Copy(into, f.Env)

@@ -40,6 +40,9 @@ type Source struct {
 	Profiles []string // default COMPOSE_PROFILES
 	// LookupEnv has variables that override those of EnvFiles; default none.
 	LookupEnv func(name string) (string, bool)
+
+	server      types.Mapping               // placeholders of the variables on the server
+	lookupShell func(string) (string, bool) // LookupEnv without them
 }
 
 // Files are the merged files of a project.
@@ -90,6 +93,7 @@ func Load(ctx context.Context, source Source) *Files {
 	}
 	for name, s := range project.Services {
 		f.readServiceFiles(&s)
+		f.checkPassedVariables(s)
 		project.Services[name] = s
 	}
 	return f

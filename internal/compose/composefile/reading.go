@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"github.com/muster-cloud/muster/internal/placeholder"
 )
 
 // Reading is a variable that the files read.
@@ -15,7 +17,7 @@ type Reading struct {
 	Set         bool
 	// EnvFile is the env_file that gives the variable to a service, relative to the project; empty for a substitution.
 	EnvFile string
-	// From is the absolute path of the file with the value; empty for the caller's environment.
+	// From is the absolute path of the file with the value; empty for the caller's environment and the server.
 	From string
 }
 
@@ -42,6 +44,7 @@ func (f *Files) noteVariable(name string, lookup func(string) (string, bool)) {
 		r.From = f.read.origins[name]
 	}
 	f.read.variables[key] = r
+	f.noteServerVariables(r.Value)
 }
 
 // noteEnvFile records the variables that an env_file of a service has added or changed.
@@ -52,6 +55,7 @@ func (f *Files) noteEnvFile(path string, before, after types.Mapping) {
 	for name, value := range after {
 		if old, known := before[name]; !known || old != value {
 			f.read.variables[[2]string{short, name}] = Reading{name, value, true, short, from}
+			f.noteServerVariables(value)
 		}
 	}
 }
@@ -61,6 +65,12 @@ func (f *Files) Readings() (variables []Reading, envFiles []string) {
 	variables = slices.SortedFunc(maps.Values(f.read.variables), func(a, b Reading) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.EnvFile, b.EnvFile))
 	})
+	for k, r := range variables {
+		if f.IsFromServer(r) {
+			variables[k].Value = placeholder.Variable.Of(r.Name) // also an empty one has not lost its value
+			variables[k].From = ""
+		}
+	}
 	return variables, sortedKeys(f.read.envFiles)
 }
 

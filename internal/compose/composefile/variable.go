@@ -111,6 +111,9 @@ func (f *Files) checkText(p place) {
 		f.refuseAt(p, "%s", explainSubstitution(p.node.Value, err))
 		return
 	}
+	if !takesServerVariables(p.keys) {
+		f.refuseServerVariables(p, result)
+	}
 	for _, match := range plainReference().FindAllStringSubmatch(p.node.Value, -1) {
 		name := cmp.Or(match[1], match[2])
 		if _, set := p.in.lookup(name); set || name == "" || f.isExhausted() || !p.dependsOn(name, result) {

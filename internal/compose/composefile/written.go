@@ -11,6 +11,8 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/muster-cloud/muster/internal/placeholder"
 )
 
 // maxFlatKeyBytes bounds the result of FlattenYAML, which repeats each key in all keys below it.
@@ -107,6 +109,11 @@ func (s WrittenService) Pairs(fileKey string, keys ...string) (pairs types.Mappi
 			if isSet {
 				pairs[name] = text
 			}
+		}
+	}
+	for name, value := range pairs {
+		if strings.HasPrefix(name, "TRAEFIK_") && strings.Contains(value, string(placeholder.Variable)) {
+			return pairs, false // the setting is on the server
 		}
 	}
 	return pairs, reader.Refusals() == 0

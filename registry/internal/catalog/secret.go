@@ -12,9 +12,11 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
+func newValueID() string { return strings.ToLower(rand.Text()) }
+
 // storeValue stores a value under a new id. secret is the key of a named secret, or "".
 func storeValue(w *Writes, secret string, value []byte, reason string) (id string, err error) {
-	id = strings.ToLower(rand.Text())
+	id = newValueID()
 	return id, core.SecretValues.Put(w, id, &core.SecretValue{Secret: secret}, value, reason)
 }
 
@@ -81,6 +83,9 @@ func DeleteUnusedSecrets(v View, w *Writes) {
 // isValueNeeded reports whether to keep a value. A rollback restores those of Runtime.Secrets, but no earlier value of
 // a named secret.
 func isValueNeeded(v View, id string, value *core.SecretValue) bool {
+	if value.Variable != "" {
+		return isVariableNeeded(v, id, value.Variable)
+	}
 	if value.Secret == "" {
 		return state.HasUser(v, state.SecretValue, id, state.AnyUser)
 	}

@@ -18,8 +18,8 @@ func HideOutput(v View, text string, instances ...*model.Instance) string {
 		}
 		values = append(values, i.Env)
 		for _, s := range v.ServicesOf(i.ID) {
-			secrets := secretsToHide(v, s)
-			values = append(values, remainsOf(secrets, s.Env), s.Env, secrets)
+			env, secrets := ProcessEnv(v, s), secretsToHide(v, s)
+			values = append(values, remainsOf(secrets, env), variablesToHide(v, s), env, secrets)
 		}
 	}
 	return redact.Output(text, values...)
@@ -30,7 +30,7 @@ func HideServiceOutput(v View, text string, i *model.Instance, s *model.Service)
 	if text == "" {
 		return text
 	}
-	return redact.Output(text, i.Env, s.Env, secretsToHide(v, s))
+	return redact.Output(text, i.Env, variablesToHide(v, s), ProcessEnv(v, s), secretsToHide(v, s))
 }
 
 // remainsOf returns what an agent leaves of the secrets that contain the value of a variable. Agents hide the variables

@@ -15,6 +15,8 @@ const SecretValues = state.Kind[SecretValue](model.KindSecretValue)
 type SecretValue struct {
 	Secret string `json:"secret,omitempty"` // PROJECT/NAME; empty: it is a part of a release
 	Lost   bool   `json:"lost,omitempty"`   // set by the store, after the loss of its key
+	// Variable is PROJECT/NAME for a value of a project's variable, which has no Secret.
+	Variable string `json:"variable,omitempty"`
 }
 
 // LoadSecret returns the value with an id, whatever the scope of the view.

@@ -44,7 +44,7 @@ func sumDefinitions(v View) uint64 {
 	for o := range v.Objects() {
 		switch o.Kind {
 		case model.KindProject, model.KindProjectVersion, model.KindSecret, model.KindSecretValue, model.KindHost,
-			model.KindAlertTarget, model.KindSetting:
+			model.KindAlertTarget, model.KindSetting, model.KindProjectVariable:
 			add(o.ID, o.Revision)
 		case model.KindCertificate, model.KindIssuer:
 			add(o.ID, string(o.Sealed))

@@ -118,14 +118,15 @@ func serviceAssignments(v View, services []*model.Service, now time.Time) []*mod
 			continue
 		}
 		standby := s.Replica != nil && !s.Replica.Serving || v.AnyInstance(s.InstanceID).Isolated
+		env := core.ProcessEnv(v, s)
 		assigned := &model.ServiceAssignment{
 			ID: s.ProcessID(), Generation: s.Generation, Name: s.Name, Desired: s.Desired, Announced: onlyWatched(s),
 			Drain: fleet.DrainTimeLeft(s.DrainUntil, s.DrainFor, now),
 			Ended: s.Desired == model.WantRunning &&
 				(s.Status == model.ServiceStopped || s.Status == model.ServiceFailed),
-			DeployURL: s.DeployURL, SHA256: s.SHA256, Command: s.Command, Env: s.Env, User: s.User, Dir: s.Dir,
+			DeployURL: s.DeployURL, SHA256: s.SHA256, Command: s.Command, Env: env, User: s.User, Dir: s.Dir,
 			Port: s.Port, Publish: s.Publish, Checks: s.Checks, Restart: s.Restart, StopSignal: s.StopSignal,
-			Record: recordOf(v, s), MissingEnv: missingEnv(s),
+			Record: recordOf(v, s), MissingEnv: missingEnv(s, env),
 			SharedPort: s.SharedPort(), Standby: standby,
 			Runtime: s.Runtime,
 		}

@@ -208,10 +208,10 @@ func (r *Area) foundService(
 }
 
 // missingEnv returns the names of environment variables whose values were lost with the history that deployed the
-// service.
-func missingEnv(s *model.Service) []string {
+// service, or with the encryption key.
+func missingEnv(s *model.Service, env model.Map) []string {
 	return slices.DeleteFunc(append([]string{}, s.EnvNames...), func(name string) bool {
-		_, known := s.Env[name]
+		_, known := env[name]
 		return known
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/placeholder"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -95,6 +96,7 @@ func releaseUses(v View, r *model.Release) *userRow {
 	row.add(ImageName, r.Spec.Image)
 	row.add(ImageDigest, r.ImageDigest)
 	row.add(Upload, model.UploadChecksum(r.Spec.DeployURL))
+	row.add(VariableValue, placeholder.Value.KeysIn(r.Env)...)
 	row.addMounts(User{Release: r, App: v.App(r.AppID)})
 	return row
 }
@@ -113,6 +115,7 @@ func serviceUses(_ View, s *model.Service) *userRow {
 	row := &userRow{id: serviceRow + string(sequenced(s.ID)), object: string(s.ID)}
 	if !s.Gone() {
 		row.add(Upload, model.UploadChecksum(s.DeployURL))
+		row.add(VariableValue, placeholder.Value.KeysIn(s.Env)...)
 		row.addMounts(User{Service: s})
 	}
 	return row
@@ -124,6 +127,7 @@ func objectUses(_ View, o *model.Object) (row *userRow) {
 		j := Jobs.decode(o)
 		row = &userRow{id: jobRow + o.ID, object: o.ID}
 		row.add(ImageName, j.Image)
+		row.add(VariableValue, slices.Collect(placeholder.Value.Keys(string(o.Sealed)))...)
 		row.addMounts(User{Job: j})
 		for _, name := range slices.AppendSeq(slices.Clip(j.Secrets), maps.Values(j.SecretEnv)) {
 			row.add(SecretName, SecretKey(j.Project, name))

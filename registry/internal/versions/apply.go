@@ -1,6 +1,7 @@
 package versions
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"sync"
@@ -66,6 +67,9 @@ func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, fi
 		return nil, err
 	}
 	t.file = file
+	if err := cmp.Or(t.takeCommit(), t.pinVariables(r.core.View())); err != nil {
+		return nil, err
+	}
 	t.actor = model.PrincipalOf(ctx).Actor().Name
 	for _, m := range t.members {
 		if err := r.uses.Apps.PrepareMember(ctx, &m.App); err != nil {

@@ -23,6 +23,9 @@ type target struct {
 	needsConsent  bool
 	assumedImages []*model.Image  // of a plan
 	warnings      []model.Warning // that are found before the commit
+
+	commit   *model.GitCommit // may be nil
+	valueIDs model.Map        // of the variables of the project that it uses, by name
 }
 
 // member is an app of a target.

@@ -95,6 +95,10 @@ func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) er
 		Actor:      c.actor,
 		CreatedAt:  state.Stamp(c.core.Opts.Now()),
 		Variables:  cmp.Or(c.Checkout, &model.Checkout{}).Variables,
+		Commit:     c.commit,
+	}
+	if err := c.recordValueIDs(v, version); err != nil {
+		return err
 	}
 	sealed, err := encodeSealed(v, version, c.file)
 	if err != nil {
@@ -102,7 +106,7 @@ func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) er
 	}
 	earlier := core.VersionsOf(v, c.Name)
 	if len(earlier) > 0 && slices.EqualFunc(earlier[0].Apps, version.Apps, isSameApp) &&
-		bytes.Equal(sealedOf(v, earlier[0]), sealed) {
+		bytes.Equal(sealedOf(v, earlier[0]), sealed) && maps.Equal(earlier[0].ValueIDs, version.ValueIDs) {
 		return nil
 	}
 	if k := slices.IndexFunc(earlier, func(o *model.ProjectVersion) bool { return o.Completed }); k >= 0 {

@@ -72,6 +72,7 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 	remembered.addApps(v, members)
 	if in.Volumes {
 		plan.Warnings = append(plan.Warnings, remembered.forgetApps(&target{})...)
+		warnOfKeptVariables(v, in.Name, plan)
 	}
 	plan.Jobs = r.removeJobs(v, w, in.Name, members)
 	rememberNodes(applied, members)

@@ -63,6 +63,7 @@ func (r *Area) formerTarget(ctx context.Context, in model.RollbackProjectInput) 
 		rollbackOf:   version.Number,
 		runsOneShots: in.RunOneShots,
 		needsConsent: true,
+		commit:       version.Commit,
 	}
 	for _, a := range version.Apps {
 		m := formerMember(v, version.Project, a)
@@ -79,7 +80,7 @@ func (r *Area) formerTarget(ctx context.Context, in model.RollbackProjectInput) 
 		}
 	}
 	r.warnOfFills(ctx, v, t)
-	return t, t.restoreSealed(v, version)
+	return t, cmp.Or(t.restoreValueIDs(v, version), t.restoreSealed(v, version))
 }
 
 func formerMember(v View, project string, a model.VersionApp) *member {

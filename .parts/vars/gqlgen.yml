@@ -1,0 +1,2 @@
+  GitCommitInput:
+    model: github.com/muster-cloud/muster/model.GitCommit

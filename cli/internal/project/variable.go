@@ -1,0 +1,189 @@
+package project
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/access"
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/internal/textfile"
+	"github.com/muster-cloud/muster/model"
+)
+
+const envSetLong = `Store variables for a project, which need not exist yet. They are encrypted, and no command
+prints them again. The next muster up uses them, in place of those of .env and the shell.
+They serve environment, env_file: .env and secrets; other keys cannot use them.
+
+Other users can see arguments, so give a password by its NAME alone. A terminal then asks
+for it. Otherwise it comes from standard input, without the final line break.`
+
+const envSetExamples = `  muster project env set shop --file .env
+  muster project env set shop MODE=live DB_PASSWORD
+  muster project env set shop TLS_KEY <tls.key`
+
+func envCommand(cli *kit.CLI) *cobra.Command {
+	return kit.NewGroup("env", "Variables on the server, so that a clone needs no .env",
+		envListCommand(cli), envSetCommand(cli), envUnsetCommand(cli))
+}
+
+func envSetCommand(cli *kit.CLI) *cobra.Command {
+	var file string
+	c := &cobra.Command{
+		Use:         "set PROJECT [NAME[=VALUE]...]",
+		Short:       "Store variables for the next deployment",
+		Long:        envSetLong,
+		Example:     envSetExamples,
+		Annotations: kit.Ignores("no-color"),
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 || strings.Contains(args[0], "=") || len(args) == 1 && file == "" {
+				return exit.UsageError("give a project, and then NAME=VALUE, NAME or --file")
+			}
+			return nil
+		},
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			in := model.SetProjectVariablesInput{Project: args[0]}
+			if in.Variables, err = readVariables(c.Context(), cli, args[1:], file == "-"); err != nil {
+				return err
+			}
+			if in.File, err = readEnvFile(cli, file); err != nil {
+				return exit.UsageError("--file: %w", err)
+			}
+			return changeVariables(c.Context(), cli, in, "stored")
+		},
+	}
+	c.Flags().StringVarP(&file, "file", "f", "", "`FILE` in the format of .env, or - for standard input")
+	return c
+}
+
+func readEnvFile(cli *kit.CLI, name string) (_ string, err error) {
+	var text []byte
+	switch name {
+	case "":
+	case "-":
+		text, err = textfile.ReadFrom(cli.Std.In, "standard input", model.MaxComposeVariablesBytes)
+	default:
+		text, err = textfile.Read(name, model.MaxComposeVariablesBytes)
+	}
+	for i, line := range strings.Split(string(text), "\n") { // JSON would replace invalid bytes
+		if err := textfile.CheckUTF8(line); err != nil && !strings.HasPrefix(line, "#") {
+			return "", fmt.Errorf("line %d: %w", i+1, err)
+		}
+	}
+	return string(text), err
+}
+
+// readVariables returns the variables of the arguments. inputTaken reports that standard input has another use.
+func readVariables(ctx context.Context, cli *kit.CLI, args []string, inputTaken bool) (_ model.Map, err error) {
+	all := model.Map{}
+	for _, arg := range args {
+		name, value, given := strings.Cut(arg, "=")
+		if !given {
+			if inputTaken {
+				return nil, exit.UsageError("standard input has only one value; write the others as NAME=VALUE")
+			}
+			if value, err = readValue(ctx, cli, name); err != nil {
+				return nil, err
+			}
+			inputTaken = !output.IsTerminal(cli.Std.In)
+		}
+		all[name] = value
+	}
+	return all, nil
+}
+
+func readValue(ctx context.Context, cli *kit.CLI, name string) (value string, err error) {
+	if terminal, isFile := cli.Std.In.(*os.File); isFile && output.IsTerminal(terminal) {
+		value, err = access.ReadHidden(ctx, terminal, cli.Std.Err, "Value of "+name+" (one line): ")
+	} else {
+		var text []byte
+		text, err = textfile.ReadFrom(cli.Std.In, "standard input", model.MaxVariableBytes)
+		value = strings.TrimSuffix(string(text), "\n")
+	}
+	switch {
+	case ctx.Err() != nil:
+		return "", ctx.Err()
+	case err != nil:
+		return "", exit.UsageError("cannot read the value: %w", err)
+	case value == "": // pipelines turn a missing secret into an empty one
+		return "", exit.UsageError("standard input has no value; write NAME=VALUE, or NAME= for an empty one")
+	}
+	return value, nil
+}
+
+func envUnsetCommand(cli *kit.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use:         "unset PROJECT NAME...",
+		Short:       "Remove variables; apps keep them until the next deployment",
+		Annotations: kit.Ignores("no-color"),
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) < 2 {
+				return exit.UsageError("give a project, and the names of its variables")
+			}
+			return nil
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			in := model.SetProjectVariablesInput{Project: args[0], Remove: args[1:]}
+			return changeVariables(c.Context(), cli, in, "removed")
+		},
+	}
+}
+
+func changeVariables(ctx context.Context, cli *kit.CLI, in model.SetProjectVariablesInput, verb string) error {
+	if err := in.Validate(); err != nil {
+		return err
+	}
+	api, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	out, err := api.SetProjectVariables(ctx, in)
+	if err != nil {
+		return err
+	}
+	return cli.PrintResult(out, func(w io.Writer) {
+		if len(out.Changed) == 0 {
+			_, _ = fmt.Fprintf(w, "the variables of %s are unchanged\n", in.Project)
+			return
+		}
+		_, _ = fmt.Fprintf(w, "%s %s; this takes effect with the next muster up of %s\n", verb,
+			output.JoinWords(out.Changed, "and"), in.Project)
+	})
+}
+
+func envListCommand(cli *kit.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use:   "list PROJECT",
+		Short: "List the variables of a project, without their values",
+		Args:  kit.ExactArgs(1, "the name of a project"),
+		RunE: func(c *cobra.Command, args []string) error {
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
+			all, err := api.ProjectVariables(c.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return cli.PrintResult(all, func(w io.Writer) { printVariables(cli, w, all) })
+		},
+	}
+}
+
+func printVariables(cli *kit.CLI, w io.Writer, all *model.ProjectVariables) {
+	t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1}}
+	t.AddRow("NAME", "STATUS", "CHANGED", "BY")
+	for _, o := range all.Variables {
+		t.AddRow(o.Name, string(o.Status), output.FormatTime(o.UpdatedAt), o.UpdatedBy)
+	}
+	for _, name := range all.Pasted {
+		t.AddRow(name, "PASTED", "", "")
+	}
+	t.Print(w)
+}

@@ -1,0 +1,28 @@
+package client
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
+)
+
+// ProjectVariables returns the variables that the server stores for a project, without their values.
+func (c *Client) ProjectVariables(ctx context.Context, project string) (*model.ProjectVariables, error) {
+	pick := func(r *operations.ListProjectVariablesResponse) *model.ProjectVariables { return r.ProjectVariables }
+	return repeat(ctx, c, newCall(operations.ListProjectVariables, project, pick))
+}
+
+// SetProjectVariables sets and removes variables for the next deployment of a project, which need not exist yet.
+// NOT_FOUND: a variable to remove is not set.
+func (c *Client) SetProjectVariables(
+	ctx context.Context, input model.SetProjectVariablesInput,
+) (*model.SetProjectVariablesPayload, error) {
+	pick := func(r *operations.SetProjectVariablesResponse) *model.SetProjectVariablesPayload {
+		return r.SetProjectVariables
+	}
+	if len(input.Remove) > 0 { // a repetition would not find them
+		return once(ctx, c, newCall(operations.SetProjectVariables, input, pick))
+	}
+	return repeat(ctx, c, newCall(operations.SetProjectVariables, input, pick))
+}

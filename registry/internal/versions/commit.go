@@ -1,0 +1,21 @@
+package versions
+
+import (
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// takeCommit moves the commit out of the checkout, so that a commit without a change of the project writes nothing.
+func (t *target) takeCommit() error {
+	if t.Checkout == nil || t.Checkout.Commit == nil {
+		return nil
+	}
+	t.commit = t.Checkout.Commit
+	t.Checkout = new(*t.Checkout)
+	t.Checkout.Commit = nil
+	if hash := t.commit.Hash; len(hash) != 40 && len(hash) != 64 || strings.Trim(hash, "0123456789abcdef") != "" {
+		return model.InvalidField("checkout.commit.hash", "it needs 40 or 64 hexadecimal digits in lower case")
+	}
+	return model.CheckText("checkout.commit.subject", t.commit.Subject, model.MaxCommitSubjectBytes)
+}

@@ -1,0 +1,116 @@
+package versions
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/internal/placeholder"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// Variables returns the variables of a project without their values. The project need not exist.
+func (r *Area) Variables(ctx context.Context, project string) (*model.ProjectVariables, error) {
+	file, err := r.FileOf(ctx, project, 0) // checks the caller
+	if err := cmp.Or(err, model.CheckProjectName("project", project)); err != nil {
+		return nil, err
+	}
+	v := r.core.View()
+	all, latest := catalog.VariablesOf(v, project), latestVersion(v, project)
+	out := &model.ProjectVariables{Variables: []model.ProjectVariable{}, Pasted: []string{}}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		o := all[name]
+		o.Status = variableStatus(v, o, latest)
+		out.Variables = append(out.Variables, o.ProjectVariable)
+	}
+	for _, name := range slices.Sorted(maps.Keys(core.ValueOrZero(file).Variables)) {
+		if _, overridden := all[name]; !overridden {
+			out.Pasted = append(out.Pasted, name)
+		}
+	}
+	return out, nil
+}
+
+// latestVersion returns the zero value if there is none.
+func latestVersion(v View, project string) model.ProjectVersion {
+	return core.ValueOrZero(core.ProjectVersions.Get(v, core.VersionKey(project, appliedOf(v, project).Version)))
+}
+
+func variableStatus(v View, o catalog.Variable, latest model.ProjectVersion) model.ProjectVariableStatus {
+	_, found := core.LoadSecret(v, o.ValueID)
+	switch deployed := latest.ValueIDs[o.Name]; {
+	case !found:
+		return model.VariableLost
+	case deployed == o.ValueID:
+		return model.VariableDeployed
+	case deployed != "" || latest.RollbackOf > 0 || !latest.CreatedAt.After(o.UpdatedAt):
+		return model.VariablePending
+	}
+	return model.VariableUnused
+}
+
+// recordValueIDs notes which values a new version has. An app that the target leaves alone may have an earlier one.
+func (t *target) recordValueIDs(v View, version *model.ProjectVersion) error {
+	present := catalog.VariablesOf(v, t.Name)
+	version.ValueIDs = model.Map{}
+	if slices.ContainsFunc(version.Apps, func(a model.VersionApp) bool { return t.member(a.Name) == nil }) {
+		maps.Copy(version.ValueIDs, latestVersion(v, t.Name).ValueIDs)
+	}
+	for name, id := range t.valueIDs {
+		if t.rollbackOf == 0 && present[name].ValueID != id {
+			return model.Errorf(model.Conflict, "the variable %s has changed during this request: repeat it", name)
+		}
+		version.ValueIDs[name] = id
+	}
+	for _, a := range version.Apps {
+		for _, id := range core.Sorted(placeholder.Value.KeysIn(v.Release(a.AppID, a.Release).Env)) {
+			project, name := core.VariableOf(v, id)
+			if strings.EqualFold(project, t.Name) && present[name].ValueID != id {
+				version.ValueIDs[name] = id
+			}
+		}
+	}
+	return nil
+}
+
+// restoreValueIDs gives a rollback the values of its version, and warns of those that have changed since.
+func (t *target) restoreValueIDs(v View, version *model.ProjectVersion) error {
+	t.valueIDs = version.ValueIDs
+	present := catalog.VariablesOf(v, t.Name)
+	var names []string
+	for name, id := range version.ValueIDs {
+		if core.ValueOrZero(core.SecretValues.Get(v, id)).Lost {
+			return model.Errorf(model.Conflict, "the variables of version %d were lost with the encryption key: set "+
+				"them again, and deploy its files", version.Number)
+		}
+		if present[name].ValueID != id {
+			names = append(names, name)
+		}
+	}
+	if len(names) > 0 {
+		t.warnings = append(t.warnings, model.Warning{
+			Code: model.WarnVariablesRestored,
+			Message: "until the next deployment, the apps get earlier values of variables on the server: " +
+				strings.Join(core.Sorted(names), ", "),
+			Avoid:       "deploy the earlier files instead",
+			Acknowledge: "do nothing",
+		})
+	}
+	return nil
+}
+
+// warnOfKeptVariables tells a user who removes a project for good what is left.
+func warnOfKeptVariables(v View, project string, plan *model.ProjectPlan) {
+	if names := slices.Sorted(maps.Keys(catalog.VariablesOf(v, project))); len(names) > 0 {
+		plan.Warnings = append(plan.Warnings, model.Warning{
+			Code:        model.WarnVariablesKept,
+			Message:     "the server keeps the variables of " + project + ": " + core.JoinFirst(names, ", "),
+			Avoid:       "remove them with muster project env unset " + project + " NAME...",
+			Acknowledge: "do nothing",
+		})
+	}
+}

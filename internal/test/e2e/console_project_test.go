@@ -39,6 +39,7 @@ func TestConsole_Project(t *testing.T) {
 	u.rollBack()
 	u.restoreBackup(backups)
 	u.lookAsViewer()
+	u.storeVariable()
 	u.stopAndRemove()
 }
 
@@ -147,6 +148,23 @@ func (u projectUser) lookAsViewer() {
 	b.lacks("main td button, main .primary")
 	b.visit("new-project/guests")
 	b.shows("main", "Read only")
+}
+
+func (u projectUser) storeVariable() {
+	u.section("Variables")
+	u.press("Set variables")
+	u.paste("Names and values", "STORE=store:8080\nEXTRA=1")
+	u.press("Save")
+	u.shows("tr[data-id=STORE]", "Pending")
+	u.confirm("Remove EXTRA", "next deployment", "Remove")
+	u.lacks("tr[data-id=EXTRA]")
+	u.inspect("project-variables")
+	u.press("Edit and deploy", "Show the plan")
+	u.shows(".plan", "Variables from the server: STORE")
+	u.inspect("project-variables-plan")
+	u.press("Deploy")
+	u.shows(".title", "Version 4", "Running")
+	u.https.awaitPage(guestsURL, "guests: ada.")
 }
 
 func (u projectUser) stopAndRemove() {

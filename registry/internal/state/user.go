@@ -15,14 +15,15 @@ type ResourceKind byte
 
 // The kinds of resources, with what identifies them.
 const (
-	Volume      ResourceKind = iota + 1 // its name
-	ImageName                           // the name or reference, as its user spells it
-	ImageDigest                         // the digest
-	Upload                              // the checksum in a deployUrl
-	MountedFile                         // the id of a mounted file, or of a part of a fill
-	SecretName                          // SecretKey; only for users that get the present value at each start
-	SecretValue                         // the id
-	keptRelease                         // the id of a release in a version
+	Volume        ResourceKind = iota + 1 // its name
+	ImageName                             // the name or reference, as its user spells it
+	ImageDigest                           // the digest
+	Upload                                // the checksum in a deployUrl
+	MountedFile                           // the id of a mounted file, or of a part of a fill
+	SecretName                            // SecretKey; only for users that get the present value at each start
+	SecretValue                           // the id
+	VariableValue                         // the id of a value of a project's variable
+	keptRelease                           // the id of a release in a version
 )
 
 // UserKind is a reason for which a resource is needed.

@@ -53,6 +53,32 @@ func variableStatus(v View, o catalog.Variable, latest model.ProjectVersion) mod
 	return model.VariableUnused
 }
 
+// pinVariables gives a target the present values of its project's variables.
+func (t *target) pinVariables(v View) (err error) {
+	p := catalog.NewPinning(v, t.Name)
+	t.valueIDs = p.IDs
+	for _, m := range t.members {
+		if err := p.PinApp(&m.App); err != nil {
+			return m.qualify(err)
+		}
+	}
+	t.Jobs = slices.Clone(t.Jobs)
+	for k := range t.Jobs {
+		if t.Jobs[k].Env, err = p.PinEnv(t.Jobs[k].Env); err != nil {
+			return t.qualifyJob(k, err)
+		}
+	}
+	if len(p.IDs) == 0 && t.Checkout == nil && t.file == nil && len(catalog.VariablesOf(v, t.Name)) > 0 {
+		t.warnings = append(t.warnings, model.Warning{
+			Code:        model.WarnVariablesIgnored,
+			Message:     "the server has variables for " + t.Name + ", and this deployment uses none of them",
+			Avoid:       "upgrade muster on the machine that deploys",
+			Acknowledge: "do nothing",
+		})
+	}
+	return nil
+}
+
 // recordValueIDs notes which values a new version has. An app that the target leaves alone may have an earlier one.
 func (t *target) recordValueIDs(v View, version *model.ProjectVersion) error {
 	present := catalog.VariablesOf(v, t.Name)

@@ -16,7 +16,7 @@ const choices: Record<string, [string, TimelineFilter]> = {
   ...Object.fromEntries(
     Object.entries<ChangeKind[]>({
       Apps: ['APP', 'RELEASE'],
-      Projects: ['PROJECT', 'PROJECT_VERSION', 'PROJECT_MOVE'],
+      Projects: ['PROJECT', 'PROJECT_VERSION', 'PROJECT_MOVE', 'PROJECT_VARIABLE'],
       Hosts: ['HOST', 'CERTIFICATE'],
       Jobs: ['JOB', 'JOB_RUN'],
       Secrets: ['SECRET'],

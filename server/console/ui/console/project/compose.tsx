@@ -11,6 +11,7 @@ import { href } from '../route';
 import { type Draft, useDraft } from './draft';
 import { Editor } from './editor';
 import { Review } from './review';
+import { Variables } from './variables';
 
 const example = `name: hello
 services:
@@ -56,6 +57,7 @@ function Form({ project, stored }: { project: string; stored?: ComposeSourceQuer
   const { input, edit } = draft;
   const findings = (draft.current && draft.result?.findings) || [];
   const names = stored?.composeFile?.variableNames ?? [];
+  const name = project || (draft.result?.name ?? '');
   return (
     <div
       className="compose"
@@ -120,6 +122,7 @@ function Form({ project, stored }: { project: string; stored?: ComposeSourceQuer
             'They replace ${NAME} in the file, and are stored for the next deployment.'
           )}
         </Editor>
+        {name && <Variables key={name} project={name} onChange={() => draft.edit({})} />}
       </div>
       <Review draft={draft} />
     </div>

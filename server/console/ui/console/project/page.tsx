@@ -1,6 +1,6 @@
-import { Archive, Clock, FileCode2, Layers, LifeBuoy, Lock, Undo2 } from 'lucide-react';
+import { Archive, Clock, FileCode2, GitCommitHorizontal, Layers, LifeBuoy, Lock, Undo2 } from 'lucide-react';
 import type { ReactNode } from 'react';
-import { useConsole } from '../context';
+import { useConsole, useMay } from '../context';
 import { quoted, sentence, some } from '../format';
 import { projectOf } from '../line';
 import * as api from '../operations';
@@ -18,13 +18,15 @@ import { Actions } from './actions';
 import { PastApps } from './past';
 import { Picture } from './picture';
 import { type App, isProblem, type Project, verdictOf, volumeNamesOf } from './project';
-import { hasDrifted, RollbackDialog, Versions } from './versions';
+import { Variables } from './variables';
+import { Commit, hasDrifted, RollbackDialog, Versions } from './versions';
 
 // The states of hosts and the sizes of volumes can change without an event.
 const pollEvery = 5000;
 
 export function ProjectPage({ name }: { name: string }): ReactNode {
   const { at, present } = useConsole();
+  const mayDeploy = useMay('OPERATOR', true);
   const isOwn = (id: string): boolean => {
     const app = present.lines.APP.get(id);
     return app !== undefined && projectOf(app).toLowerCase() === name.toLowerCase();
@@ -82,6 +84,7 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
           ),
           Logs: hasApps && <AppLogs apps={project.apps} />,
           Versions: project.versions.length > 0 && <Versions project={project} />,
+          Variables: mayDeploy && project.applied && <Variables project={project.name} />,
           Data: volumeNames.length > 0 && (
             <>
               {hasApps && (
@@ -118,6 +121,7 @@ function Origin({
           <Clock /> Version {latest.number} · <Ago at={latest.createdAt} />
         </span>
       )}
+      {latest?.commit && (<span><GitCommitHorizontal /> <Commit of={latest.commit} /></span>)}
       {applied?.source && (
         <span>
           <FileCode2 /> From <bdi>{applied.source}</bdi>

@@ -63,6 +63,9 @@ export function Review({ draft }: { draft: Draft }): ReactNode {
         {result && <Findings findings={result.findings} />}
         <Hosts draft={draft} />
         {result?.plan && <Effect plan={result.plan} services={result.services} asked={result.risks} />}
+        {result && result.serverVariables.length > 0 && (
+          <p className="muted">Variables from the server: {result.serverVariables.join(', ')}</p>
+        )}
         <Options draft={draft} />
         {questions.length > 0 && (
           <div className="plan-consent">

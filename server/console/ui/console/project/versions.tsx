@@ -7,6 +7,7 @@ import { Opens } from '../parts/action';
 import { Code } from '../parts/copy';
 import { Ask } from '../parts/dialog';
 import { Trouble } from '../parts/page';
+import { Note } from '../parts/resource';
 import { State, type Verdict } from '../parts/state';
 import { Table } from '../parts/table';
 import { Ago } from '../parts/time';
@@ -46,6 +47,15 @@ function describeChanges(version: Version, all: Version[]): string {
   return parts.map(([verb, apps]) => `${verb} ${some(apps.map((app) => app.name))}`).join(' · ') || 'No new releases';
 }
 
+export function Commit({ of }: { of: NonNullable<Version['commit']> }): ReactNode {
+  const tree = of.clean ? 'clean' : 'modified';
+  return (
+    <span>
+      <code title={of.hash}>{of.hash.slice(0, 7)}</code> <bdi>{of.subject}</bdi> ({of.clean === null ? 'not checked' : tree})
+    </span>
+  );
+}
+
 export function Versions({ project }: { project: Project }): ReactNode {
   const { name, versions } = project;
   const actions = (v: Version): ReactNode => (
@@ -79,7 +89,7 @@ export function Versions({ project }: { project: Project }): ReactNode {
       columns={[
         { title: 'Version', cell: (v) => <b>{v.number}</b> },
         { title: 'State', cell: (v) => <State of={stateOf(project, v)} /> },
-        { title: 'Changes', long: true, cell: (v) => describeChanges(v, versions) },
+        { title: 'Changes', long: true, cell: (v) => (<>{describeChanges(v, versions)}<Note>{v.commit && <Commit of={v.commit} />}</Note></>) },
         { title: 'Created', cell: (v) => <Ago at={v.createdAt} /> },
         { title: 'By', wide: true, cell: (v) => <bdi>{v.actor}</bdi> },
         { title: 'Actions', cell: actions },

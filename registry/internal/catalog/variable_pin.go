@@ -1,4 +1,4 @@
-package versions
+package catalog
 
 import (
 	"slices"
@@ -6,60 +6,46 @@ import (
 
 	"github.com/muster-cloud/muster/internal/placeholder"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
-// maxFilledSecretBytes limits all secrets of a version that have variables of the project.
+// maxFilledSecretBytes limits all secrets of a request that have variables of the project.
 const maxFilledSecretBytes = 16 << 20
 
-// pinning replaces the placeholders of an input. Its maps have the variables that it has met, by name.
-type pinning struct {
-	view              View
-	project           string
-	stored            map[string]catalog.Variable
-	ids, values, pins model.Map
-	secretBytes       int
+// Pinning replaces the placeholders in a request by the present values of a project's variables. Secrets get the values
+// themselves. Variables get their ids, because releases may be stored without encryption.
+type Pinning struct {
+	// IDs has the ids of the values that were used, by name.
+	IDs model.Map
+
+	view         View
+	project      string
+	stored       map[string]Variable
+	values, pins model.Map // by name
+	secretBytes  int
 }
 
-// pinVariables gives a target the present values of its project's variables. Secrets get the values themselves. The
-// variables of apps and jobs get their ids, because releases may be stored without encryption.
-func (t *target) pinVariables(v View) (err error) {
-	t.valueIDs = model.Map{}
-	p := &pinning{
+// NewPinning begins the Pinning of one request.
+func NewPinning(v View, project string) *Pinning {
+	return &Pinning{
+		IDs:     model.Map{},
 		view:    v,
-		project: t.Name,
-		stored:  catalog.VariablesOf(v, t.Name),
-		ids:     t.valueIDs,
+		project: project,
+		stored:  VariablesOf(v, project),
 		values:  model.Map{},
 		pins:    model.Map{},
 	}
-	for _, m := range t.members {
-		if m.App.Env, err = p.pinEnv(m.App.Env); err != nil {
-			return m.qualify(err)
-		}
-		if m.App.Runtime.Secrets, err = p.fillSecrets(m.App.Runtime.Secrets); err != nil {
-			return m.qualify(err)
-		}
-	}
-	t.Jobs = slices.Clone(t.Jobs)
-	for k := range t.Jobs {
-		if t.Jobs[k].Env, err = p.pinEnv(t.Jobs[k].Env); err != nil {
-			return t.qualifyJob(k, err)
-		}
-	}
-	if len(p.stored) > 0 && len(p.ids) == 0 && t.Checkout == nil && t.file == nil {
-		t.warnings = append(t.warnings, model.Warning{
-			Code:        model.WarnVariablesIgnored,
-			Message:     "the server has variables for " + t.Name + ", and this deployment uses none of them",
-			Avoid:       "upgrade muster on the machine that deploys",
-			Acknowledge: "do nothing",
-		})
-	}
-	return nil
 }
 
-func (p *pinning) loadValues(field string, names []string) error {
+// PinApp gives an input new variables and secrets. Its errors are those of PinEnv.
+func (p *Pinning) PinApp(in *model.DeployAppInput) (err error) {
+	if in.Env, err = p.PinEnv(in.Env); err == nil {
+		in.Runtime.Secrets, err = p.fillSecrets(in.Runtime.Secrets)
+	}
+	return err
+}
+
+func (p *Pinning) loadValues(field string, names []string) error {
 	for _, name := range core.Sorted(names) {
 		id := p.stored[name].ValueID
 		value, found := core.LoadSecret(p.view, id)
@@ -69,14 +55,15 @@ func (p *pinning) loadValues(field string, names []string) error {
 			err.Field = field
 			return err
 		}
-		p.ids[name] = id
+		p.IDs[name] = id
 		p.values[name] = string(value)
 		p.pins[name] = placeholder.Value.Of(id)
 	}
 	return nil
 }
 
-func (p *pinning) pinEnv(env model.Map) (model.Map, error) {
+// PinEnv returns variables with the ids of the values. NOT_FOUND: a variable is not set; INVALID: they are too large.
+func (p *Pinning) PinEnv(env model.Map) (model.Map, error) {
 	names := placeholder.Variable.KeysIn(env)
 	if err := p.loadValues("env", names); err != nil || len(names) == 0 {
 		return env, err
@@ -94,7 +81,7 @@ func (p *pinning) pinEnv(env model.Map) (model.Map, error) {
 	return pinned, asApp.Validate()
 }
 
-func (p *pinning) fillSecrets(mounts []model.SecretMount) ([]model.SecretMount, error) {
+func (p *Pinning) fillSecrets(mounts []model.SecretMount) ([]model.SecretMount, error) {
 	mounts = slices.Clone(mounts)
 	for i, m := range mounts {
 		names := slices.Collect(placeholder.Variable.Keys(string(m.Value)))

@@ -1,0 +1,86 @@
+import { Lock, Plus } from 'lucide-react';
+import type { ReactNode } from 'react';
+import { useConsole } from '../context';
+import { some } from '../format';
+import * as api from '../operations';
+import { Opens } from '../parts/action';
+import { Card } from '../parts/card';
+import { Ask, Field, textOf } from '../parts/dialog';
+import { Trouble } from '../parts/page';
+import { Note } from '../parts/resource';
+import { State } from '../parts/state';
+import { Table } from '../parts/table';
+import { Ago } from '../parts/time';
+import { ofKinds, useQuery } from '../query';
+
+interface Props {
+  project: string;
+  onChange?: () => void;
+}
+
+const severities = { DEPLOYED: 'OK', PENDING: 'WARNING', UNUSED: 'IDLE', LOST: 'WARNING' } as const;
+
+// Variables lists and edits the variables of muster project env.
+export function Variables(props: Props): ReactNode {
+  const loaded = useQuery(api.ProjectVariableList, { project: props.project }, ofKinds('PROJECT_VARIABLE', 'PROJECT_VERSION'));
+  const all = loaded.data?.projectVariables;
+  return (
+    <Card
+      title="Variables on the server"
+      icon={Lock}
+      actions={<Opens label="Set variables" icon={Plus} look="small" whole dialog={() => <SetDialog {...props} />} />}
+    >
+      <Trouble of={loaded} />
+      {all && (
+        <Table
+          label="variables"
+          rows={all.variables}
+          id={(v) => v.name}
+          empty="None yet. They are encrypted, and serve every deployment, also from a clone without .env."
+          columns={[
+            { title: 'Name', cell: (v) => <code>{v.name}</code> },
+            { title: 'State', cell: (v) => <State of={{ state: v.status, severity: severities[v.status] }} /> },
+            { title: 'Changed', cell: (v) => (<><Ago at={v.updatedAt} /><Note>{v.updatedBy}</Note></>) },
+            {
+              title: 'Actions',
+              cell: (v) => <Opens label="Remove" about={v.name} look="small" whole dialog={() => <RemoveDialog {...props} name={v.name} />} />,
+            },
+          ]}
+        />
+      )}
+      {all && all.pasted.length > 0 && <p className="muted">Only for the pasted file: {some(all.pasted)}</p>}
+    </Card>
+  );
+}
+
+function SetDialog({ project, onChange }: Props): ReactNode {
+  const { client, say } = useConsole();
+  const submit = async (form: FormData): Promise<undefined> => {
+    const input = { project, file: textOf(form, 'file') };
+    const { changed } = (await client.run(api.SetProjectVariables, { input })).setProjectVariables!;
+    say(changed.length > 0 ? `Stored ${some(changed)} for the next deployment.` : 'Nothing has changed.');
+    onChange?.();
+  };
+  return (
+    <Ask title={`Set variables of ${project}`} submit="Save" onSubmit={submit}>
+      <p>Values are never shown again. From the next deployment on, they win over pasted and local ones.</p>
+      <Field label="Names and values" hint="As in .env. Single quotes keep a $, a # and line breaks.">
+        <textarea name="file" rows={6} placeholder="NAME=value" required autoFocus spellCheck={false} autoComplete="off" />
+      </Field>
+    </Ask>
+  );
+}
+
+function RemoveDialog({ project, name, onChange }: Props & { name: string }): ReactNode {
+  const { client, say } = useConsole();
+  const submit = async (): Promise<undefined> => {
+    await client.run(api.SetProjectVariables, { input: { project, remove: [name] } });
+    say(`Removed ${name}.`);
+    onChange?.();
+  };
+  return (
+    <Ask title={`Remove ${name}?`} submit="Remove" leave="Cancel" danger onSubmit={submit}>
+      <p>Apps keep its value until the next deployment.</p>
+    </Ask>
+  );
+}

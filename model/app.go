@@ -174,6 +174,10 @@ type Replica struct {
 	StartFailed bool `json:"startFailed,omitempty"`
 	// Replaced reports that the app still wanted a replica with this number when its removal began.
 	Replaced bool `json:"replaced,omitempty"`
+	// Parked reports that the replica is stopped, or about to be, and that its next start uses the same instance.
+	Parked bool `json:"parked,omitempty"`
+	// Resumed reports that the replica was parked before.
+	Resumed bool `json:"resumed,omitempty"`
 }
 
 // ReplicaName returns the name of a replica's service and instance.

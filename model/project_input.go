@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strings"
+	"time"
 )
 
 // The limits of an applied project.
@@ -39,6 +40,8 @@ type ApplyProjectInput struct {
 	RequestID string `json:"requestId,omitzero"`
 	// Checkout describes the directory of Source; nil for none.
 	Checkout *Checkout `json:"checkout,omitzero"`
+	// Restart, unless nil, restarts apps in their instances. Of Apps, only the content of mounted files then counts.
+	Restart *ProjectAppsInput `json:"restart,omitzero"`
 }
 
 // ProjectAppInput is an app of an ApplyProjectInput.
@@ -48,6 +51,23 @@ type ProjectAppInput struct {
 	DependsOn []Dependency   `json:"dependsOn,omitzero"`
 	// ImagePending lets a plan assume an image that the cluster lacks, because it is still to be built.
 	ImagePending bool `json:"imagePending,omitzero"`
+	// Skip leaves the app as it is, or absent. Only its name, volumes and dependencies count, for the other apps.
+	Skip bool `json:"skip,omitzero"`
+	// Recreate replaces its replicas although nothing has changed.
+	Recreate bool `json:"recreate,omitzero"`
+	// RenewVolumes deletes its anonymous volumes, which then get the files of the image. It implies Recreate.
+	RenewVolumes bool `json:"renewVolumes,omitzero"`
+}
+
+// ProjectAppsInput selects the apps of an applied project for a stop, a start or a restart.
+type ProjectAppsInput struct {
+	Name string   `json:"name"`
+	Apps []string `json:"apps,omitzero"` // empty: all
+	// NoDeps leaves out the dependencies in a start, and the dependents with Dependency.Restart in a restart.
+	NoDeps bool `json:"noDeps,omitzero"`
+	// Grace replaces Runtime.StopGrace for this stop, unless it is nil.
+	Grace     *time.Duration `json:"grace,omitzero"`
+	RequestID string         `json:"requestId,omitzero"`
 }
 
 // RollbackProjectInput restores an earlier version of a project.

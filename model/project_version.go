@@ -91,6 +91,8 @@ type Member struct {
 	Node NodeUID `json:"node,omitempty"`
 	// Fills has its choices by volume. They are not part of the API.
 	Fills map[string]FillChoice `json:"fills,omitempty"`
+	// Renews has the anonymous volumes that are deleted before its next replica starts. It is not part of the API.
+	Renews []string `json:"renews,omitempty"`
 }
 
 // HasCompleted reports whether the app is a one-shot whose target has run to its end, so that it needs no replica.

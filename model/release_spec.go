@@ -48,11 +48,25 @@ func NewRelease(app *App, s AppSettings, env Map, image *Image) (*Release, error
 		return nil, err
 	}
 	r.Spec = spec.withDefaults()
+	if app.Member != nil {
+		r.Spec.Runtime.UnsetEnv = r.definedVariables(r.Spec.Runtime.UnsetEnv)
+	}
 	if err := r.applySize(app); err != nil {
 		return nil, err
 	}
 	r.TemporaryVolumes = s.temporaryOf(app, r.OwnVolumes())
 	return r, nil
+}
+
+// definedVariables returns those of the names that the release or its image sets. Compose files list many others, which
+// must neither make a new release nor need a newer agent.
+func (r *Release) definedVariables(names []string) (defined []string) {
+	for _, name := range names {
+		if slices.Contains(r.EnvNames, name) || r.OCI != nil && slices.Contains(r.OCI.Config.EnvNames, name) {
+			defined = append(defined, name)
+		}
+	}
+	return defined
 }
 
 // temporaryOf returns those of an image's VOLUME paths that get no volume.
@@ -155,6 +169,7 @@ func (r *Release) Replica(number int) DeployServiceInput {
 		in.Command, in.Restart = r.BeforeDeploy, &RestartPolicy{When: RestartNever}
 		in.Port, in.Publish, in.Checks, in.RegisterWhenStable = 0, nil, nil, nil
 		in.Runtime.Ports = nil
+		in.Runtime.PostStart, in.Runtime.PreStop = nil, nil
 	}
 	return in
 }

@@ -66,13 +66,22 @@ type Runtime struct {
 	Internal *bool `json:"internal,omitzero" feature:"internal-networks" of:"instance"`
 	// Ports are the node ports of a service for which Publish is not enough.
 	Ports []PortMapping `json:"ports,omitzero" feature:"port-lists"`
+	// PostStart lists commands that run after a requested start of the program. If one fails, so does the service.
+	PostStart []Hook `json:"postStart,omitzero" feature:"hooks"`
+	// PreStop lists commands that run before a requested stop of the program.
+	PreStop []Hook `json:"preStop,omitzero" feature:"hooks"`
+	// UnsetEnv lists variables of the image or of the service that the program does not get.
+	UnsetEnv []string `json:"unsetEnv,omitzero" feature:"unset-env" of:"instance"`
+	// RefreshVolumes lists volumes that get the files of a new image, if nothing has changed those of the former one.
+	RefreshVolumes []string `json:"refreshVolumes,omitzero" feature:"refresh-volumes" of:"instance"`
 }
 
 func (r Runtime) validate() error {
 	if d := r.StopGrace; d != nil && (*d < 0 || *d > MaxStopGrace) {
 		return InvalidField("runtime.stopGrace", "%s is not between 0s and %s", *d, MaxStopGrace)
 	}
-	return first(r.validateValues(), r.validateLists(), checkPorts("runtime.ports", r.Ports))
+	return first(r.validateValues(), r.validateLists(), checkPorts("runtime.ports", r.Ports),
+		checkHooks("runtime.postStart", r.PostStart), checkHooks("runtime.preStop", r.PreStop))
 }
 
 // StopGraceOr returns StopGrace, or fallback if it is not set.

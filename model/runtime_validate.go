@@ -47,6 +47,7 @@ func (r Runtime) validateLists() error {
 		}
 	}
 	isCapability := func(name string) bool { return Runtime{CapDrop: []string{name}}.DroppedCapabilities() != 0 }
+	isVolume := func(name string) bool { return CheckName("name", name) == nil }
 	isDomain := func(name string) bool { return name == "." || domainName.MatchString(name) }
 	return first(
 		checkEntries("capDrop", r.CapDrop, want("ALL or a capability, such as NET_RAW", isCapability)),
@@ -54,6 +55,8 @@ func (r Runtime) validateLists() error {
 		checkEntries("dns", r.DNS, want("an IP address, such as 10.0.0.53", isPlainAddress)),
 		checkEntries("dnsSearch", r.DNSSearch, want("a domain, such as example.org", isDomain)),
 		checkEntries("dnsOptions", r.DNSOptions, want("an option, such as ndots:2", dnsOptionPattern.MatchString)),
+		checkEntries("unsetEnv", r.UnsetEnv, want("the name of a variable", variable.MatchString)),
+		checkEntries("refreshVolumes", r.RefreshVolumes, want("the name of a volume", isVolume)),
 		checkEntries("aliases", r.Aliases, parseName(aliasPattern())),
 		checkEntries("networks", r.Networks, parseName(networkPattern())),
 		checkEntries("tmpfs", r.Tmpfs, func(text string) (string, error) {
@@ -83,8 +86,12 @@ func (r Runtime) validateLists() error {
 // checkEntries checks a list of Runtime. parse returns what no two entries may share, or "".
 func checkEntries(field string, entries []string, parse func(string) (key string, err error)) error {
 	field = "runtime." + field
-	if len(entries) > maxRuntimeEntries {
-		return InvalidField(field, "there are %d, at most %d are allowed", len(entries), maxRuntimeEntries)
+	most := maxRuntimeEntries
+	if field == "runtime.unsetEnv" {
+		most = MaxEnvEntries
+	}
+	if len(entries) > most {
+		return InvalidField(field, "there are %d, at most %d are allowed", len(entries), most)
 	}
 	seen := map[string]bool{}
 	for _, entry := range entries {

@@ -47,6 +47,10 @@ const (
 	WarnVolumeNotBackedUp = "VOLUME_NOT_BACKED_UP"
 	// WarnHostDropped: a project forgets a host that was given on the command line.
 	WarnHostDropped = "HOST_DROPPED"
+	// WarnAnonymousVolume: an anonymous volume may hide the files of a new image.
+	WarnAnonymousVolume = "ANONYMOUS_VOLUME"
+	// WarnVolumeRenewed: an anonymous volume is deleted, as requested.
+	WarnVolumeRenewed = "VOLUME_RENEWED"
 )
 
 // WarningCodes returns the codes that DeployAppInput.Acknowledge accepts.

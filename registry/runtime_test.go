@@ -17,6 +17,8 @@ var runtimeExamples = model.Runtime{
 	NamedSecrets: []model.NamedSecret{{Name: "example", Path: "/key", UID: new(70)}},
 	VolumeFills:  []model.VolumeFill{{Volume: "data", IDs: []string{fileID(2)}}},
 	SecretEnv:    []model.SecretVariable{{Variable: "KEY", Name: "example"}},
+	PostStart:    []model.Hook{{Command: []string{"warm"}, User: "root", Dir: "/srv", EnvPrefix: "WARM_"}},
+	PreStop:      []model.Hook{{Command: []string{"flush"}}},
 	Init:         new(false),
 	Tmpfs:        []string{"/tmp:size=64m"},
 	Devices:      []string{"/dev/net/tun"},

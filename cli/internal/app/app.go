@@ -22,7 +22,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 	return kit.NewGroup("app", "Apps: equal replicas that are updated without an outage",
 		appListCommand(cli), appShowCommand(cli), appHistoryCommand(cli), appScaleCommand(cli),
 		appRollbackCommand(cli), appRestartCommand(cli), appRecoverCommand(cli), inspect.AppLogsCommand(cli),
-		appVerbCommand(cli, "stop", "Remove all replicas; settings, releases and volumes stay",
+		appVerbCommand(cli, "stop", "Remove all replicas with their files; settings, releases and volumes stay",
 			(*client.Client).StopApp),
 		appVerbCommand(cli, "start", "Start the replicas of a stopped app", (*client.Client).StartApp),
 		appVerbCommand(cli, "pause", "Keep a rollout from replacing further replicas", (*client.Client).PauseRollout),
@@ -48,11 +48,19 @@ func appVerbCommand(
 			if err != nil {
 				return err
 			}
+			if verb == "stop" {
+				notifyOfLostFiles(cli, verb)
+			}
 			return finishApp(c.Context(), cli, Wait{API: api, App: o, pauses: verb == "pause"}, w)
 		},
 	}
 	declareAppWait(c.Flags(), &w)
 	return c
+}
+
+func notifyOfLostFiles(cli *kit.CLI, verb string) {
+	cli.Notify("files outside of volumes are deleted with the replicas; in a Compose project, "+
+		"muster compose %s keeps them", verb)
 }
 
 func appScaleCommand(cli *kit.CLI) *cobra.Command {
@@ -139,6 +147,7 @@ func appRestartCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			notifyOfLostFiles(cli, "restart")
 			if d.Release != nil && len(d.Release.Spec.Runtime.StoredMounts()) > 0 {
 				cli.Notify("a restart does not read local files again; muster up or muster deploy sends their changes")
 			}

@@ -3,6 +3,7 @@ package spec_test
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,7 +19,8 @@ func TestRuntime_EachFieldHasAFlagAndAKey(t *testing.T) {
 		if name == "ports" { // it shares --publish with a field outside of Runtime
 			continue
 		}
-		if name == "volumeFills" { // `muster up` derives it from the binds of a Compose file
+		ofCompose := []string{"volumeFills", "postStart", "preStop", "unsetEnv", "refreshVolumes"}
+		if slices.Contains(ofCompose, name) { // they are derived from Compose files
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

@@ -102,8 +102,9 @@ func (r *Area) ScaleAppWithWarnings(ctx context.Context, in model.ScaleAppInput)
 
 // StopApp removes all replicas. The app keeps its settings, releases and volumes.
 func (r *Area) StopApp(ctx context.Context, id model.AppID) (*model.App, int64, error) {
-	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
-		if a.Desired == model.WantStopped {
+	return r.changeAppWith(ctx, id, func(v View, w *Writes, a *model.App) (string, error) {
+		parked := r.RemoveParked(v, w, a, "its app is being stopped")
+		if a.Desired == model.WantStopped && !parked {
 			return "", nil
 		}
 		a.Desired = model.WantStopped
@@ -166,6 +167,13 @@ func (r *Area) ResumeRollout(ctx context.Context, id model.AppID) (*model.App, i
 func (r *Area) changeApp(
 	ctx context.Context, id model.AppID, change func(*model.App) (reason string, err error),
 ) (*model.App, int64, error) {
+	return r.changeAppWith(ctx, id, func(_ View, _ *Writes, a *model.App) (string, error) { return change(a) })
+}
+
+// changeAppWith is changeApp for a change with further writes.
+func (r *Area) changeAppWith(
+	ctx context.Context, id model.AppID, change func(View, *Writes, *model.App) (reason string, err error),
+) (*model.App, int64, error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
 		return nil, 0, err
 	}
@@ -175,7 +183,7 @@ func (r *Area) changeApp(
 			return err
 		}
 		next := out.Clone()
-		reason, err := change(next)
+		reason, err := change(v, w, next)
 		if reason != "" && err == nil {
 			r.WriteChangedApp(w, next, reason)
 			out = next
@@ -215,7 +223,9 @@ func (r *Area) WriteChangedApp(w *Writes, a *model.App, reason string) {
 	if a.Desired == model.WantStopped {
 		w.Then(func(v View, w *Writes) error { // at once, so that a deployment that follows cannot undo the stop
 			for s := range v.ReplicasOf(a.ID) {
-				r.fleet.BeginRemoval(v, w, s, "its app is being stopped")
+				if !s.Replica.Parked {
+					r.fleet.BeginRemoval(v, w, s, "its app is being stopped")
+				}
 			}
 			return nil
 		})

@@ -351,7 +351,7 @@ func placedReplicas(v View, a *model.App) int {
 	numbers := map[int]bool{}
 	for s := range v.ReplicasOf(a.ID) {
 		n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID)))
-		if s.Replica.Number > 0 && !s.Gone() && n != nil && n.Status == model.Healthy {
+		if s.Replica.Number > 0 && !s.Gone() && !s.Replica.Parked && n != nil && n.Status == model.Healthy {
 			numbers[s.Replica.Number] = true
 		}
 	}

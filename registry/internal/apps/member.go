@@ -29,6 +29,8 @@ func observeMember(v View, o *observedApp, l *core.Laps) {
 			o.member = observedMember{awaits: "it waits for " + other.Name + " to end", frozen: true}
 		}
 	case a.Desired != model.WantRunning:
+	case len(a.Member.Renews) > 0:
+		o.member = observedMember{awaits: "it waits for the renewal of " + a.Member.Renews[0], frozen: true}
 	case a.HasCompleted():
 		o.state.Stopped = true
 	case a.Member.Waits && a.RollsOut() && a.Replicas > 0:

@@ -31,6 +31,7 @@ type observedApp struct {
 	stopFirstHelps bool                      // a replacement without room would fit after the end of its predecessor
 	due            time.Duration             // until the passing of time alone changes the state; 0: never
 	member         observedMember
+	parked         []*model.Service // oldest first; state has only those that have not stopped yet
 }
 
 // observeApp translates the state of the registry into the input of rollout.Next.
@@ -60,6 +61,12 @@ func (r *Area) observeApp(v View, a *model.App) *observedApp {
 			if i == nil || i.Status == model.Terminated && i.Lease == 0 {
 				continue
 			}
+			if isParked(v, s) {
+				o.parked = append(o.parked, s)
+				if hasStopped(i) {
+					continue
+				}
+			}
 			replica := observeReplica(v, s, i, l)
 			if !replica.Ending {
 				r.observeNode(v, o, s, &replica, l)
@@ -78,6 +85,7 @@ func (r *Area) observeApp(v View, a *model.App) *observedApp {
 		if a.Member != nil {
 			observeMember(v, o, l)
 			o.stopForData(v)
+			o.awaitParking(v)
 		}
 		o.state.Overdue = o.state.Overdue && !o.awaitsServer(v)
 		o.due = l.Next
@@ -106,7 +114,7 @@ func observeReplica(v View, s *model.Service, i *model.Instance, l *core.Laps) r
 	n := v.NodeByUID(i.NodeUID)
 	out := rollout.Replica{
 		ID: string(s.ID), Number: s.Replica.Number, Release: s.Replica.Release, Serving: s.Replica.Serving,
-		Ending: core.IsEnding(s, i), Unreachable: n == nil || n.Status != model.Healthy,
+		Ending: core.IsEnding(s, i) || s.Replica.Parked, Unreachable: n == nil || n.Status != model.Healthy,
 	}
 	if out.Ending {
 		release := v.Release(s.Replica.AppID, out.Release)

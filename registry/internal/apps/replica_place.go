@@ -31,6 +31,7 @@ type Placer struct {
 	refused map[model.NodeUID]model.Reason
 	live    map[int]*model.Instance // of the last replica with each number that should run and can
 	failed  []failedStart           // oldest first
+	parked  map[int]*model.Service  // by number
 	// postponed reports that a replica of a plan waits for something else than room.
 	postponed bool
 }
@@ -40,7 +41,7 @@ func (r *Area) NewPlacer(v View, a *model.App) *Placer {
 	p := &Placer{
 		r: r, app: a, home: map[int]model.NodeUID{}, on: map[model.NodeUID]int{},
 		numbers: map[model.NodeUID][]int{}, refused: map[model.NodeUID]model.Reason{},
-		live: map[int]*model.Instance{},
+		live: map[int]*model.Instance{}, parked: map[int]*model.Service{},
 	}
 	for s := range v.ReplicasOf(a.ID) {
 		number, live := s.Replica.Number, s.Desired == model.WantRunning && !s.Gone()
@@ -49,6 +50,9 @@ func (r *Area) NewPlacer(v View, a *model.App) *Placer {
 		if s.Replica.StartFailed || cannotStart(s, i) {
 			p.failed = append(p.failed, failedStart{s.Replica.Release, number, uid})
 			live = false
+		}
+		if isParked(v, s) {
+			p.parked[number] = s
 		}
 		if number > 0 && !s.Gone() {
 			p.numbers[uid] = append(p.numbers[uid], number)
@@ -85,6 +89,9 @@ func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*
 			return nil, reason
 		}
 	}
+	if old := p.parked[number]; old != nil && isParked(v, old) && fitsInstance(v, old, release) {
+		return p.resume(v, w, old, s)
+	}
 	need := p.need(v, release, s, i)
 	cacheable := number > 0 && len(release.OwnVolumes()) == 0 && !(release.OnePerNode && p.home[number] != "") &&
 		need.MemoryMB == i.Reservation().MemoryMB
@@ -100,6 +107,7 @@ func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*
 		return nil, reason
 	}
 	addHostChecks(v, p.app, release, s)
+	addRefreshedVolumes(p.app, release, s, verdict.Node)
 	if err := p.r.fleet.AttachService(v, s, i); err != nil {
 		return nil, model.Reasonf(model.BecauseNoRoom, "%s: %v", verdict.Node.ID, err)
 	}

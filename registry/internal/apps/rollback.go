@@ -143,6 +143,7 @@ func (r *Area) RestartApp(ctx context.Context, in model.RestartAppInput) (*Deplo
 			return nil, model.Errorf(model.Conflict,
 				"release %d of %s is being rolled out: wait for that, or roll it back", a.TargetRelease, a.Name)
 		}
+		r.RemoveParked(v, w, a, "its app is being restarted")
 		return r.RepeatRelease(v, w, a, model.PrincipalOf(ctx).Actor().Name), nil
 	})
 }

@@ -20,7 +20,7 @@ func (r *Area) stepApp(v View, w *Writes, o *observedApp, output string) rollout
 		heartbeats.EndLeases(w, o.expired)
 		return rollout.Fence
 	}
-	if o.app.Member != nil && r.stepMember(v, w, o) {
+	if o.app.Member != nil && (r.stepParked(v, w, o) || r.stepMember(v, w, o)) {
 		return ""
 	}
 	for {

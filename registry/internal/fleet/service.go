@@ -164,7 +164,7 @@ func (r *Area) NewService(v View, in *model.DeployServiceInput) *model.Service {
 	if in.Restart != nil {
 		s.Restart = in.Restart.WithDefaults()
 	}
-	if s.Runtime.StopGrace != nil {
+	if s.Runtime.StopGrace != nil || len(s.Runtime.PreStop) > 0 {
 		s.StopSignal = cmp.Or(s.StopSignal, "SIGTERM") // without one, a removal kills the process
 	}
 	s.DrainFor = model.DefaultDrainFor

@@ -66,7 +66,7 @@ func wasNeverHealthy(a *model.App) bool {
 func observeDependency(v View, a *model.App, condition model.DependencyCondition) (met, served bool) {
 	met = a.HasCompleted()
 	for s := range v.ReplicasOf(a.ID) {
-		if s.Gone() || s.Replica.Number == 0 || core.IsEnding(s, v.AnyInstance(s.InstanceID)) {
+		if s.Gone() || s.Replica.Number == 0 || s.Replica.Parked || core.IsEnding(s, v.AnyInstance(s.InstanceID)) {
 			continue
 		}
 		if n := v.NodeByUID(v.AnyInstance(s.InstanceID).NodeUID); n == nil || n.Status != model.Healthy {

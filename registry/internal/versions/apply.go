@@ -75,6 +75,9 @@ func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, fi
 	if err := r.compareCheckout(ctx, t); err != nil {
 		return nil, err
 	}
+	if t.Restart != nil {
+		return t, t.narrowToRestart(r.core.View())
+	}
 	return t, t.prepareHosts(r.core.View())
 }
 

@@ -23,13 +23,14 @@ type change struct {
 	closes  bool
 	removed []*model.App
 	rolled  map[string]bool // the members whose target release has changed
+	woken   map[string]bool // the members that had no replicas
 
 	orphans    []*model.App // they have left the file, and stay
 	remembered rememberedApps
 }
 
 func (r *Area) newChange(t *target, plan *model.ProjectPlan) *change {
-	return &change{Area: r, target: t, plan: plan, rolled: map[string]bool{}}
+	return &change{Area: r, target: t, plan: plan, rolled: map[string]bool{}, woken: map[string]bool{}}
 }
 
 func (c *change) app(v View, m *member) *model.App { return v.AppAt(model.AppPath(c.Name, m.App.Name)) }
@@ -62,10 +63,17 @@ func (c *change) write(v View, w *Writes) error {
 	if c.remembered, err = readRemembered(v, c.Name); err != nil {
 		return err
 	}
+	if c.Restart != nil {
+		c.require(w, slices.All(c.members), c.deployMember)
+		c.require(w, slices.All(c.members), c.restartInPlace)
+		w.Require(c.recordVersion)
+		return nil
+	}
 	reviewRestrictions := c.reviewRestrictions(v)
 	c.remembered.addApps(v, c.removed)
 	c.plan.Warnings = append(c.plan.Warnings, c.remembered.forgetApps(c.target)...)
 	c.require(w, slices.All(c.members), c.deployMember)
+	c.require(w, slices.All(c.members), c.renewVolumes)
 	c.require(w, slices.All(c.members), c.restartMember)
 	c.require(w, slices.Backward(c.members), c.repeatOneShot)
 	c.require(w, slices.All(c.members), c.linkMember)
@@ -112,6 +120,8 @@ func (c *change) deployMember(v View, w *Writes, m *member, out *model.PlannedAp
 		Volumes:    d.Volumes,
 		Warnings:   memberWarnings(d.Warnings),
 	}}
+	c.warnOfAnonymousVolumes(v, m, before, d.Release)
+	c.woken[out.Name] = before != nil && before.Replicas == 0 && d.App.Replicas > 0
 	c.rolled[out.Name] = before == nil || d.Release.Number > before.LatestRelease
 	if c.rolled[out.Name] {
 		out.Plan.Release = d.Release.Number
@@ -143,6 +153,10 @@ func (c *change) restartMember(v View, w *Writes, m *member, out *model.PlannedA
 		if d.Restart && c.rolled[d.App] {
 			reason = "it restarts with " + d.App
 		}
+	}
+	if m.Recreate || m.RenewVolumes || len(a.Member.Renews) > 0 {
+		reason = "new replicas were requested"
+		c.uses.Apps.RemoveParked(v, w, a, reason)
 	}
 	if reason != "" && (c.runsOneShots || !m.ended) {
 		c.repeatRelease(v, w, a, out, reason)
@@ -193,7 +207,9 @@ func (c *change) linkMember(v View, w *Writes, m *member, out *model.PlannedApp)
 	}
 	link.OneShot = c.isOneShot(a.Name)
 	link.Node = cmp.Or(link.Node, runningNode(v, a), appliedOf(v, c.Name).Nodes[a.Name])
-	link.Waits = link.Waits || c.rolled[a.Name] && len(m.DependsOn) > 0
+	isApplied := func(d model.Dependency) bool { return c.member(d.App) != nil }
+	begins := c.rolled[a.Name] || c.woken[a.Name]
+	link.Waits = link.Waits || begins && slices.ContainsFunc(m.DependsOn, isApplied)
 	if a.RollsOut() && m.ended && !c.runsOneShots {
 		link.CompletedRelease = a.TargetRelease
 		out.Reason = "a rollback does not run it again"

@@ -92,7 +92,7 @@ func (c *change) isSharedInside(v View, m *member, name string) bool {
 	mounts := func(other *member) bool {
 		return other != m && slices.Contains(volumes.NamesOf(other.App.Volumes), name)
 	}
-	return slices.ContainsFunc(c.members, mounts) && otherOwner(v, c.Name, name) == ""
+	return c.describes(mounts) && otherOwner(v, c.Name, name) == ""
 }
 
 // otherOwner returns the app or job of another project that owns a volume, or "".

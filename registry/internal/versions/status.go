@@ -53,6 +53,7 @@ func (r *Area) reconcileProject(ctx context.Context, name string) (settled bool)
 	if p.Applied == nil || p.Applied.Status == model.ProjectRemoved {
 		return true
 	}
+	renewed := r.deleteRenewedVolumes(ctx, name)
 	emptied := p.Applied.Status == model.ProjectRemoving && len(projects.MembersOf(v, name)) == 0
 	awaited := ""
 	if emptied && p.Applied.DeletesVolumes {
@@ -71,7 +72,7 @@ func (r *Area) reconcileProject(ctx context.Context, name string) (settled bool)
 		return finishRemoval(v, w, *p)
 	}
 	if trial := new(Writes); update(v, trial) == nil && trial.Empty() {
-		return !emptied
+		return !emptied && renewed
 	}
 	r.core.CommitIfChanged(ctx, update)
 	return false

@@ -27,7 +27,7 @@ const placed = {
     icon: Box,
     cards: {
       App: ['image', 'replicas'],
-      Program: ['command', 'entrypoint', 'user', 'dir'],
+      Program: ['command', 'entrypoint', 'user', 'dir', 'unsetEnv'],
       'Files from a URL': ['deployUrl', 'sha256'],
     },
   },
@@ -57,7 +57,7 @@ const placed = {
       volumes: ['volumes'],
       mountFiles: ['mountFiles'],
       volumeFills: ['volumeFills'],
-      'Temporary files': ['temporaryVolumes', 'tmpfs'],
+      'Temporary files': ['temporaryVolumes', 'tmpfs', 'refreshVolumes'],
     },
   },
   size: {
@@ -83,6 +83,8 @@ const placed = {
     cards: {
       'New replicas': ['beforeDeploy', 'surge', 'unavailable', 'stableFor', 'deadline'],
       'Old replicas': ['drainFor', 'stopGrace', 'stopSignal'],
+      postStart: ['postStart'],
+      preStop: ['preStop'],
     },
   },
   backups: {

@@ -95,6 +95,12 @@ export const fill: Fields<api.VolumeFillInput, 'ids' | 'checksums' | 'transient'
   volume: text('Filled volume', '', required),
 };
 
+export const hook: Fields<api.HookInput, 'envPrefix'> = {
+  command: command('Hook command', '', required),
+  user: text('User of the hook', 'Same as the program', rare),
+  dir: text('Directory of the hook', 'Same as the program', rare),
+};
+
 const http = { kinds: ['HTTP'], rare: true };
 
 export const check: Fields<api.CheckInput> = {

@@ -1,0 +1,38 @@
+package graph
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
+)
+
+func (r *mutationResolver) StopProject(
+	ctx context.Context, input model.ProjectAppsInput,
+) (*generated.StopProjectPayload, error) {
+	apps, revision, err := r.registry.Versions().Stop(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.StopProjectPayload{Apps: apps, Revision: revision}, nil
+}
+
+func (r *mutationResolver) StartProject(
+	ctx context.Context, input model.ProjectAppsInput,
+) (*generated.StartProjectPayload, error) {
+	apps, revision, err := r.registry.Versions().Start(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.StartProjectPayload{Apps: apps, Revision: revision}, nil
+}
+
+func (r *mutationResolver) RestartProject(
+	ctx context.Context, input model.ProjectAppsInput,
+) (*generated.RestartProjectPayload, error) {
+	apps, revision, err := r.registry.Versions().Restart(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RestartProjectPayload{Apps: apps, Revision: revision}, nil
+}

@@ -1,0 +1,82 @@
+package apps
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// activeReplicas returns the numbered replicas of an app that are neither parked nor being removed.
+func activeReplicas(v View, a *model.App) (all []*model.Service) {
+	for s := range v.ReplicasOf(a.ID) {
+		if s.Replica.Number > 0 && !s.Replica.Parked && !core.IsEnding(s, v.AnyInstance(s.InstanceID)) {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// StopMember stops an app of a project, and keeps its instances. grace may be nil.
+func (r *Area) StopMember(v View, w *Writes, a *model.App, grace *time.Duration) {
+	if a.Desired != model.WantRunning || a.HasCompleted() {
+		return
+	}
+	const reason = "a stop was requested"
+	for _, s := range activeReplicas(v, a) {
+		parkReplica(v, w, s, grace, reason)
+	}
+	a = a.Clone()
+	a.Desired = model.WantStopped
+	r.WriteChangedApp(w, a, reason)
+}
+
+// StartMember starts an app of a project that is stopped or has completed, or those of its replicas that have ended.
+func (r *Area) StartMember(v View, w *Writes, a *model.App, actor string) error {
+	const reason = "a start was requested"
+	starts := a.Desired != model.WantRunning || a.HasCompleted() || a.TargetRelease == 0
+	for _, s := range activeReplicas(v, a) {
+		if !a.HasCompleted() && (s.Status == model.ServiceStopped || s.Status == model.ServiceFailed) {
+			parkReplica(v, w, s, nil, reason)
+			starts = true
+		}
+	}
+	if !starts {
+		return nil
+	}
+	return r.runMember(v, w, a.Clone(), actor, reason)
+}
+
+// RestartMember stops the replicas of an app of a project, and starts them in their instances. grace may be nil.
+// CONFLICT: they could not start again.
+func (r *Area) RestartMember(v View, w *Writes, a *model.App, grace *time.Duration, actor string) error {
+	const reason = "a restart was requested"
+	if a.Paused {
+		return model.Errorf(model.Conflict, "the rollout of %s is paused: resume it, or roll it back", a.Name)
+	}
+	for _, s := range activeReplicas(v, a) {
+		if n := cmp.Or(nodeOfReplica(v, s), &model.Node{}); n.Status != model.Healthy || !n.Schedulable {
+			return model.Errorf(model.Conflict, "%s could not start again on %s, which is cordoned or not HEALTHY: "+
+				"see muster node list", s.Name, nodeName(v, s))
+		}
+		if !a.HasCompleted() {
+			parkReplica(v, w, s, grace, reason)
+		}
+	}
+	return r.runMember(v, w, a.Clone(), actor, reason)
+}
+
+// runMember lets the copy of an app start its missing replicas.
+func (r *Area) runMember(v View, w *Writes, a *model.App, actor, reason string) error {
+	switch {
+	case a.TargetRelease == 0:
+		return noRelease(a)
+	case a.HasCompleted():
+		r.RepeatRelease(v, w, a, actor)
+	default:
+		a.Desired, a.Baseline = model.WantRunning, 0
+		r.WriteChangedApp(w, a, reason)
+	}
+	return nil
+}

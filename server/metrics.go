@@ -47,7 +47,9 @@ func (t *term) metrics() http.Handler {
 
 // metricList returns all metrics of muster, except those of apps.
 func (t *term) metricList() []metric {
-	return slices.Concat(t.ownMetrics(), t.discovery.metrics(), t.members.metrics(), t.authority.metrics())
+	return slices.Concat(
+		t.ownMetrics(), feedMetrics(t.discovery.Feed()), t.members.metrics(), authorityMetrics(t.authority),
+	)
 }
 
 func (t *term) ownMetrics() []metric {
@@ -96,8 +98,8 @@ func (t *term) ownMetrics() []metric {
 		gauge("muster_transport_streams", "Active subscriptions.", func() int64 { return serve().Streams }),
 		counter("muster_server_nudges_total", "Nudges delivered to agents.", t.agents.sent.Load),
 		counter("muster_server_nudges_failed_total", "Failed nudges. The next heartbeat delivers the same information.", t.agents.failed.Load),
-		gauge("muster_server_connections", "Open connections.", t.listener.open.Load),
-		counter("muster_server_connections_refused_total", "Connections refused because of the limit.", t.listener.refused.Load),
+		gauge("muster_server_connections", "Open connections.", t.listener.Connections),
+		counter("muster_server_connections_refused_total", "Connections refused because of the limit.", t.listener.Refused),
 	}
 }
 

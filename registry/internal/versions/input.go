@@ -16,6 +16,7 @@ type target struct {
 	model.ApplyProjectInput // members replaces its Apps
 
 	members       []*member // each after its dependencies
+	skipped       []*member // they stay as they are
 	file          *File     // nil unless the server has translated one
 	actor         string
 	rollbackOf    int
@@ -71,7 +72,24 @@ func (t *target) lacks(name string) bool {
 // isOneShot reports whether an app of the target waits for this one to complete.
 func (t *target) isOneShot(name string) bool {
 	awaits := func(d model.Dependency) bool { return d.App == name && d.Condition == model.DependencyCompleted }
-	return slices.ContainsFunc(t.members, func(m *member) bool { return slices.ContainsFunc(m.DependsOn, awaits) })
+	return t.describes(func(m *member) bool { return slices.ContainsFunc(m.DependsOn, awaits) })
+}
+
+// describes reports whether a member or a skipped app meets a condition.
+func (t *target) describes(is func(*member) bool) bool {
+	return slices.ContainsFunc(t.members, is) || slices.ContainsFunc(t.skipped, is)
+}
+
+// separateSkipped takes the skipped apps out of the members.
+func (t *target) separateSkipped() {
+	t.Keep = slices.Clone(t.Keep)
+	for _, m := range t.members {
+		if m.Skip {
+			t.skipped = append(t.skipped, m)
+			t.Keep = append(t.Keep, m.App.Name)
+		}
+	}
+	t.members = slices.DeleteFunc(t.members, func(m *member) bool { return m.Skip })
 }
 
 // sortMembers puts each member after its dependencies, and returns the names along a cycle if there is one.
@@ -108,6 +126,7 @@ func newTarget(in model.ApplyProjectInput) (*target, error) {
 		return nil, t.member(cycle[0]).qualify(model.InvalidField("dependsOn",
 			"the apps wait for each other (%.600s); remove one of these dependencies", strings.Join(cycle, " -> ")))
 	}
+	t.separateSkipped()
 	return t, nil
 }
 

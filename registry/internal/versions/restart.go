@@ -20,24 +20,24 @@ const (
 	restartVerb verb = "restartProject"
 )
 
-// Stop stops apps of a project, dependents first, and keeps their instances. It returns their names while they stop.
+// StopApps stops apps of a project, dependents first, and keeps their instances. It returns their names while they stop.
 // NOT_FOUND: the project or an app is unknown.
-func (r *Area) Stop(ctx context.Context, in model.ProjectAppsInput) ([]string, int64, error) {
+func (r *Area) StopApps(ctx context.Context, in model.ProjectAppsInput) ([]string, int64, error) {
 	return r.changeApps(ctx, stopVerb, in, func(v View, w *Writes, a *model.App) error {
 		r.uses.Apps.StopMember(v, w, a, in.Grace)
 		return nil
 	})
 }
 
-// Start starts the apps that are stopped or have ended, with their dependencies. CONFLICT: one has never run.
-func (r *Area) Start(ctx context.Context, in model.ProjectAppsInput) ([]string, int64, error) {
+// StartApps starts the apps that are stopped or have ended, with their dependencies. CONFLICT: one has never run.
+func (r *Area) StartApps(ctx context.Context, in model.ProjectAppsInput) ([]string, int64, error) {
 	return r.changeApps(ctx, startVerb, in, func(v View, w *Writes, a *model.App) error {
 		return r.uses.Apps.StartMember(v, w, a, model.PrincipalOf(ctx).Actor().Name)
 	})
 }
 
-// Restart is Stop and Start, also of the dependents that restart with the apps. CONFLICT: one could not start again.
-func (r *Area) Restart(ctx context.Context, in model.ProjectAppsInput) ([]string, int64, error) {
+// RestartApps stops and starts the apps, and the dependents that restart with them. CONFLICT: one could not start again.
+func (r *Area) RestartApps(ctx context.Context, in model.ProjectAppsInput) ([]string, int64, error) {
 	return r.changeApps(ctx, restartVerb, in, func(v View, w *Writes, a *model.App) error {
 		return r.uses.Apps.RestartMember(v, w, a, in.Grace, model.PrincipalOf(ctx).Actor().Name)
 	})

@@ -19,6 +19,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/help"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/session"
+	"github.com/muster-cloud/muster/cli/internal/stack"
 )
 
 // Std is the environment of a process: its streams and variables.
@@ -41,6 +42,8 @@ func Main(ctx context.Context, args []string, std Std) int {
 	root := newRootCommand(cli)
 	args = access.RewriteServerFlag(session.SeparateCommand(root, hideSecretArguments(args)))
 	prepareCommands(cli, root, args)
+	named, _, _ := root.Find(args)
+	root.TraverseChildren = stack.IsCompose(named) // -f and -p mean something else after its subcommands
 	root.SetArgs(args)
 	command, err := root.ExecuteContextC(ctx)
 	err = cli.ExplainError(err)
@@ -57,6 +60,9 @@ func Main(ctx context.Context, args []string, std Std) int {
 	if err != nil && session.RunsCommand(command) { // other codes come from the command that was run
 		return exit.ExecFailed
 	}
+	if err != nil && stack.IsCompose(named) {
+		return exit.Failure
+	}
 	return exit.CodeOf(err)
 }
 
@@ -67,9 +73,9 @@ func interruption(c *cobra.Command) string {
 		return "interrupted before it was ready"
 	case "muster machine add":
 		return "interrupted; run the command again for machines that were not added"
-	case "muster exec", "muster run":
+	case "muster exec", "muster run", "muster compose exec", "muster compose run":
 		return "interrupted; the command was not run"
-	case "muster cp":
+	case "muster cp", "muster compose cp":
 		return "interrupted; the copy is incomplete"
 	}
 	return "interrupted; the server continues with the request"

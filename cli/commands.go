@@ -43,7 +43,7 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 	machine.AddCommand(cli.Shortcut("list", node.Command(cli), "list"))
 
 	group("Commands to deploy apps",
-		stack.UpCommand(cli), stack.DownCommand(cli),
+		stack.UpCommand(cli), stack.DownCommand(cli), stack.ComposeCommand(cli),
 		app.DeployCommand(cli), app.Command(cli), ps, cli.Shortcut("rm", app.Command(cli), "remove"),
 		project.Command(cli), secret.Command(cli),
 		host.Command(cli), host.CertCommand(cli), image.Command(cli), volume.Command(cli))

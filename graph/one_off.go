@@ -10,7 +10,7 @@ import (
 func (r *mutationResolver) LaunchOneOff(
 	ctx context.Context, input generated.LaunchOneOffInput,
 ) (*generated.LaunchOneOffPayload, error) {
-	s, revision, err := r.registry.LaunchOneOff(ctx, model.AppID(input.ID))
+	s, revision, err := r.registry.LaunchOneOffWith(ctx, model.AppID(input.ID), input.Settings)
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,13 @@ func groupFlags(c *cobra.Command) []flagGroup {
 	case "deploy", "launch":
 		subjects = workloadSubjects()
 	case "up":
-		subjects = []subject{{"images", "pull *build*"}, {"questions", "yes acknowledge *-data"}}
+		subjects = []subject{
+			{"images", "pull *build*"},
+			{"questions", "yes acknowledge *-data"},
+			{"following the logs", "*attach* abort-* exit-code-from no-log-prefix timestamps timeout"},
+		}
+	case "run":
+		subjects = []subject{{"questions", "yes acknowledge *-data"}}
 	case "server", "agent", "dev":
 		subjects = daemonSubjects()
 	}

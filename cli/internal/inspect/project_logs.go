@@ -72,12 +72,22 @@ func printProjectLogs(ctx context.Context, cli *kit.CLI, o client.LogOptions, fl
 	if len(apps) == 0 {
 		return model.Errorf(model.NotFound, "the project %s has no apps: deploy it with muster up", project)
 	}
+	var ids []string
+	for _, app := range apps {
+		ids = append(ids, string(app.ID))
+	}
+	return printMergedLogs(ctx, cli, api, ids, o, flags)
+}
+
+func printMergedLogs(
+	ctx context.Context, cli *kit.CLI, api *client.Client, ids []string, o client.LogOptions, flags *logsFlags,
+) error {
 	printer := &appLogPrinter{CLI: cli, flags: flags}
 	shared := *cli
-	shared.Std.Err = lockedWriter{&printer.mu, cli.Std.Err}
+	shared.Std.Err = LockedWriter{&printer.mu, cli.Std.Err}
 	readers, reading := errgroup.WithContext(ctx)
 	var queues []*lineQueue
-	for _, app := range apps {
+	for _, id := range ids {
 		q := &lineQueue{pieces: make(chan []model.LogLine)}
 		queues = append(queues, q)
 		own := *flags
@@ -86,7 +96,7 @@ func printProjectLogs(ctx context.Context, cli *kit.CLI, o client.LogOptions, fl
 		}
 		readers.Go(func() error {
 			defer close(q.pieces)
-			return printAppLogs(reading, &shared, api, string(app.ID), o, &own)
+			return printAppLogs(reading, &shared, api, id, o, &own)
 		})
 	}
 	readers.Go(func() error { return mergeLines(queues, printer.printLines) })
@@ -132,13 +142,14 @@ func mergeLines(queues []*lineQueue, each func([]model.LogLine) error) error {
 	}
 }
 
-type lockedWriter struct {
-	mu *sync.Mutex
-	to io.Writer
+// LockedWriter holds Lock during each write.
+type LockedWriter struct {
+	Lock *sync.Mutex
+	To   io.Writer
 }
 
-func (w lockedWriter) Write(p []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.to.Write(p)
+func (w LockedWriter) Write(p []byte) (int, error) {
+	w.Lock.Lock()
+	defer w.Lock.Unlock()
+	return w.To.Write(p)
 }

@@ -2,11 +2,13 @@
 package projectdir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -21,6 +23,12 @@ import (
 type Flags struct {
 	Name, Dir       string
 	Files, EnvFiles []string
+	// AsCompose follows Docker Compose also where muster up differs.
+	AsCompose bool
+	// Difference is set by Source if Docker Compose would read other env files.
+	Difference string
+
+	found *composefile.Source // pipes can be read only once
 }
 
 // Declare adds the flags to set.
@@ -36,7 +44,10 @@ func (f *Flags) Declare(set *pflag.FlagSet) {
 
 // Source returns the selected files. The error may wrap composefile.ErrNoFile.
 func (f *Flags) Source(cli *kit.CLI) (composefile.Source, error) {
-	s := composefile.Source{Name: f.Name, Dir: f.Dir}
+	if f.found != nil {
+		return *f.found, nil
+	}
+	s := composefile.Source{Name: f.Name, Dir: f.Dir, AsCompose: f.AsCompose}
 	cwd, err := os.Getwd()
 	if err != nil {
 		return s, err
@@ -48,7 +59,7 @@ func (f *Flags) Source(cli *kit.CLI) (composefile.Source, error) {
 		return cli.Std.LookupEnv(name)
 	}
 	for _, name := range f.Files {
-		file := composefile.File{Name: name}
+		file := readIfPipe(name)
 		if name == "-" {
 			file.Name = "standard input"
 			if file.Content, err = io.ReadAll(io.LimitReader(cli.Std.In, composefile.MaxFileBytes+1)); err != nil {
@@ -58,12 +69,47 @@ func (f *Flags) Source(cli *kit.CLI) (composefile.Source, error) {
 		s.Files = append(s.Files, file)
 	}
 	for _, name := range f.EnvFiles {
-		s.EnvFiles = append(s.EnvFiles, composefile.File{Name: name})
+		s.EnvFiles = append(s.EnvFiles, readIfPipe(name))
 	}
-	if s, err = composefile.Find(cwd, s); err != nil {
-		return s, exit.UsageError("%w; name a file with -f", err)
+	found, err := composefile.FindAsCompose(cwd, s)
+	if !f.AsCompose {
+		inCompose := nameEnvFiles(found)
+		found, err = composefile.Find(cwd, s)
+		if own := nameEnvFiles(found); own != inCompose {
+			f.Difference = "muster up reads the variables of " + own + "; Compose and muster compose read those of " +
+				inCompose + ". --env-file chooses for both"
+		}
 	}
-	return s, nil
+	if err != nil {
+		return found, exit.UsageError("%w; name a file with -f", err)
+	}
+	f.found = &found
+	return found, nil
+}
+
+func nameEnvFiles(s composefile.Source) string {
+	var names []string
+	for _, file := range s.EnvFiles {
+		names = append(names, file.Name)
+	}
+	return cmp.Or(strings.Join(names, " and "), "no file")
+}
+
+// readIfPipe keeps the content of a file that can be read only once. The loader reports errors.
+func readIfPipe(name string) composefile.File {
+	file := composefile.File{Name: name}
+	if info, err := os.Stat(name); err != nil || info.Mode()&os.ModeNamedPipe == 0 {
+		return file
+	}
+	pipe, err := os.Open(name)
+	if err != nil {
+		return file
+	}
+	defer func() { _ = pipe.Close() }()
+	if content, err := io.ReadAll(io.LimitReader(pipe, composefile.MaxFileBytes+1)); err == nil {
+		file.Content = content
+	}
+	return file
 }
 
 // Identify returns the name of the selected project, and its directory unless the flags have the name.

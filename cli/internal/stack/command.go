@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
@@ -11,6 +12,7 @@ import (
 )
 
 const upLong = `Deploy a Compose file as a project. Each service becomes the app PROJECT/SERVICE.
+With names, only these services and their dependencies change.
 
 The default is the compose.yaml or docker-compose.yml of this directory or one above it,
 with its override file and .env. Images are built on this machine, and files and
@@ -38,18 +40,25 @@ type upFlags struct {
 	builder                      string
 
 	check, plan, prune, open, pull, noBuild bool
+
+	services []string // empty: all that are active
+	noDeps   bool
+	// reuseBuilds builds only the images that the cluster lacks.
+	reuseBuilds bool
 }
 
 // UpCommand returns `muster up`.
 func UpCommand(cli *kit.CLI) *cobra.Command {
 	u := &up{CLI: cli}
 	c := &cobra.Command{
-		Use:     "up",
+		Use:     "up [SERVICE...]",
 		Short:   "Deploy a Compose file as a project",
 		Long:    upLong,
 		Example: upExamples,
-		Args:    noServices("select services with --profile, and files with -f"),
-		RunE:    func(c *cobra.Command, _ []string) error { return u.run(c.Context()) },
+		RunE: func(c *cobra.Command, args []string) error {
+			u.flags.services = args
+			return u.run(c.Context())
+		},
 	}
 	f, flags := c.Flags(), &u.flags
 	flags.Declare(f)
@@ -57,11 +66,8 @@ func UpCommand(cli *kit.CLI) *cobra.Command {
 	f.BoolVar(&flags.check, "check", false, "only list the keys that are noted or refused")
 	f.BoolVar(&flags.plan, "plan", false, "only show what would change; nothing is built, pulled or copied")
 	f.BoolVar(&flags.prune, "prune", false, "remove the services that are no longer in the file; volumes stay")
-	flags.consent.declare(f, "do not ask before taking over or closing a project, a large copy, or a change of volumes")
-	f.StringArrayVar(&flags.keepData, "keep-data", nil,
-		"from now on, withhold the changes of this local `PATH` that endanger its live data; may be repeated")
-	f.StringArrayVar(&flags.replaceData, "replace-data", nil,
-		"replace all live data of this local `PATH` by the local copy, and keep the former; may be repeated")
+	flags.declareQuestions(f)
+	f.BoolVar(&flags.noDeps, "no-deps", false, "leave the dependencies of the named services as they are")
 	f.BoolVar(&flags.open, "open", false, "at the first deployment, let other projects connect to this one")
 	f.BoolVar(&flags.pull, "pull", false, "pull the images again, as with pull_policy: always")
 	f.BoolVar(&flags.noBuild, "no-build", false, "use the images that were built before")
@@ -80,6 +86,14 @@ func UpCommand(cli *kit.CLI) *cobra.Command {
 		f.Lookup(name).Hidden = true
 	}
 	return c
+}
+
+func (flags *upFlags) declareQuestions(f *pflag.FlagSet) {
+	flags.consent.declare(f, "do not ask before taking over or closing a project, a large copy, or a change of volumes")
+	f.StringArrayVar(&flags.keepData, "keep-data", nil,
+		"from now on, withhold the changes of this local `PATH` that endanger its live data; may be repeated")
+	f.StringArrayVar(&flags.replaceData, "replace-data", nil,
+		"replace all live data of this local `PATH` by the local copy, and keep the former; may be repeated")
 }
 
 func noServices(advice string) cobra.PositionalArgs {

@@ -30,6 +30,8 @@ type down struct {
 	wait          kit.WaitFlags
 	consent       consent
 	volumes, plan bool
+	// prepare, unless nil, runs after the questions and before the removal.
+	prepare func(context.Context) error
 }
 
 // DownCommand returns `muster down`.
@@ -83,9 +85,11 @@ func (d *down) run(ctx context.Context) error {
 		printRemoval(d.Std.Err, r)
 		printLine(d.Std.Err, "")
 	}
-	if dir != "" && dir != applied.Source {
-		effect := fmt.Sprintf("%s was deployed from another directory, %s", name, applied.Source)
-		if err := d.consent.confirm(ctx, d.CLI, []Question{{codeTakeOver, effect}}); err != nil {
+	if err := d.confirmSource(ctx, name, dir, applied); err != nil {
+		return err
+	}
+	if d.prepare != nil {
+		if err := d.prepare(ctx); err != nil {
 			return err
 		}
 	}
@@ -93,6 +97,15 @@ func (d *down) run(ctx context.Context) error {
 		return err
 	}
 	return d.finish(ctx, api, r)
+}
+
+// confirmSource asks if the project comes from another directory than dir, unless that is empty.
+func (d *down) confirmSource(ctx context.Context, name, dir string, applied *model.AppliedProject) error {
+	if dir == "" || dir == applied.Source {
+		return nil
+	}
+	effect := fmt.Sprintf("%s was deployed from another directory, %s", name, applied.Source)
+	return d.consent.confirm(ctx, d.CLI, []Question{{codeTakeOver, effect}})
 }
 
 func (d *down) finish(ctx context.Context, api *client.Client, r *Result) error {

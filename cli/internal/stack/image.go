@@ -123,6 +123,14 @@ func (u *up) chooseBuildOrPull(ctx context.Context, s *compose.Service, pulled m
 	if err != nil {
 		return err
 	}
+	reuses := u.flags.reuseBuilds && u.project.Files.Project.Services[s.Name].PullPolicy != "build"
+	if reuses && s.Image.Reference != "" { // in Docker, a pull and a build replace each other's result
+		stored, err := u.storedImage(ctx, s.Image.Reference)
+		if err != nil {
+			return err
+		}
+		s.Image.Pull = s.Image.Pull || stored != nil && (built == nil || stored.ImportedAt.After(built.ImportedAt))
+	}
 	if s.Image.Pull || u.flags.noBuild && built == nil && s.Image.Reference != "" {
 		s.Image.Pull = true
 		if err = u.applyPullPolicy(ctx, s, pulled); err == nil {
@@ -135,7 +143,7 @@ func (u *up) chooseBuildOrPull(ctx context.Context, s *compose.Service, pulled m
 		}
 		u.Notify("the image of %s cannot be pulled: %s", s.Name, output.OneLine(s.Hide("image", err.Error())))
 	}
-	if s.ImagePending = built == nil; !u.flags.noBuild {
+	if s.ImagePending = built == nil; !u.flags.noBuild && (!reuses || built == nil) {
 		return nil
 	}
 	if s.Image.Build = nil; built == nil {

@@ -25,6 +25,12 @@ func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
 			continue
 		}
 		mark, text := describeApp(a, s)
+		if u.flags.AsCompose && a.Action == model.ActionOrphan {
+			if isOn(u.project.Files.Variable("COMPOSE_IGNORE_ORPHANS")) {
+				continue
+			}
+			text = "is no longer in the file; --remove-orphans removes it"
+		}
 		rows = append(rows, row{mark, a.Name, text})
 		for _, detail := range describeChanges(a) {
 			rows = append(rows, row{" ", "", "  " + detail})

@@ -22,14 +22,19 @@ import (
 type up struct {
 	*kit.CLI
 	flags upFlags
+	// amend, unless nil, changes each input before it is sent.
+	amend func(*model.ApplyProjectInput)
+	// terse omits a plan without changes.
+	terse bool
 
-	api      *client.Client
-	project  *compose.Project
-	base     model.AppliedProject // before this run
-	checkout *model.Checkout      // nil for a server that does not know checkouts
-	asked    []Question
-	fills    map[*compose.Bind]*volumefill.Plan
-	result   Result
+	api       *client.Client
+	project   *compose.Project
+	selection *compose.Selection
+	base      model.AppliedProject // before this run
+	checkout  *model.Checkout      // nil for a server that does not know checkouts
+	asked     []Question
+	fills     map[*compose.Bind]*volumefill.Plan
+	result    Result
 
 	bypasses  []string            // of the restrictions of hosts
 	addresses map[string][]string // those of the result, with who reaches each port
@@ -63,21 +68,26 @@ func Deploy(ctx context.Context, std kit.Std, server *kit.Endpoint, file string)
 }
 
 func (u *up) run(ctx context.Context) error {
-	if err := u.flags.consent.normalizeCodes(); err != nil {
-		return err
-	}
 	if err := u.readProject(ctx); err != nil {
 		return err
 	}
 	if u.flags.check || u.project.Files.Refusals() > 0 {
 		return u.reportCheck()
 	}
+	if err := u.deploy(ctx, u.prepareImages); err != nil || u.flags.plan {
+		return err
+	}
+	return u.finish(ctx)
+}
+
+// deploy shows the plan of a project without refusals, and applies it unless --plan is set.
+func (u *up) deploy(ctx context.Context, prepareImages func(context.Context) error) error {
 	u.printFindings(u.Std.Err)
 	u.checkout = u.describeCheckout(ctx)
 	if err := u.prepareFills(ctx); err != nil {
 		return err
 	}
-	if err := u.prepareImages(ctx); err != nil {
+	if err := prepareImages(ctx); err != nil {
 		return err
 	}
 	plan, err := u.planProject(ctx)
@@ -92,30 +102,34 @@ func (u *up) run(ctx context.Context) error {
 		defer u.printWarnings(plan)
 		return u.PrintResult(u.result, func(w io.Writer) { u.printPlan(w, plan) })
 	}
-	if u.Format == output.AsTable {
+	if u.Format == output.AsTable && (plan.Changed || !u.terse) {
 		u.printPlan(u.Std.Err, plan)
 	}
 	u.printWarnings(plan)
-	if err := u.applyPlan(ctx, plan); err != nil {
-		return err
-	}
-	return u.finish(ctx)
+	return u.applyPlan(ctx, plan)
 }
 
 // readProject translates the files, with the decisions that the server remembers.
 func (u *up) readProject(ctx context.Context) error {
+	if err := u.flags.consent.normalizeCodes(); err != nil {
+		return err
+	}
 	source, err := u.flags.Source(u.CLI)
 	if err != nil {
 		return err
 	}
 	source.Profiles = u.flags.profiles
-	files := composefile.Load(ctx, source)
+	files := composefile.LoadFor(ctx, source, u.flags.services)
+	u.noteDifferences(files)
 	options := compose.Options{NoBuild: u.flags.noBuild, Preview: u.flags.check || u.flags.plan}
 	var unreachable error
-	if !u.flags.check && files.Refusals() == 0 {
+	if !u.flags.check && (files.Refusals() == 0 || files.Project != nil && len(u.flags.services) > 0) {
 		options.Binds, unreachable = u.readBinds(ctx, files.Name)
 	}
 	u.project = compose.Translate(files, options)
+	if u.selection, err = u.project.Select(u.flags.services, !u.flags.noDeps); err != nil {
+		return exit.UsageError("%w", err)
+	}
 	u.result = Result{Project: files.Name, Findings: u.project.Files.Findings()}
 	if u.project.Files.Refusals() > 0 {
 		return nil
@@ -125,6 +139,16 @@ func (u *up) readProject(ctx context.Context) error {
 		return err
 	}
 	return unreachable
+}
+
+// noteDifferences names the settings of Docker Compose that only muster compose follows.
+func (u *up) noteDifferences(files *composefile.Files) {
+	if u.flags.Difference != "" {
+		u.Notify("note: %s", output.OneLine(u.flags.Difference))
+	}
+	if !u.flags.AsCompose && !u.flags.prune && isOn(files.Variable("COMPOSE_REMOVE_ORPHANS")) {
+		u.Notify("note: only muster compose follows COMPOSE_REMOVE_ORPHANS; here, use --prune")
+	}
 }
 
 func (u *up) readBinds(ctx context.Context, project string) (_ []model.Bind, err error) {
@@ -177,13 +201,16 @@ func (u *up) reportCheck() error {
 }
 
 func (u *up) input() model.ApplyProjectInput {
-	in := u.project.Input()
+	in := u.selection.Input()
 	in.Source = projectdir.Canonical(in.Source)
 	in.Checkout = u.checkout
 	in.Prune = u.flags.prune
 	in.BaseVersion = &u.base.Version
 	if u.flags.open {
 		in.Close = new(false)
+	}
+	if u.amend != nil {
+		u.amend(&in)
 	}
 	return in
 }

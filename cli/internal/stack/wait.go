@@ -114,7 +114,7 @@ func (u *up) readApps(ctx context.Context, state *model.AppliedProject) (err err
 	r.Apps, err = kit.Collect(u.api.AllApps(ctx, &model.AppFilter{Project: &r.Project}))
 	for _, o := range r.Apps {
 		o.StatusReason = u.project.HideSecrets(o.StatusReason)
-		if state.Status != model.ProjectRunning {
+		if !u.hasSucceeded(state) {
 			u.printFailedRelease(ctx, o)
 			continue
 		}
@@ -139,6 +139,25 @@ func (u *up) printFailedRelease(ctx context.Context, o *client.App) {
 	}
 }
 
+// hasSucceeded reports whether the project runs or, if services were named, whether these do.
+func (u *up) hasSucceeded(state *model.AppliedProject) bool {
+	fails := func(o *client.App) bool {
+		runs := o.Status == model.AppRunning || o.Status == model.AppCompleted
+		return u.project.Service(o.Name) != nil && (!runs || o.TargetRelease < plannedRelease(u.result.Plan, o.Name))
+	}
+	return state.Status == model.ProjectRunning || len(u.flags.services) > 0 && !slices.ContainsFunc(u.result.Apps, fails)
+}
+
+// plannedRelease returns the release that a plan creates for an app, or 0.
+func plannedRelease(plan *model.ProjectPlan, app string) int {
+	for _, a := range plan.Apps {
+		if a.Name == app && a.Plan != nil {
+			return a.Plan.Release
+		}
+	}
+	return 0
+}
+
 // judge returns a *exit.WaitError unless the version of this run is RUNNING.
 func (u *up) judge(state *model.AppliedProject) error {
 	name, version := u.result.Project, u.result.Plan.Version
@@ -149,7 +168,7 @@ func (u *up) judge(state *model.AppliedProject) error {
 	case state.Version != version:
 		return &exit.WaitError{Text: fmt.Sprintf("version %d of %s was superseded by version %d; "+
 			"see muster project history %[2]s", version, name, state.Version)}
-	case state.Status == model.ProjectRunning:
+	case u.hasSucceeded(state):
 		return nil
 	case state.Status == model.ProjectFailed && state.FormerVersion > 0:
 		advice = "correct it and run muster up again, or undo all of it with muster project rollback " + name

@@ -1,0 +1,269 @@
+package stack
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+// container is a replica with the fields of `docker compose ps --format json`.
+type container struct {
+	ID, Name, Names, Project, Service string
+	Image, Command, Labels, Node      string
+	CreatedAt, RunningFor             string
+	State, Status, Health, Ports      string
+	ExitCode                          int
+	Publishers                        []publisher
+
+	digest string
+}
+
+type publisher struct {
+	URL                       string
+	TargetPort, PublishedPort int
+	Protocol                  string
+}
+
+// listContainers also describes the replicas that have not started, or that the server has removed after their end.
+func (p *liveProject) listContainers(ctx context.Context, apps []*liveApp) (all []container, _ error) {
+	for _, a := range apps {
+		releases, err := p.api.AppReleases(ctx, a.ID)
+		if err != nil && model.CodeOf(err) != model.NotFound {
+			return nil, err
+		}
+		describe := func(number, release int, created time.Time) container {
+			k := slices.IndexFunc(releases, func(r *client.Release) bool { return r.Number == release })
+			if k < 0 {
+				return p.newContainer(a, number, &client.Release{}, created)
+			}
+			return p.newContainer(a, number, releases[k], created)
+		}
+		present := map[int]bool{}
+		for _, s := range a.replicas {
+			present[s.Replica.Number] = true
+			c := describe(s.Replica.Number, s.Replica.Release, s.CreatedAt)
+			c.describeReplica(s)
+			all = append(all, c)
+		}
+		for number := 1; number <= a.Replicas; number++ {
+			if !present[number] {
+				c := describe(number, cmp.Or(a.TargetRelease, a.LatestRelease), a.CreatedAt)
+				c.describeAbsence(a)
+				all = append(all, c)
+			}
+		}
+	}
+	return all, nil
+}
+
+func (p *liveProject) newContainer(a *liveApp, number int, r *client.Release, created time.Time) container {
+	name := p.containerName(a, number)
+	return container{
+		ID:         string(a.ID),
+		Name:       name,
+		Names:      name,
+		Project:    p.name,
+		Service:    a.service,
+		Image:      r.Spec.Image,
+		Command:    strings.Join(r.Spec.Command, " "),
+		Labels:     output.FormatPairs(*cmp.Or(r.Spec.Labels, &model.Map{})),
+		CreatedAt:  created.Truncate(time.Second).String(),
+		RunningFor: output.FormatSince(time.Now(), &created) + " ago",
+		Publishers: []publisher{},
+		digest:     r.ImageDigest,
+	}
+}
+
+func (c *container) describeAbsence(a *liveApp) {
+	switch {
+	case a.Status == model.AppFailed:
+		c.State, c.Status, c.ExitCode = "exited", "Exited: "+a.StatusReason, 1
+	case a.hasCompleted(), a.Desired != model.WantRunning:
+		c.State, c.Status = "exited", "Exited (0)"
+	default:
+		c.State, c.Status = "created", "Created: "+a.StatusReason
+	}
+}
+
+func (c *container) describeReplica(s *client.Service) {
+	c.ID = string(s.ID)
+	c.State = stateOf(s)
+	if s.Node != nil {
+		c.Node = string(s.Node.ID)
+	}
+	c.Status = strings.ToUpper(c.State[:1]) + c.State[1:]
+	switch c.State {
+	case "exited", "restarting":
+		c.ExitCode = *cmp.Or(s.ExitCode, new(0))
+		c.Status += fmt.Sprintf(" (%d)", c.ExitCode)
+	case "running":
+		c.Status = "Up " + output.FormatSince(time.Now(), s.StartedAt)
+		if c.Health = healthOf(s); c.Health == "starting" {
+			c.Status += " (health: starting)"
+		} else if c.Health != "" {
+			c.Status += " (" + c.Health + ")"
+		}
+		c.Publishers = publishersOf(s)
+		var ports []string
+		for _, p := range c.Publishers {
+			ports = append(ports, fmt.Sprintf("%s->%d/%s", p.address(), p.TargetPort, p.Protocol))
+		}
+		c.Ports = strings.Join(ports, ", ")
+	}
+}
+
+func stateOf(s *client.Service) string {
+	switch s.Status {
+	case model.ServicePending, model.ServiceDeploying:
+		return "created"
+	case model.ServiceRunning, model.ServiceStopping:
+		return "running"
+	case model.ServiceRestarting:
+		return "restarting"
+	case model.ServiceStopped, model.ServiceFailed:
+		return "exited"
+	case model.ServiceRemoving:
+		if s.ExitCode != nil {
+			return "exited"
+		}
+		return "removing"
+	}
+	return "dead"
+}
+
+// healthOf returns Docker's word for the health of a running replica; "" if it has no healthcheck and nothing is wrong.
+func healthOf(s *client.Service) string {
+	k := slices.IndexFunc(s.Checks, func(c model.Check) bool { return c.Kind == model.HealthCheck })
+	fails := func(r model.CheckResult) bool {
+		return k >= 0 && r.Name == s.Checks[k].Name && r.Status == model.CheckCritical
+	}
+	switch {
+	case s.Status != model.ServiceRunning:
+		return ""
+	case slices.ContainsFunc(s.CheckResults, fails), s.Health != s.ReportedHealth,
+		s.Health == model.HealthBad && s.Replica.Serving:
+		return "unhealthy"
+	case s.Health != model.HealthOK && s.Health != model.HealthWarning && len(s.Checks) > 0:
+		return "starting"
+	case k >= 0:
+		return "healthy"
+	}
+	return ""
+}
+
+func publishersOf(s *client.Service) []publisher {
+	all := []publisher{}
+	published := model.Service{Port: s.Port, Publish: s.Publish, Runtime: s.Runtime}
+	for m := range model.EachPort(published.Ports()...) {
+		if s.Node != nil {
+			at := cmp.Or(m.Address, s.Node.PublishAddress, "0.0.0.0")
+			all = append(all, publisher{at, m.Target, m.Port, strings.ToLower(string(cmp.Or(m.Protocol, model.TCP)))})
+		}
+	}
+	return all
+}
+
+func (p publisher) address() string { return net.JoinHostPort(p.URL, strconv.Itoa(p.PublishedPort)) }
+
+type composePs struct {
+	listFlags
+	filter string
+	states []string
+
+	all, services, orphans, whole bool
+}
+
+func psCommand(cc *composeCLI) *cobra.Command {
+	ps := &composePs{}
+	c := &cobra.Command{
+		Use:         "ps [SERVICE...]",
+		Short:       "List the replicas of services",
+		Annotations: kit.Ignores("no-color"),
+		RunE:        func(c *cobra.Command, args []string) error { return ps.run(c.Context(), cc, args) },
+	}
+	f := c.Flags()
+	ps.declare(f, "print only the ids, which muster exec, logs and cp accept")
+	f.BoolVarP(&ps.all, "all", "a", false, "also list those that do not run")
+	f.BoolVar(&ps.services, "services", false, "print only the names of the services")
+	f.BoolVar(&ps.orphans, "orphans", true, "also list the services that are not in the file")
+	f.BoolVar(&ps.whole, "no-trunc", false, "print whole commands")
+	f.StringArrayVar(&ps.states, "status", nil, "list only this `STATE`, such as running or exited; may be repeated")
+	f.StringVar(&ps.filter, "filter", "", "`status=STATE`, the same as --status")
+	return c
+}
+
+func (ps *composePs) run(ctx context.Context, cc *composeCLI, services []string) error {
+	if state, ok := strings.CutPrefix(ps.filter, "status="); ok {
+		ps.states = append(ps.states, state)
+	} else if ps.filter != "" {
+		return exit.UsageError("--filter %s is not supported: use status=STATE", output.Quote(ps.filter))
+	}
+	if len(ps.states) == 0 && !ps.all {
+		ps.states = []string{"running", "restarting", "dead"}
+	}
+	p, apps, err := cc.openApps(ctx, services)
+	if err != nil {
+		return err
+	}
+	if len(services) == 0 && ps.orphans {
+		apps = p.apps
+	}
+	all, err := p.listContainers(ctx, apps)
+	if err != nil {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(c container) bool { return len(ps.states) > 0 && !slices.Contains(ps.states, c.State) })
+	for k, c := range all {
+		if !ps.whole {
+			c.Command = output.Truncate(c.Command, 20)
+		}
+		all[k].Command = strconv.Quote(c.Command)
+	}
+	l := listing{key: "ID", columns: "Name Image Command Service RunningFor Status Ports", jsonLines: true}
+	if ps.services && !ps.quiet {
+		ps.quiet = true
+		l.key = "Service"
+	}
+	return printList(cc.CLI, ps.listFlags, l, all)
+}
+
+func portCommand(cc *composeCLI) *cobra.Command {
+	var index int
+	var protocol string
+	c := &cobra.Command{
+		Use:         "port SERVICE PORT",
+		Short:       "Print the address at which its node publishes a port of a service",
+		Args:        kit.ExactArgs(2, "a service and a port"),
+		Annotations: kit.Ignores("output", "no-color"),
+		RunE: func(c *cobra.Command, args []string) error {
+			_, replicas, err := cc.openReplicas(c.Context(), args[0], index)
+			if err != nil {
+				return err
+			}
+			for _, p := range publishersOf(replicas[0]) {
+				if strconv.Itoa(p.TargetPort) == args[1] && strings.EqualFold(p.Protocol, protocol) {
+					printLine(cc.Std.Out, "%s", p.address())
+					return nil
+				}
+			}
+			return model.Errorf(model.NotFound, "%s publishes no port %s/%s: see muster compose ps",
+				args[0], args[1], protocol)
+		},
+	}
+	declareIndex(c.Flags(), &index)
+	c.Flags().StringVar(&protocol, "protocol", "tcp", "`PROTOCOL` of the port: tcp or udp")
+	return c
+}

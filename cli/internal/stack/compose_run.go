@@ -1,0 +1,216 @@
+package stack
+
+import (
+	"context"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mattn/go-shellwords"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/internal/compose"
+	"github.com/muster-cloud/muster/internal/compose/composefile"
+	"github.com/muster-cloud/muster/model"
+)
+
+const composeRunLong = `Run a command in a new instance of a service, as the files describe it now: through its
+entrypoint, and after its dependencies have started. It needs no muster compose up before
+it, and the deployed replicas of the service stay as they are.
+
+The instance is always removed afterwards, as with --rm. The exit code is that of the command.`
+
+type composeRun struct {
+	deployment
+	commandFlags
+	entrypoint                 string
+	volumes, labels, add, drop []string
+	given                      model.Map // the variables of the flags
+	removes, quiet, tty        bool
+}
+
+func runCommand(cc *composeCLI) *cobra.Command {
+	r := &composeRun{}
+	c := &cobra.Command{
+		Use:         "run SERVICE [COMMAND...]",
+		Short:       "Run a one-off command in a new instance of a service",
+		Long:        composeRunLong,
+		Example:     "  muster compose run --rm web ./manage migrate\n  muster compose run --rm --entrypoint sh web",
+		Args:        kit.MinimumArgs(1, "a service"),
+		Annotations: kit.Ignores("no-color"),
+		RunE:        func(c *cobra.Command, args []string) error { return r.launch(c.Context(), cc, c.Flags(), args) },
+	}
+	f := c.Flags()
+	r.declare(f)
+	r.declareFlags(f)
+	f.BoolVarP(&r.tty, "tty", "t", false, "give the command a terminal; if unset, it gets one when this command has one")
+	f.StringVar(&r.entrypoint, "entrypoint", "", "`COMMAND` in place of the entrypoint")
+	f.StringArrayVar(&r.envFiles, "env-from-file", nil, "`FILE` with further variables; may be repeated")
+	f.StringArrayVarP(&r.volumes, "volume", "v", nil, "also mount `VOLUME:PATH[:ro]`, or a path of the node; may be repeated")
+	f.StringArrayVarP(&r.labels, "label", "l", nil, "label `KEY=VALUE`; may be repeated")
+	f.StringSliceVar(&r.add, "cap-add", nil, "add this `CAPABILITY`; may be repeated")
+	f.StringSliceVar(&r.drop, "cap-drop", nil, "drop this `CAPABILITY`; may be repeated")
+	f.BoolVar(&r.removes, "rm", false, "omit the note that the instance is removed")
+	f.BoolVarP(&r.quiet, "quiet", "q", false, "print no progress")
+	refuseFlags(f, "publish,p= service-ports,P use-aliases name=", "a one-off instance has neither ports nor names; "+
+		"give the command a service with a profile, and start that with muster compose up SERVICE")
+	return c
+}
+
+func (r *composeRun) launch(ctx context.Context, cc *composeCLI, f *pflag.FlagSet, args []string) error {
+	if f.Changed("tty") && !f.Changed("no-tty") {
+		_ = f.Set("no-tty", strconv.FormatBool(!r.tty)) // cannot fail
+	}
+	if r.quiet {
+		cc.progress = "quiet"
+	}
+	command, err := r.streams(cc.Std, f)
+	if err != nil {
+		return err
+	}
+	if err := r.read(ctx, cc, args[:1]); err != nil {
+		return err
+	}
+	if r.given, err = r.variables(r.live); err != nil {
+		return err
+	}
+	s := r.project.Service(args[0])
+	if _, err := r.settings(s, f, args[1:]); err != nil { // before anything changes
+		return err
+	}
+	if err := r.prepareProject(ctx, s); err != nil {
+		return err
+	}
+	settings, err := r.settings(s, f, args[1:])
+	if err != nil {
+		return err
+	}
+	oneOff, err := r.api.LaunchOneOffWith(ctx, model.AppID(model.AppPath(r.live.name, s.App.Name)), settings)
+	if err != nil {
+		return explainOlderServer(err)
+	}
+	if !r.removes {
+		r.Notify("note: the instance is removed afterwards, as with --rm")
+	}
+	command.Command = oneOff.Command
+	return command.RunOnce(ctx, r.CLI, r.api, oneOff)
+}
+
+// prepareProject starts the dependencies of a service. If the service is not deployed, it becomes an app without
+// replicas, hosts and jobs, which owns its volumes and has its place in the project's networks.
+func (r *composeRun) prepareProject(ctx context.Context, s *compose.Service) error {
+	a := r.live.app(s.Name)
+	s.Skip = a.exists()
+	s.App.Replicas = new(0)
+	if a == nil || a.CurrentRelease == 0 && !r.isScaledToZero(s) {
+		s.App.Hosts = nil
+		r.amend = func(in *model.ApplyProjectInput) {
+			in.Jobs = slices.DeleteFunc(slices.Clone(in.Jobs), func(j model.JobInput) bool { return j.App == s.App.Name })
+		}
+	}
+	r.terse = true
+	prepareImages := func(ctx context.Context) error {
+		if err := r.checkLocalChanges(s); err != nil {
+			return err
+		}
+		return r.prepareImages(ctx)
+	}
+	if err := r.deploy(ctx, prepareImages); err != nil {
+		return err
+	}
+	start := r.newStartup()
+	start.pending = slices.DeleteFunc(start.pending, func(name string) bool { return name == s.App.Name })
+	start.needs = s.DependsOn
+	return start.await(ctx, 0)
+}
+
+// isScaledToZero reports whether the files give a service no replicas, as one that only has jobs.
+func (r *composeRun) isScaledToZero(s *compose.Service) bool {
+	written := r.project.Files.Project.Services[s.Name]
+	return written.GetScale() == 0
+}
+
+// checkLocalChanges refuses to run on outdated files. A volume is changed only while its writers are stopped.
+func (r *composeRun) checkLocalChanges(s *compose.Service) error {
+	for b, fill := range r.fills {
+		mounts := slices.ContainsFunc(s.App.Volumes, func(m model.VolumeMount) bool { return m.Name == b.Volume })
+		if s.Skip && mounts && b.Remembered && !fill.First && len(fill.Changed) > 0 {
+			return model.Errorf(model.Conflict, "the command would not see the local changes of %s, because it shares "+
+				"their copy with the deployed %s: first send them with muster compose restart %[2]s, or remove that "+
+				"with muster compose down %[2]s", nameFiles(b, fill.Changed), s.Name)
+		}
+	}
+	return nil
+}
+
+// settings returns those of a service with the flags applied.
+func (r *composeRun) settings(s *compose.Service, f *pflag.FlagSet, command []string) (model.DeployAppInput, error) {
+	in := model.DeployAppInput{Name: s.App.Name, AppSettings: s.App.AppSettings, Env: model.Map{}}
+	maps.Copy(in.Env, s.App.Env)
+	maps.Copy(in.Env, r.given)
+	if f.Changed("entrypoint") {
+		words, err := shellwords.Parse(r.entrypoint)
+		if err != nil {
+			return in, exit.UsageError("--entrypoint: %w; check its quotes", err)
+		}
+		in.Command = nil
+		if in.Entrypoint = words; len(words) == 0 {
+			in.Entrypoint = []string{""}
+		}
+	}
+	if len(command) > 0 {
+		in.Command = command
+	}
+	if r.user != "" {
+		in.User = &r.user
+	}
+	if r.dir != "" {
+		in.Dir = &r.dir
+	}
+	in.Capabilities = append(without(in.Capabilities, r.drop), r.add...)
+	in.Runtime.CapDrop = append(without(in.Runtime.CapDrop, r.add), r.drop...)
+	in.Labels = maps.Clone(in.Labels)
+	for _, label := range r.labels {
+		name, value, _ := strings.Cut(label, "=")
+		in.Labels[name] = value
+	}
+	err := r.addVolumes(&in)
+	return in, err
+}
+
+func without(list, removed []string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(word string) bool { return slices.Contains(removed, word) })
+}
+
+func (r *composeRun) addVolumes(in *model.DeployAppInput) error {
+	for _, given := range r.volumes {
+		parts := append(strings.Split(given, ":"), "", "")
+		source := parts[0]
+		m := model.VolumeMount{Path: path.Clean(parts[1]), ReadOnly: slices.Contains(strings.Split(parts[2], ","), "ro")}
+		declared, isDeclared := r.project.Files.Project.Volumes[source]
+		switch {
+		case source == "" || !path.IsAbs(m.Path):
+			return exit.UsageError("--volume %s is not VOLUME:PATH; write for example data:/data", output.Quote(given))
+		case source[0] == '.' || source[0] == '~' || model.Within(source, r.project.Files.Dir()):
+			return exit.UsageError("--volume is not supported for the local path %s, because the command runs in the "+
+				"cluster: pass files by standard input and output, or use muster compose cp", output.Quote(source))
+		case path.IsAbs(source):
+			m.HostPath = source
+		case isDeclared && (bool(declared.External) || r.project.Files.Has(composefile.Path{"volumes", source, "name"})):
+			m.Name = declared.Name
+		case r.project.Files.Has(composefile.Path{"volumes", source}):
+			m.Name = model.ProjectVolumeName(r.live.name, source)
+		default:
+			return exit.UsageError("--volume: the file has no volume %s; add it below volumes", output.Quote(source))
+		}
+		isHidden := func(other model.VolumeMount) bool { return other.Path == m.Path }
+		in.Volumes = append(slices.DeleteFunc(slices.Clone(in.Volumes), isHidden), m)
+	}
+	return nil
+}

@@ -1,0 +1,181 @@
+package stack
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+func stopCommand(cc *composeCLI) *cobra.Command {
+	var grace graceFlag
+	c := &cobra.Command{
+		Use:         "stop [SERVICE...]",
+		Short:       "Stop services; all their files stay",
+		Annotations: kit.Ignores("output", "no-color"),
+		RunE: func(c *cobra.Command, args []string) error {
+			p, apps, err := cc.openApps(c.Context(), args)
+			if err != nil {
+				return err
+			}
+			return p.stopApps(c.Context(), apps, grace)
+		},
+	}
+	grace.declare(c.Flags())
+	return c
+}
+
+func (p *liveProject) stopApps(ctx context.Context, apps []*liveApp, grace graceFlag) error {
+	if len(apps) == 0 {
+		return nil
+	}
+	in := model.ProjectAppsInput{Name: p.name, Apps: namesOf(apps), Grace: grace.duration()}
+	if _, err := p.api.StopProject(ctx, in); err != nil {
+		return explainOlderServer(err)
+	}
+	return p.awaitEach(ctx, apps, "Stopped", func(a *liveApp) bool { return a.Status != model.AppStopping })
+}
+
+func startCommand(cc *composeCLI) *cobra.Command {
+	var wait bool
+	var seconds int
+	c := &cobra.Command{
+		Use:         "start [SERVICE...]",
+		Short:       "Start stopped services, with their dependencies",
+		Annotations: kit.Ignores("output", "no-color"),
+		RunE: func(c *cobra.Command, args []string) error {
+			p, apps, err := cc.openStartable(c.Context(), args)
+			if err != nil {
+				return err
+			}
+			if len(apps) == 0 {
+				return model.Errorf(model.NotFound, "%s has no container to start: run muster compose up -d", p.name)
+			}
+			names, err := p.api.StartProject(c.Context(), model.ProjectAppsInput{Name: p.name, Apps: namesOf(apps)})
+			if err != nil {
+				return explainOlderServer(err)
+			}
+			for _, a := range apps {
+				if wait && !slices.Contains(names, a.Name) {
+					names = append(names, a.Name)
+				}
+			}
+			s := p.newStartup(names)
+			s.healthy = wait
+			return s.await(c.Context(), seconds)
+		},
+	}
+	c.Flags().BoolVar(&wait, "wait", false, "wait until the services are healthy")
+	c.Flags().IntVar(&seconds, "wait-timeout", 0, "maximum `SECONDS` to wait")
+	return c
+}
+
+// openStartable is openApps that fails for a named service without a container.
+func (cc *composeCLI) openStartable(ctx context.Context, services []string) (*liveProject, []*liveApp, error) {
+	p, apps, err := cc.openApps(ctx, services)
+	for _, name := range services {
+		if err == nil && !p.app(name).exists() {
+			err = model.Errorf(model.NotFound, "service %q has no container to start: run muster compose up -d %[1]s", name)
+		}
+	}
+	return p, apps, err
+}
+
+const restartLong = `Stop and start services. All their files stay, and edits of the local files that they mount
+arrive. Other changes of the Compose file, such as variables, need muster compose up.`
+
+type composeRestart struct {
+	deployment
+	grace graceFlag
+	alone bool
+}
+
+func restartCommand(cc *composeCLI) *cobra.Command {
+	r := &composeRestart{}
+	c := &cobra.Command{
+		Use:         "restart [SERVICE...]",
+		Short:       "Restart services with their edited local files",
+		Long:        restartLong,
+		Annotations: kit.Ignores("no-color"),
+		RunE:        func(c *cobra.Command, args []string) error { return r.restart(c.Context(), cc, args) },
+	}
+	r.grace.declare(c.Flags())
+	r.flags.declareQuestions(c.Flags())
+	c.Flags().BoolVar(&r.alone, "no-deps", false, "do not restart the services that have depends_on.restart")
+	return c
+}
+
+func (r *composeRestart) restart(ctx context.Context, cc *composeCLI, services []string) error {
+	p, apps, err := cc.openStartable(ctx, services)
+	if err != nil || len(apps) == 0 {
+		return err
+	}
+	in := model.ProjectAppsInput{Name: p.name, Apps: namesOf(apps), NoDeps: r.alone, Grace: r.grace.duration()}
+	s := p.newStartup(nil)
+	clear(s.running)
+	if mounting := p.withLocalFiles(apps); len(mounting) > 0 {
+		err = r.restartWithFiles(ctx, s, mounting, in)
+	} else {
+		s.pending, err = p.api.RestartProject(ctx, in)
+	}
+	if err != nil {
+		return explainOlderServer(err)
+	}
+	for _, a := range p.apps {
+		if slices.Contains(s.pending, a.Name) {
+			p.report(a, "Restarting")
+		}
+	}
+	if err := s.await(ctx, 0); err != nil {
+		return err
+	}
+	return r.checkFills(ctx)
+}
+
+// withLocalFiles returns the services that may mount something from this computer.
+func (p *liveProject) withLocalFiles(apps []*liveApp) (services []string) {
+	for _, a := range apps {
+		if p.files != nil {
+			s := p.files.Project.AllServices()[a.service]
+			if len(s.Volumes)+len(s.VolumesFrom)+len(s.Configs)+len(s.Secrets) > 0 {
+				services = append(services, a.service)
+			}
+		} else if slices.ContainsFunc(a.replicas, mountsLocalFiles) {
+			p.Notify("note: %s keeps its copies of local files; to send edits, name the Compose file with -f", a.service)
+		}
+	}
+	return services
+}
+
+func mountsLocalFiles(s *client.Service) bool {
+	return len(s.Runtime.MountFiles)+len(s.Runtime.VolumeFills)+len(s.Runtime.Secrets) > 0
+}
+
+func (r *composeRestart) restartWithFiles(
+	ctx context.Context, s *startup, services []string, restart model.ProjectAppsInput,
+) error {
+	r.flags.noBuild = true
+	r.flags.noDeps = true
+	r.amend = func(in *model.ApplyProjectInput) {
+		in.Restart = &restart
+		in.Prune = false
+	}
+	if err := r.read(ctx, s.composeCLI, services); err != nil {
+		return err
+	}
+	if err := r.deploy(ctx, func(context.Context) error { return nil }); err != nil {
+		return err
+	}
+	s.plan = r.result.Plan
+	s.hide = r.project.HideSecrets
+	for _, a := range s.plan.Apps {
+		if a.Action != model.ActionKeep && a.Action != model.ActionOrphan {
+			s.pending = append(s.pending, a.Name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,19 @@
+package registry
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/versions"
+)
+
+// LaunchOneOffWith is LaunchOneOff with settings that replace those of the current release, unless they are nil.
+func (r *Registry) LaunchOneOffWith(
+	ctx context.Context, id model.AppID, settings *model.DeployAppInput,
+) (*model.Service, int64, error) {
+	if settings == nil {
+		return r.LaunchOneOff(ctx, id)
+	}
+	return apps.LaunchOneOffWith(ctx, r.apps, id, versions.ForOneOff(*settings))
+}

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,7 +20,10 @@ import (
 	"github.com/muster-cloud/muster/registry/images"
 	"github.com/muster-cloud/muster/registry/store"
 	"github.com/muster-cloud/muster/server/internal/acmeclient"
+	"github.com/muster-cloud/muster/server/internal/authority"
+	"github.com/muster-cloud/muster/server/internal/feed"
 	"github.com/muster-cloud/muster/server/internal/feedcluster"
+	"github.com/muster-cloud/muster/server/internal/listener"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
@@ -40,23 +42,23 @@ const (
 type Server struct {
 	options      Options
 	log          *slog.Logger
-	listener     *cappedListener
-	dns          *dnsSockets  // nil: none
-	cluster      string       // its uid
-	drill        bool         // the cluster was recovered for practice, and must not affect the real one
-	store        *store.Store // nil: the server only votes
-	unlock       func()       // frees the data directory of such a server
+	listener     *listener.Capped
+	dns          *feed.DNSSockets // nil: none
+	cluster      string           // its uid
+	drill        bool             // the cluster was recovered for practice, and must not affect the real one
+	store        *store.Store     // nil: the server only votes
+	unlock       func()           // frees the data directory of such a server
 	images       *images.Store
 	uploads      *upload.Store
 	folders      []*scrub.Folder // of images and uploads
 	agents       *agents
 	acme         *acmeclient.Client
 	feedHost     *feedcluster.Host
-	repositories backup.Repositories // of volumes; nil: none
-	authority    *authority          // nil: no TLS, or the server only votes
-	given        *givenCertificate   // the operator's own certificate; nil: none
+	repositories backup.Repositories  // of volumes; nil: none
+	authority    *authority.Authority // nil: no TLS, or the server only votes
+	given        *givenCertificate    // the operator's own certificate; nil: none
 	http         *http.Server
-	idle         idleConns
+	idle         listener.IdleConns
 
 	first   *term                // nil: the server has started as one of several
 	current atomic.Pointer[term] // the newest that has begun
@@ -101,17 +103,22 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	listener, err := listen(o.Listen)
+	socket, err := listener.Open(o.Listen, DefaultListen, o.MaxConnections)
 	if err != nil {
 		return nil, err
 	}
 	s := &Server{
 		options: o, log: o.Logger, serving: make(chan struct{}), grouped: make(chan struct{}),
-		listener: newCappedListener(listener, o.MaxConnections), feedHost: feedHost, acme: acme,
+		listener: socket, feedHost: feedHost, acme: acme,
 	}
 	s.closingDown, s.closeDown = context.WithCancel(context.Background())
 	if o.servesTLS() {
-		s.authority = &authority{dir: filepath.Join(o.DataDir, authorityDir), names: o.tlsNames(), log: o.Logger, now: o.Now}
+		s.authority = authority.New(authority.Options{
+			DataDir: o.DataDir,
+			Names:   o.tlsNames(),
+			Logger:  o.Logger,
+			Now:     o.Now,
+		})
 	}
 	s.agents = newAgents(s.authority)
 	s.closing = sync.OnceValue(s.close)
@@ -122,7 +129,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
-		ConnState:         s.idle.note,
+		ConnState:         s.idle.TrackState,
 		ConnContext:       withConn,
 		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 		TLSNextProto: map[string]func(*http.Server, *tls.Conn, http.Handler){
@@ -136,7 +143,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 }
 
 func (s *Server) assemble(ctx context.Context) (err error) {
-	if s.dns, err = listenForDNS(s.options.DNSListen); err != nil {
+	if s.dns, err = feed.ListenForDNS(s.options.DNSListen); err != nil {
 		return err
 	}
 	m, joined, err := s.membership(ctx)
@@ -175,7 +182,7 @@ func (s *Server) openData(ctx context.Context, replica bool) (err error) {
 		return err
 	}
 	if s.authority != nil {
-		s.authority.store = s.store
+		s.authority.SetStore(s.store)
 	}
 	if err := errors.Join(s.removeBackupTemp(), s.openImages(), s.openUploads(), s.openRepositories()); err != nil {
 		return err
@@ -186,7 +193,7 @@ func (s *Server) openData(ctx context.Context, replica bool) (err error) {
 
 // remains lists files that exist only after a first start. If they exist without a database, the database was lost.
 func remains() []string {
-	return []string{adminKeyFile, imagesDir, uploadsDir, feedDir, authorityDir, restoreDir}
+	return []string{adminKeyFile, imagesDir, uploadsDir, feedDir, authority.Dir, restoreDir}
 }
 
 // Addr returns the listening address with the actual port.
@@ -283,11 +290,11 @@ func (s *Server) begin() (running chan struct{}, err error) {
 }
 
 func (s *Server) serve() error {
-	var listener net.Listener = s.listener
+	var socket net.Listener = s.listener
 	if s.options.servesTLS() {
-		listener = &tlsOrPlainListener{Listener: listener, config: s.serverTLS(), divert: s.serveFeed}
+		socket = &listener.TLSOrPlain{Listener: socket, Config: s.serverTLS(), Divert: s.serveFeed}
 	}
-	err := s.http.Serve(listener)
+	err := s.http.Serve(socket)
 	if s.closingDown.Err() != nil && (errors.Is(err, http.ErrServerClosed) || errors.Is(err, net.ErrClosed)) {
 		return nil
 	}
@@ -304,7 +311,7 @@ func (s *Server) drain(ctx context.Context, t *term) error {
 	if t != nil {
 		err = errors.Join(err, t.endStreams(ctx))
 	}
-	s.idle.close()
+	s.idle.Close()
 	if shutdownErr := s.http.Shutdown(ctx); shutdownErr != nil {
 		s.log.Warn("running requests were aborted after the timeout", "err", shutdownErr)
 		err = errors.Join(err, s.http.Close())
@@ -325,7 +332,7 @@ func (s *Server) close() error {
 		<-running
 	}
 	s.agents.close()
-	s.dns.close()
+	s.dns.Close()
 	err := s.listener.Close()
 	if s.first != nil {
 		err = errors.Join(err, s.first.close())

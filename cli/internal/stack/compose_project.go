@@ -60,6 +60,9 @@ func (p *liveProject) readFiles(ctx context.Context) error {
 		return err
 	}
 	source.Profiles = p.profiles
+	if complete, err := withServerVariables(ctx, p.CLI, source); err == nil { // a VIEWER cannot read them
+		source = complete
+	}
 	files := composefile.Load(ctx, source)
 	if files.Project != nil {
 		p.name = files.Name

@@ -48,6 +48,8 @@ type Result struct {
 	Plan      *model.ProjectPlan    `json:"plan,omitzero"`
 	Paths     []LocalPath           `json:"paths,omitzero"`
 	Questions []Question            `json:"questions,omitzero"`
+	// Variables is empty unless the project has some on the server.
+	Variables []composefile.VariableSource `json:"variables,omitzero"`
 	// The other fields need --wait.
 	Status    model.ProjectStatus `json:"status,omitzero"`
 	Apps      []*client.App       `json:"apps,omitzero"`
@@ -119,11 +121,18 @@ func (u *up) readProject(ctx context.Context) error {
 		return err
 	}
 	source.Profiles = u.flags.profiles
+	var unreachable error
+	if !u.flags.check {
+		source, unreachable = withServerVariables(ctx, u.CLI, source)
+	}
 	files := composefile.LoadFor(ctx, source, u.flags.services)
 	u.noteDifferences(files)
 	options := compose.Options{NoBuild: u.flags.noBuild, Preview: u.flags.check || u.flags.plan}
-	var unreachable error
-	if !u.flags.check && (files.Refusals() == 0 || files.Project != nil && len(u.flags.services) > 0) {
+	if unreachable != nil && files.Refusals() > 0 && u.Format == output.AsTable {
+		u.Notify("the variables on the server could not be read: %v", unreachable)
+	}
+	mayPass := files.Refusals() == 0 || files.Project != nil && len(u.flags.services) > 0
+	if !u.flags.check && mayPass && unreachable == nil {
 		options.Binds, unreachable = u.readBinds(ctx, files.Name)
 	}
 	u.project = compose.Translate(files, options)
@@ -135,6 +144,7 @@ func (u *up) readProject(ctx context.Context) error {
 		return nil
 	}
 	u.result.Binds = u.project.Input().Binds
+	u.result.Variables = files.VariableSources()
 	if err := u.addHosts(); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -20,6 +21,9 @@ func LaunchOneOffWith(
 		return nil, 0, err
 	}
 	in.Name, in.Project = found.Name, found.Project
+	if err := catalog.NewPinning(r.View(), found.Project).PinApp(&in); err != nil {
+		return nil, 0, err
+	}
 	if err := r.PrepareMember(ctx, &in); err != nil {
 		return nil, 0, err
 	}

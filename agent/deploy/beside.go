@@ -20,16 +20,20 @@ var ErrNotRun = errors.New("it could not be run")
 // RunBeside runs a command in the instance of a service, with the service's user, directory and environment. If it
 // fails, the error has the end of its output, without the values of variables.
 func (m *Manager) RunBeside(ctx context.Context, id model.ServiceID, command []string) error {
-	runner, ok := m.o.Driver.(driver.Exec)
-	if !ok {
-		return errors.New("this node cannot run commands in instances")
-	}
 	_, w, err := m.findUnit(ctx, id)
 	if err != nil {
 		return err
 	}
+	return m.runCommand(ctx, w, programEnv(w.service), command)
+}
+
+func (m *Manager) runCommand(ctx context.Context, w wanted, env model.Map, command []string) error {
+	runner, ok := m.o.Driver.(driver.Exec)
+	if !ok {
+		return errors.New("this node cannot run commands in instances")
+	}
 	out := &lastBytes{}
-	exit, err := w.runsCheck(runner, w.service.Env)(ctx, command, out)
+	exit, err := w.runsCheck(runner, env)(ctx, command, out)
 	if err != nil && ctx.Err() == nil {
 		return fmt.Errorf("%w: %w", ErrNotRun, err)
 	}
@@ -97,8 +101,7 @@ func (m *Manager) PrepareCommand(
 		spec.TreeOnly = w.treeOnly()
 	}
 	dir, given := w.given()
-	env := map[string]string{}
-	maps.Copy(env, s.Env)
+	env := programEnv(s)
 	maps.Copy(env, given)
 	maps.Copy(env, spec.Env)
 	spec.Env = env

@@ -35,6 +35,8 @@ func (u *unit) deploy(ctx context.Context, w wanted) (done bool, err error) {
 	if err != nil {
 		return true, err
 	}
+	// A replica that gets no requests yet may have lost its hooks with an earlier agent.
+	u.hooks.postStartDue = len(w.service.Runtime.PostStart) > 0 && (p == nil || w.service.Standby)
 	if p != nil { // an earlier agent deployed it
 		u.adopted = p.State != driver.Exited
 		u.madeOf(proc.Artifact(*p))

@@ -154,7 +154,7 @@ func (u *unit) probe(w wanted) check.Probe {
 		p.Listeners = func(ctx context.Context) ([]netip.AddrPort, error) { return host.Listeners(ctx, w.machine) }
 	}
 	if runner, ok := u.m.o.Driver.(driver.Exec); ok {
-		p.Exec, p.HealthCheck = w.runsCheck(runner, nil), w.runsCheck(runner, w.service.Env)
+		p.Exec, p.HealthCheck = w.runsCheck(runner, nil), w.runsCheck(runner, programEnv(w.service))
 	}
 	return p
 }

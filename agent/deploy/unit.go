@@ -82,6 +82,7 @@ type unit struct {
 	down     bool      // the process did not run when last examined
 	lastPID  int
 	leaving  leaving
+	hooks hookState
 	attended driver.ProcessRef // the process that the supervisor manages; zero: none
 
 	removalBegan  time.Time
@@ -166,7 +167,7 @@ func (u *unit) pass(ctx context.Context, w wanted) time.Duration {
 	case s.Desired == model.WantTerminated:
 		return u.remove(ctx, w)
 	case s.Desired == model.WantStopped:
-		return u.halt(w)
+		return u.halt(ctx, w)
 	case !w.running:
 		u.withdraw()
 		u.leave()
@@ -216,6 +217,7 @@ func (u *unit) remove(ctx context.Context, w wanted) time.Duration {
 	}
 	if u.m.supervisor != nil && !w.service.Announced {
 		if !u.dropped {
+			u.runPreStop(ctx, w)
 			u.attended, u.dropped = w.ref(), true
 			u.m.supervisor.StopAndDrop(w.ref(), u.stopOf(w))
 		}
@@ -257,7 +259,7 @@ func (u *unit) leave() {
 }
 
 // halt stops the process after draining.
-func (u *unit) halt(w wanted) time.Duration {
+func (u *unit) halt(ctx context.Context, w wanted) time.Duration {
 	if wait := u.drain(w); wait > 0 {
 		return wait
 	}
@@ -267,9 +269,11 @@ func (u *unit) halt(w wanted) time.Duration {
 		u.tell(w, model.ServiceReportInput{Status: model.ServiceStopped, Health: model.HealthUnknown})
 		return 0
 	}
+	u.runPreStop(ctx, w)
 	u.end(w)
 	status, _ := u.m.supervisor.Status(w.ref())
 	r := model.ServiceReportInput{Status: model.ServiceStopping, Health: model.HealthUnknown, ExitCode: status.ExitCode}
+	r.Reason = u.hooks.preStopFailure
 	if status.State == proc.Stopped {
 		r.Status = model.ServiceStopped
 	}
@@ -318,17 +322,11 @@ func (u *unit) keep(ctx context.Context, w wanted) time.Duration {
 		case ctx.Err() != nil, !done:
 			return 0 // the desired state has changed
 		case err != nil:
-			u.failed = s.Generation
-			u.withdraw()
-			u.end(w) // a process that still runs belongs to an earlier generation
-			u.tell(w, model.ServiceReportInput{
-				Status: model.ServiceFailed,
-				Health: model.HealthBad,
-				Reason: model.Printable(err.Error(), model.MaxReasonBytes),
-			})
+			u.failGeneration(w, err)
 			return 0
 		}
 		u.deployed = s.Generation
+		u.runPreStop(ctx, w)
 		if u.adopted {
 			u.publish(w)
 		}
@@ -338,6 +336,10 @@ func (u *unit) keep(ctx context.Context, w wanted) time.Duration {
 	status, _ := u.m.supervisor.Status(w.ref())
 	if status.Generation != s.Generation {
 		return time.Second / 10 // the supervisor has not examined it yet
+	}
+	if status.State == proc.Running && u.hooks.postStartDue {
+		u.runPostStart(ctx, w, status.Started)
+		return 0
 	}
 	if status.State == proc.Running {
 		u.down = false
@@ -351,6 +353,18 @@ func (u *unit) keep(ctx context.Context, w wanted) time.Duration {
 		u.mending = true
 	}
 	return 0
+}
+
+// failGeneration gives up the desired generation, and stops any process of the service.
+func (u *unit) failGeneration(w wanted, err error) {
+	u.failed = w.service.Generation
+	u.withdraw()
+	u.end(w)
+	u.tell(w, model.ServiceReportInput{
+		Status: model.ServiceFailed,
+		Health: model.HealthBad,
+		Reason: model.Printable(err.Error(), model.MaxReasonBytes),
+	})
 }
 
 // ofProcess returns the report of a service whose process does not run.
@@ -389,7 +403,7 @@ func (u *unit) spec(w wanted) proc.Spec {
 	if s.AppLog != "" {
 		p.AppLog = driver.AppLog{Key: s.AppLog, Replica: s.Name, Release: s.Release}
 	}
-	maps.Copy(p.Env, s.Env)
+	maps.Copy(p.Env, programEnv(s))
 	maps.Copy(p.Env, given)
 	if s.Publish == nil || s.Publish.Protocol == model.TCP {
 		p.Port = s.Port

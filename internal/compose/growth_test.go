@@ -23,8 +23,6 @@ func TestTranslate_WithoutDirectoryLimitsGrowth(t *testing.T) {
 		"documents":       {strings.Repeat(web("")+"---\n", 5), "more than 4 files and documents"},
 		"services":        {two + numbered(300, "  s%[1]d: {image: a}\n"), ":258: refused"},
 		"port ranges":     {web("ports: ['1-65535:1-65535']"), expanded},
-		"dependencies":    {two + numbered(80, "  s%d: {image: a, depends_on: [s%d, s%d]}\n"), "too many chains"},
-		"links":           {two + numbered(80, "  s%d: {image: a, links: [s%d, s%d]}\n"), "too many chains"},
 		"a cycle":         {web("depends_on: [db]") + "  db: {image: db, depends_on: [web]}", "db -> web -> db"},
 		"a long list":     {web("volumes: [" + numbered(600, "'/a:/a%[1]d',") + "]"), "too long to check"},
 		"unset variables": {web("user: " + numbered(10_000, "$A%[1]d")), "too long to check"},
@@ -45,5 +43,15 @@ func TestTranslate_WithoutDirectoryAcceptsALargeProject(t *testing.T) {
 	p := paste(t, web("")+numbered(255, "  s%[1]d: {image: a, depends_on: [web], volumes: ['./d%[1]d:/d'], ports: [80]}\n"))
 	if p.Files.Refusals() > 0 || len(p.Binds) != 255 {
 		t.Errorf("%d binds, and %s", len(p.Binds), findings(p))
+	}
+}
+
+// A search along each chain of these dependencies would never end.
+func TestTranslate_AcceptsManyChainsOfDependencies(t *testing.T) {
+	for _, key := range []string{"depends_on", "links", "volumes_from"} {
+		text := "services:\n  s0: {image: a}\n  s1: {image: a}\n" + numbered(80, "  s%d: {image: a, "+key+": [s%d, s%d]}\n")
+		contains(t, compact(accept(t, write(t, text)).Service("s81").DependsOn), "app:s79", "app:s80")
+		cyclic := strings.Replace(text, "s0: {", "s0: {depends_on: [s81], ", 1)
+		contains(t, findings(load(t, write(t, cyclic))), "in a cycle, s0 -> s81")
 	}
 }

@@ -166,8 +166,7 @@ func (s *Service) addBind(m mount) {
 	case m.Source == "" || paths.IsWindowsAbs(m.Source):
 		s.refuse(m.at, "its source is no path of Linux; use one such as ./data")
 	case dockerPath().MatchString(source), strings.HasSuffix(m.Target, "/docker.sock"):
-		s.refuse(m.at, "it needs Docker's socket or state, and nodes run no Docker; remove the mount or the service. "+
-			"muster routes host names itself")
+		s.refuseDockerMount(m)
 	case !path.IsAbs(source):
 		s.project.addLocalBind(source, bindUse{s, m})
 	case m.Target == "/dev/shm":

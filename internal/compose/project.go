@@ -36,6 +36,7 @@ type Project struct {
 	external []string // volumes
 	jobs     []model.JobInput
 	traefik  *traefik
+	replaced map[string]bool // the services that the ingress replaces; nil until it is needed
 }
 
 // Service is a service with the app that it becomes.

@@ -54,6 +54,26 @@ func (s *Service) translateProgram() {
 	app.Runtime.GroupAdd = c.GroupAdd
 	app.Runtime.Init = c.Init
 	app.Runtime.TTY = unlessZero(c.Tty)
+	s.translateUnsetVariables()
+	app.Runtime.PostStart = s.translateHooks("post_start", c.PostStart)
+	app.Runtime.PreStop = s.translateHooks("pre_stop", c.PreStop)
+}
+
+// translateUnsetVariables handles the names without a value, which Docker removes from the variables of the image.
+func (s *Service) translateUnsetVariables() {
+	var names []string
+	for _, name := range sortedKeys(s.spec.Environment) {
+		probe := model.DeployAppInput{Name: "probe", Env: model.Map{name: ""}}
+		if s.spec.Environment[name] == nil && probe.Validate() == nil {
+			names = append(names, name)
+		}
+	}
+	if s.project.Files.AsCompose() {
+		s.App.Runtime.UnsetEnv = names
+	} else if len(names) > 0 {
+		s.note(s.key("environment", names[0]), "a variable without a value keeps that of the image, if there is "+
+			"one; muster compose up unsets it, as Docker does")
+	}
 }
 
 // labels returns the labels of the service and of its key deploy.

@@ -113,13 +113,16 @@ func (d *Directory) hasAlias(asker *Member, n fullName) bool {
 	return len(targets) > 0 || d.visibleApp(asker, n) != nil
 }
 
-// lookupReplica resolves the forms 2.db and db-2.
+// lookupReplica resolves the forms 2.db, db-2 and shop-db-2.
 func (d *Directory) lookupReplica(asker *Member, n fullName) Answer {
 	digits, app, dotted := strings.Cut(n.name, ".")
 	if dash := strings.LastIndexByte(n.name, '-'); !dotted && dash > 0 {
 		app, digits = n.name[:dash], n.name[dash+1:]
 	}
 	a := d.visibleApp(asker, fullName{n.project, app})
+	if a == nil && !dotted {
+		a = d.appOfContainer(asker, fullName{n.project, app})
+	}
 	if a == nil {
 		return Answer{}
 	}

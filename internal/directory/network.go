@@ -52,3 +52,23 @@ func (d *Directory) neighbour(asker *Member, n fullName) (best *App) {
 	}
 	return best
 }
+
+// appOfContainer returns the app for PROJECT-APP, with which Docker Compose begins the names of containers, or nil. An
+// app of another project has to share an external network with the asker.
+func (d *Directory) appOfContainer(asker *Member, n fullName) *App {
+	for i, char := range n.name {
+		if char != '-' {
+			continue
+		}
+		project, name := n.name[:i], n.name[i+1:]
+		a := d.visibleApp(asker, fullName{project, name})
+		if a == nil || a.Project != project || a.Name != name {
+			continue
+		}
+		isShared := func(group string) bool { return isExternalNetwork(group) && slices.Contains(asker.Groups, group) }
+		if project == n.project || asker != nil && asker.Project == n.project && slices.ContainsFunc(a.Networks, isShared) {
+			return a
+		}
+	}
+	return nil
+}

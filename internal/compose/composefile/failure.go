@@ -17,8 +17,7 @@ import (
 const maxProbeFindings = 20
 
 var (
-	dependencyCycle = lazy.Regexp(`^dependency cycle detected: ((\S+) -> (\S+).*)`)
-	undefinedName   = lazy.Regexp(`^service "(.+?)" (?:refers to|depends on) undefined (\w+) "?([^"]+)"?$`)
+	undefinedName   = lazy.Regexp(`^service "(.+?)" refers to undefined (\w+) "?([^"]+)"?$`)
 	namedService    = lazy.Regexp(`(?:service "?|services[.\[]|reference: )([\w-]+)(?:\]?\.(\w+))?`)
 	// errorNoise matches the parts of compose-go's errors that a finding says in its own way.
 	errorNoise = lazy.Regexp(`^validating .*?: |: invalid compose project$|^error while interpolating |` +
@@ -29,21 +28,12 @@ var (
 // explainFailure turns an error of compose-go into findings. That error has no line, is only the first, and may quote
 // a part of a variable. So each key is loaded alone, to find the invalid ones.
 func (f *Files) explainFailure(ctx context.Context, err error) {
-	if errors.Is(err, errTooManyPaths) {
-		f.Refuse(Path{"services"}, "%v", err)
+	if wrong, ok := errors.AsType[dependencyError](err); ok {
+		f.Refuse(f.dependencyKey(wrong.chain[0], wrong.chain[1]), "%v", err)
 		return
 	}
 	text := f.cleanError(err)
-	if match := dependencyCycle().FindStringSubmatch(text); match != nil {
-		f.Refuse(Path{"services", match[2], "depends_on", match[3]},
-			"the services depend on each other in a cycle, %s; remove one of these dependencies", match[1])
-		return
-	}
-	if match := undefinedName().FindStringSubmatch(text); match != nil && match[2] == "service" {
-		f.Refuse(f.dependencyKey(match[1], match[3]),
-			"there is no service %q; correct the name, or activate its profile with --profile", match[3])
-		return
-	} else if match != nil && match[2] != "build" {
+	if match := undefinedName().FindStringSubmatch(text); match != nil && match[2] != "build" {
 		f.Refuse(Path{"services", match[1], match[2] + "s", match[3]},
 			"%q is not defined; add it to the top-level key %ss", match[3], match[2])
 		return

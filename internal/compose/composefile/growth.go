@@ -13,13 +13,10 @@ const (
 	maxPastedNodes     = 20_000
 	maxPastedDocuments = 4 // compose-go validates all after each
 	maxPastedServices  = 256
-	maxDependencyPaths = 200_000 // compose-go walks each in search of a cycle
 	maxVisits          = 2_000_000
 )
 
 const useUp = "deploy it with muster up"
-
-var errTooManyPaths = errors.New("there are too many chains of dependencies; omit those that follow from others")
 
 // weightOf returns the number of values as which a text counts.
 func weightOf(text string) int { return 1 + len(text)/128 }
@@ -118,31 +115,4 @@ func countPorts(text string) (count int) {
 		count = max(count, int(last-first))
 	}
 	return count
-}
-
-// checkDependencyPaths returns errTooManyPaths, or the error that compose-go has for a cycle.
-func checkDependencyPaths(merged map[string]any) error {
-	services, _ := merged["services"].(map[string]any)
-	counts := map[string]int{}
-	var count func(path []string, next map[string]any) (int, error)
-	count = func(path []string, next map[string]any) (total int, err error) {
-		for _, name := range sortedKeys(next) {
-			if i := slices.Index(path, name); i >= 0 {
-				return 0, fmt.Errorf("dependency cycle detected: %s -> %s", strings.Join(path[i:], " -> "), name)
-			}
-			if _, known := counts[name]; !known {
-				service, _ := services[name].(map[string]any)
-				dependencies, _ := service["depends_on"].(map[string]any)
-				if counts[name], err = count(append(path, name), dependencies); err != nil {
-					return 0, err
-				}
-			}
-			if total += 1 + counts[name]; total > maxDependencyPaths {
-				return 0, errTooManyPaths
-			}
-		}
-		return total, nil
-	}
-	_, err := count(nil, services)
-	return err
 }

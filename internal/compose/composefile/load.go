@@ -40,6 +40,8 @@ type Source struct {
 	Profiles []string // default COMPOSE_PROFILES
 	// LookupEnv has variables that override those of EnvFiles; default none.
 	LookupEnv func(name string) (string, bool)
+	// AsCompose follows Docker Compose also where muster up has another result.
+	AsCompose bool
 
 	server      types.Mapping               // placeholders of the variables on the server
 	lookupShell func(string) (string, bool) // LookupEnv without them
@@ -72,6 +74,7 @@ func Load(ctx context.Context, source Source) *Files {
 		f.checkVariables(d)
 		if !d.isBase {
 			f.checkSpelling(d.top(), f.keys)
+			f.noteDates(d)
 		}
 	}
 	if f.Refusals() == 0 && source.Dir == "" {
@@ -97,6 +100,23 @@ func Load(ctx context.Context, source Source) *Files {
 		project.Services[name] = s
 	}
 	return f
+}
+
+// AsCompose returns Source.AsCompose.
+func (f *Files) AsCompose() bool { return f.source.AsCompose }
+
+// noteDates notes the values that a program gets in another form than they are written.
+func (f *Files) noteDates(d *document) {
+	services, ok := d.top().child("services")
+	if !ok {
+		return
+	}
+	for _, p := range services.scalars() {
+		if p.node.Tag == "!!timestamp" {
+			f.findings = append(f.findings, p.finding(Noted, "as in Docker Compose, a date gets the form "+
+				"2006-01-02 00:00:00 +0000 UTC; put it in quotes to keep its text"))
+		}
+	}
 }
 
 // ProjectName returns the name of the project without checking its services. The error is the first refusal that
@@ -179,14 +199,8 @@ func (f *Files) merge(ctx context.Context, details types.ConfigDetails) (_ *type
 	if err != nil {
 		return nil, err
 	}
-	if f.source.Dir == "" {
-		if err := checkDependencyPaths(merged); err != nil {
-			return nil, err
-		}
-	}
 	uses := f.keys.collectUses(nil, merged) // before compose-go moves the extensions
-	project, err := loader.ModelToProject(merged, loader.ToOptions(&details, []func(*loader.Options){f.configure}),
-		details)
+	project, err := toProject(merged, loader.ToOptions(&details, []func(*loader.Options){f.configure}), details)
 	if err != nil {
 		return nil, err
 	}

@@ -65,12 +65,7 @@ func runOneOff(ctx context.Context, cli *kit.CLI, app model.AppID, request model
 	case err != nil:
 		return err
 	}
-	t := &target{api: api, instance: s.InstanceID, service: s, inheritEnv: true}
-	defer removeOneOff(ctx, cli, api, s)
-	if err := awaitOneOff(ctx, cli, t); err != nil {
-		return err
-	}
-	return attachCommand(ctx, cli, t, request, stdin)
+	return Command{request, stdin}.RunOnce(ctx, cli, api, s)
 }
 
 // awaitOneOff waits until the service of a target runs.

@@ -40,6 +40,10 @@ func (r *Area) placeOneOff(v View, w *Writes, a *model.App) (*model.Service, err
 	if err != nil {
 		return nil, err
 	}
+	return r.placeOneOffIn(v, w, a, release)
+}
+
+func (r *Area) placeOneOffIn(v View, w *Writes, a *model.App, release *model.Release) (*model.Service, error) {
 	s, i, err := r.PlaceCommand(v, a, release, a.Name+"-run", func(*model.Node) string { return "" })
 	if model.CodeOf(err) == model.NoCapacity {
 		return nil, model.Errorf(model.NoCapacity, "%w: make room, or use muster exec", err)
@@ -49,6 +53,9 @@ func (r *Area) placeOneOff(v View, w *Writes, a *model.App) (*model.Service, err
 	s.Announced = true
 	s.StopSignal = ""
 	reason := fmt.Sprintf("launched for a command in release %d of %s", release.Number, core.AppPath(a))
+	if release.Number == 0 {
+		reason = "launched for a command of " + core.AppPath(a) + ", with settings of its own"
+	}
 	w.Assign(i, reason)
 	w.AssignService(s, reason)
 	return s, nil

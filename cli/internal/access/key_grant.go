@@ -31,7 +31,7 @@ func keyGrantCommand(cli *kit.CLI) *cobra.Command {
 		Short:   "Give the key of a project a host, a port or a privilege",
 		Long:    keyGrantLong,
 		Example: "  muster key grant ci host=www.shop.example port=2222\n  muster key grant ci port=2222 --remove",
-		Args:    kit.MinArgs(2, "a key's id or name, and grants"),
+		Args:    kit.MinimumArgs(2, "a key's id or name, and grants"),
 		RunE: func(c *cobra.Command, args []string) error {
 			in := model.GrantAccessKeyInput{ID: args[0], Add: args[1:]}
 			if remove {

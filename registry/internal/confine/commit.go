@@ -53,7 +53,7 @@ func (r *review) checkChange(after View, c *model.Change) {
 	case c.Deleted:
 	case c.App != nil:
 		r.checkApp(after, c.App)
-	case c.Release != nil && c.PreviousRevision == 0:
+	case c.Release != nil && !c.Release.SameReplicas(cmp.Or(r.before.ReleaseByID(c.Release.ID), &model.Release{})):
 		r.checkWorkload(after, ofRelease(after.App(c.Release.AppID), c.Release))
 	case c.Instance != nil && c.PreviousRevision == 0:
 		r.checkWorkload(after, ofInstance(after, c.Instance)...)
@@ -113,12 +113,12 @@ func (r *review) hasApps(v View) bool {
 
 func (r *review) checkVolumeJob(after View, j *model.VolumeJob) {
 	for _, o := range j.Volumes {
-		isForeign := func(b model.VolumeBackup) bool {
-			return b.Foreign && o.Backup != "" && strings.HasPrefix(b.ID, o.Backup)
-		}
+		isOwn := func(b model.VolumeBackup) bool { return !b.Foreign && strings.HasPrefix(b.ID, o.Backup) }
 		record := cmp.Or(r.before.VolumeRecord(o.Name), &model.VolumeRecord{})
-		if o.Foreign || slices.ContainsFunc(record.Backups, isForeign) {
-			r.refuse("read the backups of another cluster: ask an OPERATOR")
+		reads := j.Kind == model.RestoreJob || j.Kind == model.VerifyJob
+		if reads && !slices.ContainsFunc(record.Backups, isOwn) { // the server would search the lines of other clusters
+			r.refuse("read a backup of %s that this cluster has not made: see muster volume list-backups %s",
+				o.Name, o.Name)
 		}
 		if o.As != "" {
 			r.checkUsers(after, state.Volume, o.As)

@@ -85,7 +85,7 @@ func (w workload) privileges() (uses []grant.Grant) {
 		}
 	}
 	for _, m := range w.spec.Volumes {
-		if m.HostPath != "" && !(m.ReadOnly && model.IsTimeZoneFile(m.HostPath)) {
+		if m.HostPath != "" && (!m.ReadOnly || !model.IsTimeZoneFile(m.HostPath)) {
 			uses = append(uses, grant.Path.With(m.HostPath))
 		}
 	}
@@ -130,7 +130,7 @@ func (w workload) volumes() (names []string) {
 	for _, f := range w.spec.Runtime.VolumeFills {
 		names = append(names, f.Volume)
 	}
-	return names
+	return append(names, w.spec.Runtime.RefreshVolumes...)
 }
 
 // checkWorkload is the one check of everything that the key starts, changes or enters.

@@ -76,7 +76,7 @@ func (s Scope) seesObject(v View, o *model.Object) bool {
 	switch _, key, _ := strings.Cut(o.ID, ":"); o.Kind {
 	case model.KindProject, model.KindProjectMove:
 		return s.SeesProject(key)
-	case model.KindProjectVersion, model.KindJob, model.KindJobRun, model.KindSecret:
+	case model.KindProjectVersion, model.KindJob, model.KindJobRun, model.KindSecret, model.KindProjectVariable:
 		return s.SeesPath(key)
 	case model.KindHost:
 		return s.SeesPath(Kind[model.Host](o.Kind).decode(o).AppName)

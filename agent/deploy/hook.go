@@ -58,7 +58,6 @@ func (u *unit) runPostStart(ctx context.Context, w wanted, started time.Time) {
 		Health: u.unsettled(),
 		Reason: "its post-start hooks run",
 	})
-	defer u.nudge()
 	work, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stop := u.whenever(work, w, cancel)

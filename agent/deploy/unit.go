@@ -82,7 +82,7 @@ type unit struct {
 	down     bool      // the process did not run when last examined
 	lastPID  int
 	leaving  leaving
-	hooks hookState
+	hooks    hookState
 	attended driver.ProcessRef // the process that the supervisor manages; zero: none
 
 	removalBegan  time.Time

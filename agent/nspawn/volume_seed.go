@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/model"
 )
@@ -28,7 +29,7 @@ func (d *Driver) seedVolumes(ctx context.Context, r machine.Record) error {
 	defer done()
 	for _, n := range outermostFirst(r.Spec.Volumes) {
 		if v := r.Spec.Volumes[n]; v.Name != "" {
-			if err := d.seedVolume(ctx, v, r.Binds[n], image); err != nil {
+			if err := d.seedVolume(ctx, r.Spec, v, r.Binds[n], image); err != nil {
 				return err
 			}
 		}
@@ -37,7 +38,9 @@ func (d *Driver) seedVolumes(ctx context.Context, r machine.Record) error {
 }
 
 // seedVolume creates the subpath of a mount if it is missing, and seeds what the mount shows.
-func (d *Driver) seedVolume(ctx context.Context, v model.VolumeMount, b machine.Bind, image machine.Rootfs) error {
+func (d *Driver) seedVolume(
+	ctx context.Context, spec driver.Spec, v model.VolumeMount, b machine.Bind, image machine.Rootfs,
+) error {
 	unlock, err := d.keys.lock(ctx, "volumes/"+v.Name)
 	if err != nil {
 		return err
@@ -51,7 +54,8 @@ func (d *Driver) seedVolume(ctx context.Context, v model.VolumeMount, b machine.
 	if v.NoCopy {
 		return nil
 	}
-	if err := seedVolume(b, ctx, image); err != nil {
+	seed := func() error { return seedVolume(b, ctx, image) }
+	if err := d.refreshVolume(ctx, spec, v, b, seed); err != nil {
 		return fmt.Errorf("copy %s of the image to the volume %s: %w", v.Path, v.Name, seedError(err, v.Path))
 	}
 	return nil

@@ -75,8 +75,8 @@ func (s *Service) Hide(setting, text string) string {
 // HideChanges removes from a plan the values that may come from variables, now or in an earlier version of the file.
 func (p *Project) HideChanges(plan *model.ProjectPlan) {
 	freeText := []string{
-"command", "checks", "labels", "beforeDeploy", "beforeBackup", "afterBackup", "postStart", "preStop",
-}
+		"command", "checks", "labels", "beforeDeploy", "beforeBackup", "afterBackup", "postStart", "preStop",
+	}
 	for _, app := range plan.Apps {
 		s := p.Service(app.Name)
 		for i, c := range orZero(app.Plan).Changes {

@@ -17,8 +17,8 @@ import (
 const maxProbeFindings = 20
 
 var (
-	undefinedName   = lazy.Regexp(`^service "(.+?)" refers to undefined (\w+) "?([^"]+)"?$`)
-	namedService    = lazy.Regexp(`(?:service "?|services[.\[]|reference: )([\w-]+)(?:\]?\.(\w+))?`)
+	undefinedName = lazy.Regexp(`^service "(.+?)" refers to undefined (\w+) "?([^"]+)"?$`)
+	namedService  = lazy.Regexp(`(?:service "?|services[.\[]|reference: )([\w-]+)(?:\]?\.(\w+))?`)
 	// errorNoise matches the parts of compose-go's errors that a finding says in its own way.
 	errorNoise = lazy.Regexp(`^validating .*?: |: invalid compose project$|^error while interpolating |` +
 		`decoding failed due to the following error\(s\): |failed to cast to expected type: |strconv\.\w+: `)

@@ -1,9 +1,6 @@
 package composefile
 
 import (
-	"errors"
-	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 )

@@ -64,6 +64,9 @@ func (m Machine) InMachine(r Record, o Order, treeOnly ...string) Order {
 		env["TERM"] = "xterm"
 	}
 	maps.Copy(env, r.Init.Env)
+	for _, name := range r.Spec.Runtime.UnsetEnv {
+		delete(env, name)
+	}
 	for name, value := range o.Env {
 		if !slices.Contains(treeOnly, name) {
 			env[name] = value

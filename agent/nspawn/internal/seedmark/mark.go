@@ -1,0 +1,115 @@
+package seedmark
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/muster-cloud/muster/internal/replace"
+)
+
+type mark struct {
+	Image string          `json:"image"`
+	Trees map[string]tree `json:"trees"` // by their names in the volume
+	// Clearing reports that the trees are being deleted, so that a missing one is no change.
+	Clearing bool `json:"clearing,omitempty"`
+}
+
+// tree describes an entry with all that is below it.
+type tree struct {
+	Entries  int    `json:"entries"`
+	Checksum string `json:"checksum"`
+}
+
+var errGrown = errors.New("it has more entries than before")
+
+func describeTree(ctx context.Context, volume *os.Root, name string, limit int) (t tree, err error) {
+	sum := sha256.New()
+	add := func(path string, _ fs.DirEntry, failure error) error {
+		info, err := volume.Lstat(path)
+		if err := errors.Join(failure, err, ctx.Err()); err != nil {
+			return err
+		}
+		_, _ = fmt.Fprintf(sum, "%q %d %d\n", path, info.Sys().(*syscall.Stat_t).Ino, info.Mode())
+		if !info.IsDir() {
+			_, _ = fmt.Fprintln(sum, info.Size(), info.ModTime().UnixNano())
+		}
+		t.Entries++
+		if t.Entries > limit {
+			return errGrown
+		}
+		return nil
+	}
+	if info, failure := volume.Lstat(name); failure == nil && info.IsDir() {
+		err = fs.WalkDir(volume.FS(), name, add)
+	} else { // WalkDir would follow a link
+		err = add(name, nil, failure)
+	}
+	t.Checksum = fmt.Sprintf("%x", sum.Sum(nil))
+	return t, err
+}
+
+// topEntries leaves out one name, and what an empty file system has.
+func topEntries(volume *os.Root, except string) ([]fs.DirEntry, error) {
+	entries, err := fs.ReadDir(volume.FS(), ".")
+	ignored := func(e fs.DirEntry) bool { return e.Name() == "lost+found" || e.Name() == except }
+	return slices.DeleteFunc(entries, ignored), err
+}
+
+func (m mark) store(file string) error {
+	text, _ := json.Marshal(m) // only texts and numbers
+	dir := filepath.Dir(file)
+	return errors.Join(os.MkdirAll(dir, 0o700), replace.File(file, text), replace.SyncDir(dir))
+}
+
+// Write stores in a file that all content of a volume comes from an image.
+func Write(ctx context.Context, file string, volume *os.Root, image string) error {
+	entries, err := topEntries(volume, "")
+	if err != nil || len(entries) == 0 {
+		return err
+	}
+	m := mark{Image: image, Trees: map[string]tree{}}
+	for _, e := range entries {
+		if m.Trees[e.Name()], err = describeTree(ctx, volume, e.Name(), math.MaxInt); err != nil {
+			return err
+		}
+	}
+	return m.store(file)
+}
+
+// ClearOutdated moves the content of a volume into its directory trash, if that content is unchanged and comes from
+// another image. The caller deletes trash. After a crash, the next call continues.
+func ClearOutdated(ctx context.Context, file string, volume *os.Root, image, trash string) error {
+	var m mark
+	if text, err := os.ReadFile(file); err != nil || json.Unmarshal(text, &m) != nil || m.Image == image && !m.Clearing {
+		return nil
+	}
+	entries, err := topEntries(volume, trash)
+	if err != nil || len(entries) != len(m.Trees) && !m.Clearing {
+		return err
+	}
+	for _, e := range entries {
+		before := m.Trees[e.Name()]
+		if now, err := describeTree(ctx, volume, e.Name(), before.Entries); err != nil || now != before {
+			return ctx.Err()
+		}
+	}
+	m.Clearing = true
+	if err := errors.Join(m.store(file), volume.MkdirAll(trash, 0o700)); err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if err := volume.Rename(e.Name(), filepath.Join(trash, e.Name())); err != nil {
+			return err
+		}
+	}
+	return os.Remove(file)
+}

@@ -21,7 +21,7 @@ func safeToRepeat() map[string]string {
 			addHostCertificate removeHostCertificate setConsoleHost setForwarding addAlertTarget removeAlertTarget
 			deregister verifyFeed pullImage removeImage pruneImages loginRegistry logoutRegistry
 			createVolume acceptVolume removeVolume cancelVolumeJob scheduleVolumeBackups setVolumeBackupTarget
-			removeSecret setProjectVariables enableEncryption createJob cancelJob removeJob revokeAccessKey revokeJoinToken
+			removeSecret setProjectVariables enableEncryption createJob cancelJob removeJob grantAccessKey revokeAccessKey revokeJoinToken
 			isolateProject retryRecovery`,
 		"it has several commits, and a repetition completes them and backs up again": `setUpBackups`,
 		"a repetition renews its time":                     `register reportCheck silenceAlerts`,

@@ -52,7 +52,7 @@ func namedCalls() map[string]namedCall {
 	}
 	for kind, verbs := range map[string]string{
 		"instance": "start stop restart adopt terminate", "service": "start stop restart remove",
-		"accessKey": "revoke rotate",
+		"accessKey": "revoke rotate grant",
 	} {
 		for verb := range strings.FieldsSeq(verbs) {
 			add(verb+strings.ToUpper(kind[:1])+kind[1:]+".input.id", kind, "mutation", "input: {id: %q}", kind+" {id}")

@@ -24,7 +24,7 @@ type way struct {
 func ways() map[string]way {
 	const reads = admin + operator + viewer
 	return map[string]way{
-		"/graphql":            {open: everybody, method: "POST", path: "/graphql", body: `{"query": "{ __typename }"}`},
+		"/graphql":            {open: everybody + deployer, method: "POST", path: "/graphql", body: `{"query": "{ __typename }"}`},
 		"/playground":         {public: true, method: "GET", path: "/playground"},
 		"/playground/":        {public: true, method: "GET", path: "/playground/"},
 		"GET /console/{file}": {public: true, method: "GET", path: "/console/console.js", wantsItsStart: true},
@@ -32,19 +32,19 @@ func ways() map[string]way {
 			_, code, _ := strings.Cut(w.must(viewer, `mutation { createSignIn(input: {}) { path } }`, "createSignIn", "path"), "#")
 			return fmt.Sprintf(`{"code": %q}`, code)
 		}, wantsItsStart: true},
-		"POST /sign-out":                         {open: strings.Replace(everybody, joining, "", 1), method: "POST", path: "/sign-out"},
-		"PUT /images/{name}":                     {open: admin + operator, method: "PUT", path: "/images/x", body: "no archive"},
+		"POST /sign-out":                         {open: strings.Replace(everybody, joining, deployer, 1), method: "POST", path: "/sign-out"},
+		"PUT /images/{name}":                     {open: admin + operator + deployer, method: "PUT", path: "/images/shop.x", body: "no archive"},
 		"GET /images/blobs/{digest}":             {open: admin + node, method: "GET", path: "/images/blobs/sha256:" + strings.Repeat("a", 64)},
 		"PUT /uploads/{name}":                    {open: admin + operator + scopedOperator, method: "PUT", path: "/uploads/x"},
-		"PUT /mounted-files":                     {open: admin + operator + scopedOperator, method: "PUT", path: "/mounted-files"},
+		"PUT /mounted-files":                     {open: admin + operator + scopedOperator + deployer, method: "PUT", path: "/mounted-files"},
 		"GET /uploads/{sha256}":                  {open: admin + node, method: "GET", path: "/uploads/none"},
 		"/volume-backups/{job}/{name}/{path...}": {open: admin + node, method: "GET", path: "/volume-backups/job-1/none/config"},
 		"POST /volume-copies/{job}":              {open: admin + node, method: "POST", path: "/volume-copies/job-1"},
 		"GET /backup":                            {open: admin, method: "GET", path: "/backup"},
-		"GET /exec/{instance}":                   {open: admin + operator + scopedOperator, method: "GET", path: "/exec/i-1"},
-		"GET /exec/services/{service}":           {open: admin + operator + scopedOperator, method: "GET", path: "/exec/services/svc-1"},
-		"GET /exec/volumes/{volume}":             {open: admin + operator + scopedOperator, method: "GET", path: "/exec/volumes/none"},
-		"GET /forward/{instance}":                {open: admin + operator + scopedOperator, method: "GET", path: "/forward/i-1"},
+		"GET /exec/{instance}":                   {open: admin + operator + scopedOperator + deployer, method: "GET", path: "/exec/i-1"},
+		"GET /exec/services/{service}":           {open: admin + operator + scopedOperator + deployer, method: "GET", path: "/exec/services/svc-1"},
+		"GET /exec/volumes/{volume}":             {open: admin + operator + scopedOperator + deployer, method: "GET", path: "/exec/volumes/none"},
+		"GET /forward/{instance}":                {open: admin + operator + scopedOperator + deployer, method: "GET", path: "/forward/i-1"},
 		"GET /exec/sessions/{session}":           {open: admin + node, method: "GET", path: "/exec/sessions/none"},
 		"POST /servers/join":                     {open: joining, method: "POST", path: "/servers/join", body: "none"},
 		"GET /healthz":                           {public: true, method: "GET", path: "/healthz", wantsItsStart: true},
@@ -75,7 +75,7 @@ func TestMatrix_Routes(t *testing.T) {
 			continue
 		}
 		t.Run(pattern, func(t *testing.T) {
-			for _, name := range append(strings.Split(everybody, ""), strangers()...) {
+			for _, name := range append(strings.Split(everybody+deployer, ""), strangers()...) {
 				w.checkRoute(t, rule, name)
 			}
 		})

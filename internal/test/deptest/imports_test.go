@@ -23,7 +23,7 @@ type layer struct {
 // house lists the specific rows before the general ones; arrows point down.
 var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{".", []string{"model"}, "only aliases, for programs outside"},
-	{"model", []string{"internal/units", "internal/imageref"}, "the vocabulary needs only parsers, so that everything can stand on it"},
+	{"model", []string{"internal/grant", "internal/units", "internal/imageref"}, "the vocabulary needs only parsers, so that everything can stand on it"},
 	{"internal/diskreserve", []string{"model"}, "server, agent and backups agree on when a disk is full"},
 	{"internal/drill", []string{"model"}, "the mark is written before a registry exists"},
 	{"internal/test/smalldisk", nil, "tests of every layer use it"},
@@ -31,7 +31,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"keyfile", []string{"model", "internal/replace", "internal/textfile"}, "secrets in files: all who keep one keep it the same way"},
 	{"local", []string{"model"}, "how programs find the server of their machine: the commands write it and read it, and neither needs the other's code"},
 	{"registry/images", []string{"model", "archive", "internal/replace", "internal/oci", "internal/scrub"}, "a leaf like the others, on the format that it keeps"},
-	{"registry/internal/state", []string{"model"}, "the state in memory knows no rules: package registry decides what is written"},
+	{"registry/internal/state", []string{"internal/grant", "internal/imageref", "model"}, "the state in memory knows no rules: package registry decides what is written"},
 	{"registry/internal/explain", []string{"internal/routing", "internal/schedule", "model", "registry/internal/state", "internal/naming", "internal/phrase", "internal/imageref"}, "it reads a view and the facts that it is given, and changes nothing"},
 	{"registry/auth", []string{"model"}, "what both ends of a connection spell the same: the client and the agent use it too"},
 	{"registry/store", []string{"model", "keyfile"}, "a leaf like the others, with its key in a file"},
@@ -49,7 +49,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
 	{"server/internal/zone", []string{"model", "internal/directory", "internal/nameserver"}, "it answers from what it is given"},
-	{"server", []string{"internal/drill", "model", "internal/notify/sender", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/place", "internal/inventory", "internal/placedir", "internal/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
+	{"server", []string{"internal/grant", "internal/drill", "model", "internal/notify/sender", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/place", "internal/inventory", "internal/placedir", "internal/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
 	{"client/internal/replay", nil, "it knows streams, and nothing of the API"},
 	{"client", []string{"model", "client/internal/replay", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
@@ -148,7 +148,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 // areaLayers returns the rows of the registry's areas: each may import only the areas before it.
 func areaLayers() (rows []layer) {
 	below := []string{
-		"internal/place", "internal/mesh", "internal/volumefill", "internal/drill",
+		"internal/place", "internal/mesh", "internal/volumefill", "internal/drill", "internal/grant",
 		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
 		"internal/notify", "internal/hostcert", "internal/inventory", "internal/mailbox", "internal/routing", "internal/redact",
 		"registry/watch", "registry/scheduler", "registry/liveness", "internal/schedule", "internal/phrase", "registry/auth",

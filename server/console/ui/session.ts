@@ -27,6 +27,7 @@ export interface Session {
   name: string;
   role: string;
   nodes: string[]; // the scope; empty: the whole cluster
+  deployer?: { project: string; operations: string[] }; // for the key of one project
   until: string | null;
   temporary: boolean; // the key was made for this browser, and ends by itself
   long: boolean; // it was made to stay signed in
@@ -124,20 +125,22 @@ interface Whoami {
   createdBy: string;
   createdAt: string;
   expiresAt: string | null;
-  scope: { nodes: string[] };
+  scope: { nodes: string[]; project: string };
 }
 
 const longFrom = 13 * 3600_000; // an ordinary session has 12 hours
 
 // whoIs returns the session of a key. No key is enough for a server that asks for none.
 async function whoIs(key: string): Promise<Session> {
-  const query = '{ whoami { name role parent createdBy createdAt expiresAt scope { nodes } } }';
-  const { whoami } = await ask<{ whoami: Whoami | null }>(key, query);
+  const query = '{ whoami { name role parent createdBy createdAt expiresAt scope { nodes project } } deployerOperations }';
+  const { whoami, deployerOperations } = await ask<{ whoami: Whoami | null; deployerOperations: string[] }>(key, query);
   if (whoami) {
     const name = whoami.parent ? whoami.createdBy : whoami.name;
     const temporary = whoami.parent !== '';
     const long = temporary && Date.parse(whoami.expiresAt ?? '') - Date.parse(whoami.createdAt) > longFrom;
-    return { key, name, role: whoami.role, nodes: whoami.scope.nodes, until: whoami.expiresAt, temporary, long };
+    const { nodes, project } = whoami.scope;
+    const deployer = project ? { project, operations: deployerOperations } : undefined;
+    return { key, name, role: whoami.role, nodes, deployer, until: whoami.expiresAt, temporary, long };
   }
   forget(key);
   return { key: '', name: '', role: 'ADMIN', nodes: [], until: null, temporary: false, long: false };

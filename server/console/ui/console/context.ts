@@ -28,7 +28,15 @@ export function useCluster(): Cluster {
 const ranks = ['VIEWER', 'OPERATOR', 'ADMIN'];
 
 // useMay reports whether the session has a role. With `whole`, it must not be limited to some nodes either.
-export function useMay(role: string, whole = false): boolean {
+// The key of a project counts as an OPERATOR, unless the text of an operation is given that is closed to it.
+export function useMay(role: string, whole = false, operation?: string): boolean {
   const { session } = useConsole().client;
+  if (session.deployer) return role !== 'ADMIN' && (!operation || isOpenTo(session, operation));
   return ranks.indexOf(session.role) >= ranks.indexOf(role) && !(whole && session.nodes.length > 0);
+}
+
+// isOpenTo reports false if the session is for one project, and the server would refuse it an operation.
+export function isOpenTo({ deployer }: Client['session'], operation: string): boolean {
+  const field = /\{\s*(?:\w+:\s*)?(\w+)/.exec(operation)?.[1] ?? '';
+  return !deployer || deployer.operations.includes(field);
 }

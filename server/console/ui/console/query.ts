@@ -2,7 +2,7 @@ import { useEffect, useRef, useState } from 'react';
 import { messageOf } from '../session';
 import type { Operation } from './client';
 import type { Update } from './cluster';
-import { useConsole } from './context';
+import { isOpenTo, useConsole } from './context';
 
 export interface Loaded<T> {
   data?: T;
@@ -64,7 +64,9 @@ function useLoaded<T>(key: string, load: () => Promise<T>, { concerns, every, ex
 // useQuery runs a query for the time that the pages show. With `every`, it also polls at that interval.
 export function useQuery<R, V>(op: Operation<R, V>, variables: V, concerns?: Concerns, every?: number): Loaded<R> {
   const { client, at } = useConsole();
-  return useLoaded(op.text + JSON.stringify(variables), () => client.run(op, variables, at), { concerns, every });
+  const load = async (): Promise<R | undefined> =>
+    isOpenTo(client.session, op.text) ? client.run(op, variables, at) : undefined; // each refusal would be audited
+  return useLoaded(op.text + JSON.stringify(variables), load, { concerns, every });
 }
 
 interface Connection<Edge> {
@@ -94,6 +96,7 @@ export function usePages<R, V extends { after?: string | null }, Edge>(
   const load = async (): Promise<{ edges: Edge[]; more: boolean }> => {
     const edges: Edge[] = [];
     let after: string | null | undefined;
+    if (!isOpenTo(client.session, op.text)) return { edges, more: false };
     for (let page = 0; page < pages; page++) {
       const connection = options.pick(await client.run(op, { ...variables, after }, at));
       edges.push(...(connection?.edges ?? []));

@@ -1,5 +1,5 @@
 import { Plus } from 'lucide-react';
-import type { ReactNode } from 'react';
+import { type ReactNode, useState } from 'react';
 import { useConsole, useMay } from '../context';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
@@ -66,7 +66,7 @@ function Lists(): ReactNode {
 
 const role: Column<Key> = {
   title: 'Role',
-  cell: (k) => k.role + (k.scope.nodes.length > 0 ? ` for ${k.scope.nodes.join(', ')}` : ''),
+  cell: (k) => [k.role, k.scope.project || k.scope.nodes.join(', ')].filter(Boolean).join(' for '),
 };
 const used: Column<Key> = { title: 'Last used', cell: (k) => <Ago at={k.lastUsedAt} /> };
 const expires: Column<Key> = { title: 'Expires', cell: (k) => <Ago at={k.expiresAt} /> };
@@ -83,6 +83,7 @@ const keyColumns: Column<Key>[] = [
     cell: (k) =>
       k.status === 'ACTIVE' && (
         <div className="row">
+{k.role === 'DEPLOYER' && <Opens label="Grants" about={`of ${k.name}`} role="ADMIN" look="small" dialog={() => <GrantsDialog of={k} />} />}
           {k.role !== 'NODE' && (
             <Opens label="Rotate" about={k.name} role="ADMIN" look="small" dialog={() => <RotateDialog of={k} />} />
           )}
@@ -167,23 +168,54 @@ function Tokens(): ReactNode {
   );
 }
 
-const secret = (name: string, text?: string | null): ReactNode => (
+const risks = (warnings: string[]): ReactNode => warnings.map((text) => <p key={text}><b>Warning:</b> <bdi>{text}</bdi>.</p>);
+
+const grantsOf = (form: FormData): string[] => textOf(form, 'grants').split(/\s*\n\s*/).filter(Boolean);
+
+function GrantsField({ grants = [] }: { grants?: string[] }): ReactNode {
+  return (
+    <Field label="Grants" hint="One on each line. A refused deployment names those that it needs. Capabilities, paths, devices and system images can make the key root on a machine.">
+      <textarea name="grants" rows={4} spellCheck={false} defaultValue={grants.join('\n')} placeholder="host=shop.example" />
+    </Field>
+  );
+}
+
+function GrantsDialog({ of }: { of: Key }): ReactNode {
+  const { client } = useConsole();
+  const submit = async (form: FormData): Promise<ReactNode> => {
+    const [before, after] = [of.scope.grants, grantsOf(form)];
+    const input = { id: of.id, add: after.filter((g) => !before.includes(g)), remove: before.filter((g) => !after.includes(g)) };
+    const warnings = (await client.run(api.GrantAccessKey, { input })).grantAccessKey?.accessKey?.scope.warnings;
+    return warnings?.length ? <Ask key="risks" title={`${of.name} has power over machines`}>{risks(warnings)}</Ask> : null;
+  };
+  return (
+    <Ask title={`Grants of ${of.name}`} submit="Save" onSubmit={submit}>
+      <GrantsField grants={of.scope.grants} />
+    </Ask>
+  );
+}
+
+const secret = (name: string, text?: string | null, warnings: string[] = []): ReactNode => (
   <Ask key="secret" title={`The key ${name}`}>
     <p>Store it now. It is shown only once.</p>
     <Code text={text ?? ''} what="the key" />
+{risks(warnings)}
   </Ask>
 );
 
 function CreateDialog(): ReactNode {
   const { client, present } = useConsole();
+  const [forProject, setForProject] = useState(false);
   const submit = async (form: FormData): Promise<ReactNode> => {
     const days = numberOf(form, 'days');
     const input = {
       name: textOf(form, 'name'),
       role: textOf(form, 'role') as api.Role,
+scope: forProject ? { project: textOf(form, 'project'), grants: grantsOf(form) } : undefined,
       expiresAt: days ? new Date(present.now() + days * 86_400_000).toISOString() : undefined,
     };
-    return secret(input.name, (await client.run(api.CreateAccessKey, { input })).createAccessKey?.text);
+    const made = (await client.run(api.CreateAccessKey, { input })).createAccessKey;
+return secret(input.name, made?.text, made?.accessKey?.scope.warnings);
   };
   return (
     <Ask title="Create a key" submit="Create" onSubmit={submit}>
@@ -191,13 +223,15 @@ function CreateDialog(): ReactNode {
         <input name="name" required autoFocus autoComplete="off" />
       </Field>
       <Field label="Role">
-        <select name="role">
+        <select name="role" onChange={(e) => setForProject(e.target.value === 'DEPLOYER')}>
           <option value="VIEWER">VIEWER: reads everything but keys and the audit</option>
           <option value="OPERATOR">OPERATOR: also deploys, launches and drains</option>
           <option value="ADMIN">ADMIN: also manages keys and adds machines</option>
+<option value="DEPLOYER">DEPLOYER: deploys one project, and sees no other</option>
           <option value="REGISTRAR">REGISTRAR: only registers and looks up entries</option>
         </select>
       </Field>
+{forProject && <><Field label="Project"><input name="project" required autoComplete="off" /></Field><GrantsField /></>}
       <Field label="Valid for days">
         <input name="days" type="number" min={1} max={36500} placeholder="no limit" />
       </Field>

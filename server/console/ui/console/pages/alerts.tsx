@@ -63,6 +63,7 @@ export function AlertsPage(): ReactNode {
 }
 
 function Lists({ alerts, alertCount, targets, silences }: Alerting): ReactNode {
+  const { deployer } = useConsole().client.session;
   const waiting = targets.reduce((sum, t) => sum + t.waiting, 0);
   return (
     <>
@@ -88,7 +89,7 @@ function Lists({ alerts, alertCount, targets, silences }: Alerting): ReactNode {
           rows={targets}
           id={(t) => t.name}
           empty={
-            <Empty icon={Bell} title="No targets yet">
+            deployer ? 'The key of a project does not see targets.' : <Empty icon={Bell} title="No targets yet">
               Add one to hear of problems by mail, chat, push message or webhook.
             </Empty>
           }

@@ -43,7 +43,7 @@ export function DataPage(): ReactNode {
 // Volumes lists all volumes or those of some names, with their backups.
 export function Volumes({ only }: { only?: string[] }): ReactNode {
   const { at } = useConsole();
-  const seesTarget = useMay(api.DataTarget.role, true) && !at;
+  const seesTarget = useMay(api.DataTarget.role, true, api.DataTarget.text) && !at;
   const volumes = usePages(
     api.Volumes,
     {},

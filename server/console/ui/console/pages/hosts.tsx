@@ -1,6 +1,6 @@
 import { CalendarClock, Globe, Plus, ShieldCheck, TriangleAlert, Upload } from 'lucide-react';
 import type { ReactNode } from 'react';
-import { useCluster } from '../context';
+import { useCluster, useMay } from '../context';
 import {
   CertificateDialog,
   ConsoleHostDialog,
@@ -34,6 +34,7 @@ const sources: Record<api.CertificateSource, string> = {
 const expiresSoon = 14 * 86_400_000; // milliseconds
 
 export function HostsPage(): ReactNode {
+  const seesCertificates = useMay('VIEWER', false, api.CertificateList.text);
   const loaded = usePages(api.HostList, {}, { pick: (r) => r.hosts, concerns, every: pollEvery, pages: 100 });
   const issued = usePages(api.CertificateList, {}, { pick: (r) => r.hostCertificates, concerns, pages: 100 });
   const ingress = useQuery(api.HostIngress, {}, concerns, 2 * pollEvery).data?.ingress;
@@ -74,7 +75,7 @@ export function HostsPage(): ReactNode {
             {
               label: 'Certificates',
               icon: ShieldCheck,
-              value: issued.data?.filter(({ node }) => node.notAfter).length,
+              value: seesCertificates ? issued.data?.filter(({ node }) => node.notAfter).length : new Set(hosts.filter((h) => h.certificate?.notAfter).map((h) => h.name)).size,
             },
             { label: 'Next expiry', icon: CalendarClock, value: expiry ? <Ago at={expiry} /> : 'None' },
           ]}
@@ -94,7 +95,7 @@ export function HostsPage(): ReactNode {
           />
         </Card>
       )}
-      <Card
+      {seesCertificates && <Card
         title="Certificates"
         hint={ingress?.acmeDirectory === '' && 'This server orders no certificates for public names.'}
         actions={
@@ -111,7 +112,7 @@ export function HostsPage(): ReactNode {
         {issued.data && (
           <Table columns={certificateColumns} id={(c) => c.name} empty="No certificates." {...certificates.table} />
         )}
-      </Card>
+      </Card>}
       {hosts.length > 0 && ingress && (
         <Card
           title="Addresses for DNS"

@@ -19,7 +19,7 @@ type Login = NonNullable<api.RegistryListQuery['registryLogins']>[number];
 
 export function ImagesPage(): ReactNode {
   const cluster = useCluster();
-  const seesLogins = useMay(api.RegistryList.role, true);
+  const seesLogins = useMay(api.RegistryList.role, true, api.RegistryList.text);
   const loaded = usePages(api.ImageList, {}, { pick: (r) => r.images, concerns: ofKinds('IMAGE'), pages: 100 });
   const images = loaded.data?.map(({ node }) => node) ?? [];
   const users = [...cluster.all('APP'), ...cluster.all('INSTANCE').filter((i) => !i.appId)];
@@ -38,7 +38,7 @@ export function ImagesPage(): ReactNode {
       actions={
         <>
           <WhoCan whole what="pull and remove images" />
-          <Opens label="Clean up" icon={Eraser} whole dialog={() => <PruneDialog />} />
+          <Opens label="Clean up" sends={api.ImagePrune.text} icon={Eraser} whole dialog={() => <PruneDialog />} />
           <Opens label="Import" about="an image" icon={Upload} whole dialog={() => <ImportDialog />} />
           <Opens label="Pull image" icon={Download} look="primary" whole dialog={() => <PullDialog />} />
         </>

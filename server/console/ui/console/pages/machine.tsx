@@ -76,7 +76,7 @@ function Actions({ node }: { node: Node }): ReactNode {
   return (
     <>
       {node.schedulable && !node.drain && <Action label="Cordon" op={api.CordonNode} {...of} />}
-      {!node.drain && <Opens label="Drain" dialog={() => <DrainDialog id={node.id} />} />}
+      {!node.drain && <Opens label="Drain" sends={api.DrainNode.text} dialog={() => <DrainDialog id={node.id} />} />}
       <Action
         label="Remove"
         op={api.RemoveNode}

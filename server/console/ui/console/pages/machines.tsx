@@ -11,7 +11,7 @@ import { Page, Sections } from '../parts/page';
 import { Servers } from '../parts/servers';
 
 export function MachinesPage(): ReactNode {
-  const { at } = useConsole();
+  const { at, client } = useConsole();
   return (
     <Page
       title="Machines"
@@ -23,7 +23,7 @@ export function MachinesPage(): ReactNode {
         label="Kind"
         parts={{
           Machines: <Lines kind="NODE" noun="machine" empty="No machine has joined yet." />,
-          Servers: !at && <Servers />,
+          Servers: !at && !client.session.deployer && <Servers />,
         }}
       />
     </Page>

@@ -13,6 +13,7 @@ interface Offer {
   icon?: LucideIcon;
   role?: string; // default: OPERATOR
   whole?: boolean; // it affects the whole cluster, so a key for some nodes is not enough
+  sends?: string; // the text of its operation, if that may be closed to the key of a project
   look?: 'primary' | 'small';
   about?: string; // tells equal buttons apart for a screen reader
 }
@@ -25,7 +26,7 @@ export function Opens({ dialog, ...offer }: Offer & { dialog: () => ReactNode })
 
 function OfferButton(props: Offer & { onClick: () => void; busy?: boolean }): ReactNode {
   const { at } = useConsole();
-  if (!useMay(props.role ?? 'OPERATOR', props.whole) || at) return null;
+  if (!useMay(props.role ?? 'OPERATOR', props.whole, props.sends) || at) return null;
   return (
     <button className={props.look} aria-disabled={props.busy} onClick={props.busy ? undefined : props.onClick}>
       {props.icon && <props.icon />}
@@ -67,7 +68,7 @@ export function RawAction({ mutation, variables, affects, command, ...offer }: A
       .catch((cause: unknown) => say(messageOf(cause), true))
       .finally(() => setBusy(false));
   };
-  return <OfferButton {...offer} busy={busy} onClick={click} />;
+  return <OfferButton {...offer} sends={mutation} busy={busy} onClick={click} />;
 }
 
 export function Action<R, V>(

@@ -86,6 +86,7 @@ function Account({ onSignOut }: { onSignOut: () => void }): ReactNode {
         <bdi>{session.key ? session.name : 'No key needed'}</bdi>
         <span className="muted">
           {word(session.role)}
+          {session.deployer && ` · only ${session.deployer.project}`}
           {session.nodes.length > 0 && ` · only ${session.nodes.join(', ')}`}
         </span>
       </p>

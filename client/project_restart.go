@@ -15,7 +15,7 @@ func (c *Client) StopProject(ctx context.Context, input model.ProjectAppsInput) 
 	input.NoDeps = false
 	pick := func(r *operations.StopProjectResponse) *[]string { return new(orZero(r.StopProject).Apps) }
 	apps, err := repeat(ctx, c, newCall(operations.StopProject, input, pick))
-	return orZero(apps), err
+	return *orZero(apps), err
 }
 
 // StartProject starts the apps of a project that are stopped or have ended. It returns the names of the selected apps.
@@ -24,7 +24,7 @@ func (c *Client) StartProject(ctx context.Context, input model.ProjectAppsInput)
 	input.Grace = nil
 	pick := func(r *operations.StartProjectResponse) *[]string { return new(orZero(r.StartProject).Apps) }
 	apps, err := repeat(ctx, c, newCall(operations.StartProject, input, pick))
-	return orZero(apps), err
+	return *orZero(apps), err
 }
 
 // RestartProject restarts apps of a project in their instances. It returns the names of the selected apps.
@@ -32,5 +32,5 @@ func (c *Client) RestartProject(ctx context.Context, input model.ProjectAppsInpu
 	input.RequestID = cmp.Or(input.RequestID, rand.Text())
 	pick := func(r *operations.RestartProjectResponse) *[]string { return new(orZero(r.RestartProject).Apps) }
 	apps, err := repeat(ctx, c, newCall(operations.RestartProject, input, pick))
-	return orZero(apps), err
+	return *orZero(apps), err
 }

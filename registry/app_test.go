@@ -69,6 +69,7 @@ func (f *farm) reportAll() {
 		}
 		for _, i := range wanted.Instances {
 			m := model.InstanceReportInput{Machine: i.Machine, Epoch: wanted.Epoch, ID: i.ID, Generation: i.Generation, Status: model.Running}
+			parked := false
 			for _, s := range i.Services {
 				r := model.ServiceReportInput{
 					ID: s.ID, Generation: s.Generation, Status: model.ServiceRunning, Health: model.HealthOK,
@@ -77,7 +78,13 @@ func (f *farm) reportAll() {
 				for _, c := range s.Checks {
 					r.Checks = append(r.Checks, model.CheckResult{Name: c.Name, Status: model.CheckOK})
 				}
-				if s.Desired == model.WantRunning {
+				if known := f.View().Service(s.ID); known != nil && known.Replica != nil && known.Replica.Parked {
+					parked = s.Desired == model.WantStopped
+				}
+				if parked {
+					r.Status = model.ServiceStopped
+				}
+				if s.Desired == model.WantRunning || parked {
 					m.Services = append(m.Services, r)
 				}
 			}
@@ -85,6 +92,9 @@ func (f *farm) reportAll() {
 				if f.alter != nil {
 					f.alter(n, &m)
 				}
+				in.Instances = append(in.Instances, m)
+			} else if parked {
+				m.Status = model.Stopped
 				in.Instances = append(in.Instances, m)
 			}
 		}

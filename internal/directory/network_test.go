@@ -18,7 +18,7 @@ func TestLookup_InExternalNetworks(t *testing.T) {
 		d.Apply(&directory.Update{Apps: []*directory.App{{
 			ID: fmt.Sprint("app-", n), Project: w[0], Name: w[1], Aliases: []string{w[0] + w[1]},
 			Networks: []string{directory.NetworkGroup(w[0], w[2])},
-		}}})
+		}}, Members: []*directory.Member{{ID: fmt.Sprint("i-", n), App: fmt.Sprint("app-", n), Number: 1}}})
 	}
 	asker := &directory.Member{Project: "shop", Groups: []string{
 		directory.NetworkGroup("shop", "default"), directory.NetworkGroup("shop", "external:proxy"),
@@ -34,6 +34,7 @@ func TestLookup_InExternalNetworks(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"db": "shop", "web": "blog", "wikiweb": "wiki", "cache": "", "mail": "", "log": "", "db.wiki.internal": "",
+		"shop-db-1": "shop", "shop-db-2": "", "shop-web-1": "", "wiki-web-1": "wiki", "wiki-mail-1": "",
 	} {
 		expect(name, want)
 	}

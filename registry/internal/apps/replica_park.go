@@ -17,7 +17,8 @@ func isParked(v View, s *model.Service) bool {
 }
 
 func hasStopped(i *model.Instance) bool {
-	return i.Desired == model.WantStopped && (i.Status == model.Stopped || i.Status == model.Failed)
+	ended := i.Status == model.Stopped || i.Status == model.Failed || i.Status == model.Lost && i.EndedAt != nil
+	return ended && i.Desired == model.WantStopped
 }
 
 func nodeOfReplica(v View, s *model.Service) *model.Node {
@@ -162,7 +163,8 @@ func (p *Placer) resume(v View, w *Writes, parked, s *model.Service) (*model.Nod
 		return nil, model.Reasonf("", "its stopped instance cannot start on %s (%s). To start without its files, run "+
 			"muster app stop %s, and then muster app start %[3]s", nodeName(v, parked), cause, core.AppPath(p.app))
 	}
-	if n == nil || n.Status != model.Healthy || !hasStopped(v.AnyInstance(parked.InstanceID)) {
+	i := v.AnyInstance(parked.InstanceID)
+	if n == nil || n.Status != model.Healthy || !hasStopped(i) || i.Status == model.Lost {
 		return refuse("the node does not answer")
 	}
 	if missing := core.MissingFeature(n, s.Runtime.RequiredFeatures()); missing != "" {

@@ -72,7 +72,7 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 				t.AddRow("NAME", "ACCESS", "APPS", "STATUS", "ALLOWED")
 				for _, p := range all {
 					status := string(cmp.Or(p.Applied, &model.AppliedProject{}).Status)
-					t.AddRow(p.Name, access(p), strconv.Itoa(len(p.Apps)), status, strings.Join(p.Allowed, ", "))
+					t.AddRow(p.Name, describeAccess(p), strconv.Itoa(len(p.Apps)), status, strings.Join(p.Allowed, ", "))
 				}
 				t.Print(w)
 			})
@@ -152,7 +152,7 @@ func isUnknownCaller(ctx context.Context, api *client.Client, caller string) boo
 	return model.CodeOf(err) == model.NotFound
 }
 
-func access(p *client.Project) string {
+func describeAccess(p *client.Project) string {
 	if p.Isolated {
 		return "isolated"
 	}
@@ -177,7 +177,7 @@ func printAccess(w io.Writer, p *client.Project) {
 			callers = append(callers, caller)
 		}
 	}
-	_, _ = fmt.Fprintf(w, "%s is %s. It accepts connections from:\n", p.Name, access(p))
+	_, _ = fmt.Fprintf(w, "%s is %s. It accepts connections from:\n", p.Name, describeAccess(p))
 	for _, caller := range append(callers, p.Exceptions...) {
 		_, _ = fmt.Fprintln(w, "  "+output.OneLine(caller))
 	}

@@ -121,7 +121,11 @@ function Origin({
           <Clock /> Version {latest.number} · <Ago at={latest.createdAt} />
         </span>
       )}
-      {latest?.commit && (<span><GitCommitHorizontal /> <Commit of={latest.commit} /></span>)}
+      {latest?.commit && (
+        <span>
+          <GitCommitHorizontal /> <Commit of={latest.commit} />
+        </span>
+      )}
       {applied?.source && (
         <span>
           <FileCode2 /> From <bdi>{applied.source}</bdi>

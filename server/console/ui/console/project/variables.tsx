@@ -22,7 +22,11 @@ const severities = { DEPLOYED: 'OK', PENDING: 'WARNING', UNUSED: 'IDLE', LOST: '
 
 // Variables lists and edits the variables of muster project env.
 export function Variables(props: Props): ReactNode {
-  const loaded = useQuery(api.ProjectVariableList, { project: props.project }, ofKinds('PROJECT_VARIABLE', 'PROJECT_VERSION'));
+  const loaded = useQuery(
+    api.ProjectVariableList,
+    { project: props.project },
+    ofKinds('PROJECT_VARIABLE', 'PROJECT_VERSION'),
+  );
   const all = loaded.data?.projectVariables;
   return (
     <Card
@@ -40,10 +44,26 @@ export function Variables(props: Props): ReactNode {
           columns={[
             { title: 'Name', cell: (v) => <code>{v.name}</code> },
             { title: 'State', cell: (v) => <State of={{ state: v.status, severity: severities[v.status] }} /> },
-            { title: 'Changed', cell: (v) => (<><Ago at={v.updatedAt} /><Note>{v.updatedBy}</Note></>) },
+            {
+              title: 'Changed',
+              cell: (v) => (
+                <>
+                  <Ago at={v.updatedAt} />
+                  <Note>{v.updatedBy}</Note>
+                </>
+              ),
+            },
             {
               title: 'Actions',
-              cell: (v) => <Opens label="Remove" about={v.name} look="small" whole dialog={() => <RemoveDialog {...props} name={v.name} />} />,
+              cell: (v) => (
+                <Opens
+                  label="Remove"
+                  about={v.name}
+                  look="small"
+                  whole
+                  dialog={() => <RemoveDialog {...props} name={v.name} />}
+                />
+              ),
             },
           ]}
         />
@@ -65,7 +85,15 @@ function SetDialog({ project, onChange }: Props): ReactNode {
     <Ask title={`Set variables of ${project}`} submit="Save" onSubmit={submit}>
       <p>Values are never shown again. From the next deployment on, they win over pasted and local ones.</p>
       <Field label="Names and values" hint="As in .env. Single quotes keep a $, a # and line breaks.">
-        <textarea name="file" rows={6} placeholder="NAME=value" required autoFocus spellCheck={false} autoComplete="off" />
+        <textarea
+          name="file"
+          rows={6}
+          placeholder="NAME=value"
+          required
+          autoFocus
+          spellCheck={false}
+          autoComplete="off"
+        />
       </Field>
     </Ask>
   );

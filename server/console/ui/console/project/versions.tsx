@@ -51,7 +51,8 @@ export function Commit({ of }: { of: NonNullable<Version['commit']> }): ReactNod
   const tree = of.clean ? 'clean' : 'modified';
   return (
     <span>
-      <code title={of.hash}>{of.hash.slice(0, 7)}</code> <bdi>{of.subject}</bdi> ({of.clean === null ? 'not checked' : tree})
+      <code title={of.hash}>{of.hash.slice(0, 7)}</code> <bdi>{of.subject}</bdi> (
+      {of.clean === null ? 'not checked' : tree})
     </span>
   );
 }
@@ -89,7 +90,16 @@ export function Versions({ project }: { project: Project }): ReactNode {
       columns={[
         { title: 'Version', cell: (v) => <b>{v.number}</b> },
         { title: 'State', cell: (v) => <State of={stateOf(project, v)} /> },
-        { title: 'Changes', long: true, cell: (v) => (<>{describeChanges(v, versions)}<Note>{v.commit && <Commit of={v.commit} />}</Note></>) },
+        {
+          title: 'Changes',
+          long: true,
+          cell: (v) => (
+            <>
+              {describeChanges(v, versions)}
+              <Note>{v.commit && <Commit of={v.commit} />}</Note>
+            </>
+          ),
+        },
         { title: 'Created', cell: (v) => <Ago at={v.createdAt} /> },
         { title: 'By', wide: true, cell: (v) => <bdi>{v.actor}</bdi> },
         { title: 'Actions', cell: actions },

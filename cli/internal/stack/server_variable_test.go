@@ -1,0 +1,68 @@
+package stack_test
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+const shopWithVariables = `name: shop
+services:
+  web:
+    image: minimal
+    command: serve
+    environment: {URL: "u:${PASSWORD:?}@db", MODE: "${MODE:-test}"}
+    env_file: .env
+    secrets: [token]
+    x-muster: {stable_for: 0s, drain_for: 0s}
+secrets: {token: {environment: TOKEN}}
+`
+
+const commitAll = "git add .; git -c user.name=u -c user.email=u@shop.test commit --allow-empty -m "
+
+func TestUp_WithVariablesOnTheServer(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", shopWithVariables+"-- .gitignore --\n.env\n-- .env --\nTOKEN=first\nMODE=live\n")
+	c.sh("git init;" + commitAll + "'Open the shop'; git clone . ../clone")
+	c.muster(0, "up"+wait, "not variables")
+	c.muster(2, "project env set shop PASSWORD "+secret, "NAME=VALUE")
+	c.muster(2, "project env set PASSWORD="+secret+" A=1", "give a project")
+	c.muster(3, "project env unset shop NONE", "is not set")
+	c.muster(0, "project env set shop PASSWORD=only-encrypted TOKEN="+secret, "stored PASSWORD and TOKEN")
+	c.muster(0, "project env set shop TOKEN="+secret, "unchanged")
+	c.muster(0, "up --plan", "from .env: MODE", "server, not .env: TOKEN", "server, not the shell: PASSWORD")
+	c.muster(0, "project env list shop", "PASSWORD PENDING")
+
+	t.Chdir("../clone")
+	delete(c.env, "PASSWORD")
+	c.muster(4, "up", "none here: MODE", "not MODE,")
+	c.muster(0, "project env set shop -f ../shop/.env TOKEN="+secret, "stored MODE;")
+	c.sh(commitAll + "'Add a cart'; touch untracked")
+	c.muster(0, "up"+wait, "from the server: MODE, PASSWORD, TOKEN", "not only-encrypted")
+	c.sh(commitAll + "'Change nothing'")
+	c.muster(0, "up", "no changes")
+	c.muster(0, "project env list shop", "TOKEN DEPLOYED", "not PENDING")
+	c.sh("cd " + filepath.Dir(c.env["HOME"]) + "/server; grep -rq 'Add a cart' .; ! grep -r only-encrypted .")
+	c.muster(0, "project env unset shop MODE", "removed MODE")
+	c.muster(4, "up", "none here: MODE")
+
+	c.muster(0, "project rollback shop --wait")
+	c.muster(0, "project history shop", "(clean) Open the shop 2 yes", "(modified) Add a cart 1 yes", "not nothing")
+	c.muster(0, "down -v", "keeps the variables of shop: PASSWORD, TOKEN")
+	c.muster(0, "up")
+}
+
+func TestPasted_WithVariablesOnTheServer(t *testing.T) {
+	c := newCluster(t, 1)
+	c.muster(0, "project env set shop TOKEN=t PASSWORD="+secret)
+	in := model.ComposeInput{File: shopWithVariables, Variables: "MODE=live\nTOKEN=pasted"}
+	c.send(planCompose, in, "pasted value of TOKEN is ignored", "env.PASSWORD")
+	c.send(applyCompose, in, "version:1")
+	c.send(composeFile, in, "variableNames:[MODE]")
+	c.muster(0, "project env list shop", "PASSWORD DEPLOYED", "MODE PASTED")
+	in.Variables = ""
+	c.send(applyCompose, in, "changed:false")
+	in.File = "name: shop\nservices: {web: {image: $PASSWORD}}"
+	c.send(planCompose, in, "line:2,refused:true,message:the variable PASSWORD is on the server")
+}

@@ -74,7 +74,8 @@ func (d *composeDown) remove(ctx context.Context, cc *composeCLI, services []str
 		}
 	}
 	d.prepare = func(ctx context.Context) error {
-		if d.grace.duration() == nil {
+		hasHook := func(a *liveApp) bool { return slices.ContainsFunc(a.replicas, hasStopHook) }
+		if d.grace.duration() == nil && !slices.ContainsFunc(apps, hasHook) {
 			return nil
 		}
 		return p.stopApps(ctx, apps, d.grace)

@@ -46,11 +46,7 @@ func (e *commandFlags) streams(std kit.Std, f *pflag.FlagSet) (c session.Command
 }
 
 // variables returns those of the flags. A name without a value anywhere is left out.
-func (e *commandFlags) variables(p *liveProject) (model.Map, error) {
-	lookup := p.Std.LookupEnv
-	if p.files != nil {
-		lookup = p.files.Variable
-	}
+func (e *commandFlags) variables(lookup func(string) (string, bool)) (model.Map, error) {
 	env, err := composefile.ReadVariables(e.envFiles, lookup)
 	for _, entry := range e.env {
 		name, value, isSet := strings.Cut(entry, "=")
@@ -62,6 +58,16 @@ func (e *commandFlags) variables(p *liveProject) (model.Map, error) {
 		}
 	}
 	return env, err
+}
+
+// localVariables looks in the environment and the env files. Only the server knows the values of its own variables.
+func localVariables(std kit.Std, files *composefile.Files) func(string) (string, bool) {
+	return func(name string) (string, bool) {
+		if files == nil || files.IsOnServer(name) {
+			return std.LookupEnv(name)
+		}
+		return files.Variable(name)
+	}
 }
 
 func execCommand(cc *composeCLI) *cobra.Command {
@@ -83,7 +89,7 @@ func execCommand(cc *composeCLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if command.Env, err = e.variables(p); err != nil {
+			if command.Env, err = e.variables(localVariables(cc.Std, p.files)); err != nil {
 				return err
 			}
 			if command.Command = args[1:]; args[1] == "--" {

@@ -214,7 +214,7 @@ func (b *composeBuild) buildAll(ctx context.Context, cc *composeCLI, services []
 
 func (b *composeBuild) builderFlags() (flags []string) {
 	for _, argument := range b.arguments {
-		if value, isSet := b.project.Files.Variable(argument); isSet {
+		if value, isSet := localVariables(b.Std, b.project.Files)(argument); isSet {
 			argument += "=" + value
 		}
 		flags = append(flags, "--build-arg="+argument)

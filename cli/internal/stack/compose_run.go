@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mattn/go-shellwords"
+	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -77,7 +77,7 @@ func (r *composeRun) launch(ctx context.Context, cc *composeCLI, f *pflag.FlagSe
 	if err := r.read(ctx, cc, args[:1]); err != nil {
 		return err
 	}
-	if r.given, err = r.variables(r.live); err != nil {
+	if r.given, err = r.variables(r.project.Files.Variable); err != nil {
 		return err
 	}
 	s := r.project.Service(args[0])
@@ -155,8 +155,8 @@ func (r *composeRun) settings(s *compose.Service, f *pflag.FlagSet, command []st
 	maps.Copy(in.Env, s.App.Env)
 	maps.Copy(in.Env, r.given)
 	if f.Changed("entrypoint") {
-		words, err := shellwords.Parse(r.entrypoint)
-		if err != nil {
+		var words types.ShellCommand
+		if err := words.DecodeMapstructure(r.entrypoint); err != nil {
 			return in, exit.UsageError("--entrypoint: %w; check its quotes", err)
 		}
 		in.Command = nil

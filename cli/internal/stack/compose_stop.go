@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
@@ -37,8 +38,17 @@ func (p *liveProject) stopApps(ctx context.Context, apps []*liveApp, grace grace
 	if _, err := p.api.StopProject(ctx, in); err != nil {
 		return explainOlderServer(err)
 	}
-	return p.awaitEach(ctx, apps, "Stopped", func(a *liveApp) bool { return a.Status != model.AppStopping })
+	return p.awaitEach(ctx, apps, "Stopped", func(a *liveApp) bool {
+		for _, s := range a.replicas {
+			if a.Status == model.AppStopped && hasStopHook(s) && s.StatusReason != "" {
+				p.Notify("%s: %s", s.Name, output.OneLine(s.StatusReason)) // it names a hook that has failed
+			}
+		}
+		return a.Status != model.AppStopping
+	})
 }
+
+func hasStopHook(s *client.Service) bool { return len(s.Runtime.PreStop) > 0 }
 
 func startCommand(cc *composeCLI) *cobra.Command {
 	var wait bool
@@ -117,6 +127,12 @@ func (r *composeRestart) restart(ctx context.Context, cc *composeCLI, services [
 	in := model.ProjectAppsInput{Name: p.name, Apps: namesOf(apps), NoDeps: r.alone, Grace: r.grace.duration()}
 	s := p.newStartup(nil)
 	clear(s.running)
+	s.outdated = map[model.ServiceID]int64{}
+	for _, a := range p.apps {
+		for _, replica := range a.replicas {
+			s.outdated[replica.ID] = replica.Generation
+		}
+	}
 	if mounting := p.withLocalFiles(apps); len(mounting) > 0 {
 		err = r.restartWithFiles(ctx, s, mounting, in)
 	} else {

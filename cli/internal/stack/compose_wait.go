@@ -27,6 +27,8 @@ type startup struct {
 	hide    func(string) string
 	// attached leaves the end of a service that nothing needs to the caller, which shows its log.
 	attached bool
+	// outdated has the generations of the replicas that are still to stop for a restart.
+	outdated map[model.ServiceID]int64
 
 	began time.Time
 	said  map[string]string // by app
@@ -130,7 +132,8 @@ func (s *startup) judge(a *liveApp, condition model.DependencyCondition) (event,
 	}
 	started := 0
 	for _, r := range a.replicas {
-		if r.Replica.Release != a.TargetRelease || r.Desired != model.WantRunning {
+		generation, restarts := s.outdated[r.ID]
+		if r.Replica.Release != a.TargetRelease || r.Desired != model.WantRunning || restarts && r.Generation == generation {
 			continue
 		}
 		if problem := s.problemOf(a, r, needsHealth); problem != "" {

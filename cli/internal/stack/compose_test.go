@@ -1,0 +1,135 @@
+package stack_test
+
+import (
+	"context"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/muster-cloud/muster/cli"
+)
+
+const threeServices = `
+x-base: &base
+  image: stand-in
+  environment: {V: "${V:-1}"}
+  healthcheck: {disable: true}
+  x-muster: {stable_for: 0s}
+services:
+  db: {<<: *base}
+  web: {<<: *base, depends_on: [db], ports: ["127.0.0.1:8080:80"]}
+  tool: {<<: *base, profiles: [tools]}
+`
+
+func withoutServer(t *testing.T) *cluster {
+	return &cluster{t, map[string]string{"HOME": t.TempDir(), "MUSTER_SERVER": "http://127.0.0.1:1"}}
+}
+
+func TestUp_ChangesOnlyTheNamedServices(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", threeServices+"  vpn: {image: stand-in, privileged: true, env_file: missing}\n")
+	c.muster(2, "up wbe", "no such service: wbe", "db, tool, vpn, web")
+	c.muster(2, "up vpn", "privileged")
+	c.muster(0, "up web --wait", "2 to create", "not vpn", "not tool")
+	c.muster(0, "up web --no-deps --prune", "no changes")
+	c.env["V"] = "2"
+	c.muster(0, "up web --no-deps --wait", "1 to update", "not dependsOn")
+	c.muster(0, "up web --plan", "~ db", "= web")
+	c.muster(0, "compose stop db")
+	c.muster(0, "up tool --wait", "1 to create")
+	c.muster(0, "compose ps --services", "tool web", "not db")
+}
+
+func TestCompose_FollowsTheLifeOfAProject(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", threeServices)
+	c.muster(0, "compose --dry-run up", "2 to create")
+	c.muster(1, "compose start", "no container")
+	c.muster(0, "compose --profile tools up -d", "Container shop-web-1 Started")
+	c.muster(0, "compose -p shop ps --format json web", `"Name":"shop-web-1"`, `"State":"running"`,
+		`"TargetPort":80,"PublishedPort":8080`, "not shop-db-1")
+	c.muster(0, "compose port web 80", "127.0.0.1:8080")
+	c.muster(0, "compose images db", "shop-db-1 stand-in latest")
+	c.muster(1, "compose -f compose.yaml logs -f wbe", "no such service")
+	web := strings.TrimSpace(c.muster(0, "compose ps -q web"))
+
+	c.muster(0, "compose stop -t 1", "shop-db-1 Stopped", "not tool")
+	c.muster(0, "compose ls -a", "shop exited(2), running(1)")
+	c.muster(1, "compose exec -T db ls -f", `"db" is not running`)
+	c.muster(0, "compose start web", "shop-db-1 Started")
+	c.muster(0, "compose restart web", "shop-web-1 Started", "not db")
+	c.env["V"] = "2"
+	c.muster(0, "compose up -d --no-recreate", "no changes")
+	c.muster(0, "compose ps -q web", web)
+	c.env["V"] = "1"
+	c.muster(0, "compose up -d --force-recreate web", "1 to rerun, 1 to keep")
+
+	c.muster(0, "compose rm -f", "No stopped containers")
+	c.muster(1, "compose rm -s web", "--force")
+	c.muster(1, "compose down -v", "tool would stay")
+	c.muster(0, "compose down", "still deployed: tool")
+	c.muster(0, "compose ps -a --format {{.Service}}", "tool", "not web")
+	c.muster(0, "compose scale db=2", "shop-db-2 Started")
+	c.muster(0, "compose -p shop down", "shop was removed")
+}
+
+// interrupter ends a command as soon as it prints something.
+type interrupter context.CancelFunc
+
+func (cancel interrupter) Write(p []byte) (int, error) {
+	cancel()
+	return io.Discard.Write(p)
+}
+
+func TestComposeUp_OnlyDetachesWhenInterrupted(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", threeServices)
+	ctx, cancel := context.WithCancel(t.Context())
+	var said strings.Builder
+	code := cli.Main(ctx, []string{"compose", "up", "db"}, cli.Std{Out: interrupter(cancel), Err: &said, LookupEnv: c.lookUp})
+	if code != 130 || !strings.Contains(said.String(), "the services keep running") {
+		t.Errorf("it ended with %d: %s", code, &said)
+	}
+	c.until(func() bool { return strings.Contains(c.muster(0, "compose ps"), "shop-db-1") })
+}
+
+func TestCompose_RefusesWithTheWayRound(t *testing.T) {
+	c := withoutServer(t)
+	c.enter("shop", threeServices)
+	for line, want := range map[string]string{
+		"kill -s HUP web":            "muster compose stop -t 0",
+		"-p shop run -p 80:80 web":   "--publish is not supported",
+		"exec -d web true":           "muster job create",
+		"--dry-run stop":             "only up and down",
+		"--compatibility up":         "add an alias",
+		"up -d --exit-code-from web": "omit them",
+		"up -t 1":                    "stop_grace_period",
+		"up --pull sometimes":        "always, missing",
+		"run -t web":                 "use -T",
+	} {
+		c.muster(1, "compose "+line, want)
+	}
+}
+
+func TestCompose_ChoosesEnvFilesAsDockerDoes(t *testing.T) {
+	c := withoutServer(t)
+	c.enter("shop", `services: {web: {image: "${A:-none}-${B:-none}"}}
+-- .env --
+A=top
+B=top
+-- below/.env --
+B=below
+-- below/listed --
+A=listed
+`)
+	c.muster(0, "up --check", "not note:")
+	t.Chdir("below")
+	c.muster(0, "compose config --images", "top-below")
+	c.muster(0, "compose -f ../compose.yaml config --images", "top-top")
+	c.muster(0, "up --check", "muster compose read those of", "below/.env")
+	c.env["COMPOSE_DISABLE_ENV_FILE"] = "1"
+	c.muster(0, "compose config --images", "none-none")
+	c.env["COMPOSE_ENV_FILES"] = "listed,.env"
+	c.muster(0, "compose config --images", "listed-below")
+	c.muster(0, "compose --env-file .env config --images", "none-below")
+}

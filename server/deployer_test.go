@@ -23,7 +23,9 @@ func deployInShop(name, settings string) string {
 func TestDeployer_NeedsGrants(t *testing.T) {
 	t.Parallel()
 	w := newProjectTown(t)
-	w.grant("add", "host=*.internal")
+	_, text := w.read(deployer, "mutation", deployInShop("a", `image: "unknown"`))
+	w.expectNothingHidden("an unknown image", text)
+	w.grant("add", "host=zebra.internal") // covers no path while another project serves it
 	for grant, settings := range map[string]string{
 		"capability=SYS_ADMIN":    `capabilities: ["CHOWN", "cap_sys_admin"]`,
 		"path=/srv/a":             `volumes: {hostPath: "/srv/a", path: "/a", readOnly: true}`,
@@ -41,7 +43,7 @@ func TestDeployer_NeedsGrants(t *testing.T) {
 		"feed=zebra/web":          `registerWhenStable: {cluster: "zebra", protocol: "tcp", service: "web"}`,
 		"host=shop.localhost":     `hosts: {host: "Shop.localhost"}`,
 		"host=zebra.internal/pay": `hosts: {host: "zebra.internal/pay"}`,
-		"auth=zebra/web":          `hosts: {host: "a.internal", forwardAuth: "http://web.zebra.internal:80/"}`,
+		"auth=zebra/web":          `hosts: {host: "shop.internal/a", forwardAuth: "http://web.zebra.internal:80/"}`,
 	} {
 		deploy := deployInShop(fmt.Sprint("a", w.next()), settings)
 		w.refuses("muster key grant "+idOf(w.keys[deployer])+" "+grant+`"`, deploy)
@@ -54,15 +56,13 @@ func TestDeployer_NeedsGrants(t *testing.T) {
 	}
 	w.change(deployer, deployInShop("plain", `capabilities: "NET_RAW", hosts: {host: "shop.internal/api"},
 		volumes: [{hostPath: "/etc/localtime", path: "/etc/localtime", readOnly: true}, {name: "shop.more", path: "/a"}]`))
-	for _, secret := range []string{"zebra/token", "zebra/none", "default/zebra"} {
+	for _, secret := range []string{"zebra/token", "zebra/none", "main/zebra"} {
 		w.refuses("use the secret", deployInShop("a", fmt.Sprintf(`runtime: {namedSecrets: {name: %q}}`, secret)))
 		w.refuses("use the secret", fmt.Sprintf(`createJob(input: {job: {name: "a", project: "shop", image: "shop.web", secrets: %q}})`, secret))
 	}
 	w.refuses("name the app shop/a", `deployApp(input: {name: "a", image: "shop.web"})`)
-	w.refuses("write shop/NAME", `silenceAlerts(input: {duration: "1h"})`)
+	w.refuses("outside of it", `silenceAlerts(input: {duration: "1h"})`)
 	w.refuses("has not made", `restoreVolume(input: {name: "shop.of-another-cluster"})`)
-	_, text := w.read(deployer, "mutation", deployInShop("a", `image: "unknown"`))
-	w.expectNothingHidden("an unknown image", text)
 }
 
 // These inputs name no privilege: only the resolved release has one.
@@ -127,7 +127,7 @@ func TestDeployer_KeysAndSessions(t *testing.T) {
 	t.Parallel()
 	w := newProjectTown(t)
 	for _, input := range []string{
-		`role: DEPLOYER`, `role: OPERATOR, scope: {project: "shop"}`, `role: DEPLOYER, scope: {project: "Default"}`,
+		`role: DEPLOYER`, `role: OPERATOR, scope: {project: "shop"}`, `role: DEPLOYER, scope: {project: "Main"}`,
 		`role: DEPLOYER, scope: {project: "a", nodes: "a1"}`, `role: DEPLOYER, scope: {project: "a", grants: "capability=FLY"}`,
 		`role: DEPLOYER, scope: {project: "a", grants: "host=a b"}`, `role: VIEWER, scope: {grants: "port=1"}`,
 	} {

@@ -62,7 +62,12 @@ func Of(text string) Grant {
 }
 
 // String returns KIND=VALUE, or only the kind.
-func (g Grant) String() string { return strings.TrimSuffix(string(g.Kind)+"="+g.Value, "=") }
+func (g Grant) String() string {
+	if g.Value == "" {
+		return string(g.Kind)
+	}
+	return string(g.Kind) + "=" + g.Value
+}
 
 // Check returns advice on the right form if the grant is not valid.
 func (g Grant) Check() error {

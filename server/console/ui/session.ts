@@ -132,7 +132,8 @@ const longFrom = 13 * 3600_000; // an ordinary session has 12 hours
 
 // whoIs returns the session of a key. No key is enough for a server that asks for none.
 async function whoIs(key: string): Promise<Session> {
-  const query = '{ whoami { name role parent createdBy createdAt expiresAt scope { nodes project } } deployerOperations }';
+  const query =
+    '{ whoami { name role parent createdBy createdAt expiresAt scope { nodes project } } deployerOperations }';
   const { whoami, deployerOperations } = await ask<{ whoami: Whoami | null; deployerOperations: string[] }>(key, query);
   if (whoami) {
     const name = whoami.parent ? whoami.createdBy : whoami.name;

@@ -83,7 +83,15 @@ const keyColumns: Column<Key>[] = [
     cell: (k) =>
       k.status === 'ACTIVE' && (
         <div className="row">
-{k.role === 'DEPLOYER' && <Opens label="Grants" about={`of ${k.name}`} role="ADMIN" look="small" dialog={() => <GrantsDialog of={k} />} />}
+          {k.role === 'DEPLOYER' && (
+            <Opens
+              label="Grants"
+              about={`of ${k.name}`}
+              role="ADMIN"
+              look="small"
+              dialog={() => <GrantsDialog of={k} />}
+            />
+          )}
           {k.role !== 'NODE' && (
             <Opens label="Rotate" about={k.name} role="ADMIN" look="small" dialog={() => <RotateDialog of={k} />} />
           )}
@@ -168,14 +176,31 @@ function Tokens(): ReactNode {
   );
 }
 
-const risks = (warnings: string[]): ReactNode => warnings.map((text) => <p key={text}><b>Warning:</b> <bdi>{text}</bdi>.</p>);
+const risks = (warnings: string[]): ReactNode =>
+  warnings.map((text) => (
+    <p key={text}>
+      <b>Warning:</b> <bdi>{text}</bdi>.
+    </p>
+  ));
 
-const grantsOf = (form: FormData): string[] => textOf(form, 'grants').split(/\s*\n\s*/).filter(Boolean);
+const grantsOf = (form: FormData): string[] =>
+  textOf(form, 'grants')
+    .split(/\s*\n\s*/)
+    .filter(Boolean);
 
 function GrantsField({ grants = [] }: { grants?: string[] }): ReactNode {
   return (
-    <Field label="Grants" hint="One on each line. A refused deployment names those that it needs. Capabilities, paths, devices and system images can make the key root on a machine.">
-      <textarea name="grants" rows={4} spellCheck={false} defaultValue={grants.join('\n')} placeholder="host=shop.example" />
+    <Field
+      label="Grants"
+      hint="One on each line. A refused deployment names those that it needs. Capabilities, paths, devices and system images can make the key root on a machine."
+    >
+      <textarea
+        name="grants"
+        rows={4}
+        spellCheck={false}
+        defaultValue={grants.join('\n')}
+        placeholder="host=shop.example"
+      />
     </Field>
   );
 }
@@ -184,9 +209,17 @@ function GrantsDialog({ of }: { of: Key }): ReactNode {
   const { client } = useConsole();
   const submit = async (form: FormData): Promise<ReactNode> => {
     const [before, after] = [of.scope.grants, grantsOf(form)];
-    const input = { id: of.id, add: after.filter((g) => !before.includes(g)), remove: before.filter((g) => !after.includes(g)) };
+    const input = {
+      id: of.id,
+      add: after.filter((g) => !before.includes(g)),
+      remove: before.filter((g) => !after.includes(g)),
+    };
     const warnings = (await client.run(api.GrantAccessKey, { input })).grantAccessKey?.accessKey?.scope.warnings;
-    return warnings?.length ? <Ask key="risks" title={`${of.name} has power over machines`}>{risks(warnings)}</Ask> : null;
+    return warnings?.length ? (
+      <Ask key="risks" title={`${of.name} has power over machines`}>
+        {risks(warnings)}
+      </Ask>
+    ) : null;
   };
   return (
     <Ask title={`Grants of ${of.name}`} submit="Save" onSubmit={submit}>
@@ -199,7 +232,7 @@ const secret = (name: string, text?: string | null, warnings: string[] = []): Re
   <Ask key="secret" title={`The key ${name}`}>
     <p>Store it now. It is shown only once.</p>
     <Code text={text ?? ''} what="the key" />
-{risks(warnings)}
+    {risks(warnings)}
   </Ask>
 );
 
@@ -211,11 +244,11 @@ function CreateDialog(): ReactNode {
     const input = {
       name: textOf(form, 'name'),
       role: textOf(form, 'role') as api.Role,
-scope: forProject ? { project: textOf(form, 'project'), grants: grantsOf(form) } : undefined,
+      scope: forProject ? { project: textOf(form, 'project'), grants: grantsOf(form) } : undefined,
       expiresAt: days ? new Date(present.now() + days * 86_400_000).toISOString() : undefined,
     };
     const made = (await client.run(api.CreateAccessKey, { input })).createAccessKey;
-return secret(input.name, made?.text, made?.accessKey?.scope.warnings);
+    return secret(input.name, made?.text, made?.accessKey?.scope.warnings);
   };
   return (
     <Ask title="Create a key" submit="Create" onSubmit={submit}>
@@ -227,11 +260,18 @@ return secret(input.name, made?.text, made?.accessKey?.scope.warnings);
           <option value="VIEWER">VIEWER: reads everything but keys and the audit</option>
           <option value="OPERATOR">OPERATOR: also deploys, launches and drains</option>
           <option value="ADMIN">ADMIN: also manages keys and adds machines</option>
-<option value="DEPLOYER">DEPLOYER: deploys one project, and sees no other</option>
+          <option value="DEPLOYER">DEPLOYER: deploys one project, and sees no other</option>
           <option value="REGISTRAR">REGISTRAR: only registers and looks up entries</option>
         </select>
       </Field>
-{forProject && <><Field label="Project"><input name="project" required autoComplete="off" /></Field><GrantsField /></>}
+      {forProject && (
+        <>
+          <Field label="Project">
+            <input name="project" required autoComplete="off" />
+          </Field>
+          <GrantsField />
+        </>
+      )}
       <Field label="Valid for days">
         <input name="days" type="number" min={1} max={36500} placeholder="no limit" />
       </Field>

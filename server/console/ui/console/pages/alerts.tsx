@@ -89,9 +89,13 @@ function Lists({ alerts, alertCount, targets, silences }: Alerting): ReactNode {
           rows={targets}
           id={(t) => t.name}
           empty={
-            deployer ? 'The key of a project does not see targets.' : <Empty icon={Bell} title="No targets yet">
-              Add one to hear of problems by mail, chat, push message or webhook.
-            </Empty>
+            deployer ? (
+              'The key of a project does not see targets.'
+            ) : (
+              <Empty icon={Bell} title="No targets yet">
+                Add one to hear of problems by mail, chat, push message or webhook.
+              </Empty>
+            )
           }
         />
       </Card>

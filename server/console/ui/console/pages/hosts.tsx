@@ -75,7 +75,9 @@ export function HostsPage(): ReactNode {
             {
               label: 'Certificates',
               icon: ShieldCheck,
-              value: seesCertificates ? issued.data?.filter(({ node }) => node.notAfter).length : new Set(hosts.filter((h) => h.certificate?.notAfter).map((h) => h.name)).size,
+              value: seesCertificates
+                ? issued.data?.filter(({ node }) => node.notAfter).length
+                : new Set(hosts.filter((h) => h.certificate?.notAfter).map((h) => h.name)).size,
             },
             { label: 'Next expiry', icon: CalendarClock, value: expiry ? <Ago at={expiry} /> : 'None' },
           ]}
@@ -95,24 +97,30 @@ export function HostsPage(): ReactNode {
           />
         </Card>
       )}
-      {seesCertificates && <Card
-        title="Certificates"
-        hint={ingress?.acmeDirectory === '' && 'This server orders no certificates for public names.'}
-        actions={
-          <>
-            {certificates.box}
-            {ingress?.internalRoot && (
-              <Opens label="Root certificate" role="VIEWER" dialog={() => <RootDialog root={ingress.internalRoot} />} />
-            )}
-            <Opens label="Upload certificate" icon={Upload} whole dialog={() => <CertificateDialog />} />
-          </>
-        }
-      >
-        <Trouble of={issued} />
-        {issued.data && (
-          <Table columns={certificateColumns} id={(c) => c.name} empty="No certificates." {...certificates.table} />
-        )}
-      </Card>}
+      {seesCertificates && (
+        <Card
+          title="Certificates"
+          hint={ingress?.acmeDirectory === '' && 'This server orders no certificates for public names.'}
+          actions={
+            <>
+              {certificates.box}
+              {ingress?.internalRoot && (
+                <Opens
+                  label="Root certificate"
+                  role="VIEWER"
+                  dialog={() => <RootDialog root={ingress.internalRoot} />}
+                />
+              )}
+              <Opens label="Upload certificate" icon={Upload} whole dialog={() => <CertificateDialog />} />
+            </>
+          }
+        >
+          <Trouble of={issued} />
+          {issued.data && (
+            <Table columns={certificateColumns} id={(c) => c.name} empty="No certificates." {...certificates.table} />
+          )}
+        </Card>
+      )}
       {hosts.length > 0 && ingress && (
         <Card
           title="Addresses for DNS"

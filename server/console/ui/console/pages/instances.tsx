@@ -22,7 +22,13 @@ export function InstancesPage(): ReactNode {
       }
       actions={
         <>
-          <Opens label="Launch an instance" sends={LaunchInstance.text} icon={Plus} look="primary" dialog={() => <LaunchDialog />} />
+          <Opens
+            label="Launch an instance"
+            sends={LaunchInstance.text}
+            icon={Plus}
+            look="primary"
+            dialog={() => <LaunchDialog />}
+          />
           <WhoCan what="launch instances" />
         </>
       }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/types"
@@ -109,7 +110,7 @@ func (m *Model) Marshal(format string) (text []byte, err error) {
 	case m.Project == nil:
 		return m.marshalWritten(format)
 	case format == "yaml":
-		text, err = m.Project.MarshalYAML()
+		text, err = marshalSorted(m.Project)
 	default:
 		text, err = m.Project.MarshalJSON()
 		text = append(text, '\n')
@@ -122,9 +123,29 @@ func (m *Model) marshalWritten(format string) ([]byte, error) {
 		text, err := json.MarshalIndent(m.written, "", "  ")
 		return append(text, '\n'), err
 	}
+	return encodeYAML(m.written)
+}
+
+// marshalSorted sorts the keys of services, which compose-go writes in the order of its structs.
+func marshalSorted(p *types.Project) ([]byte, error) {
+	var root yaml.Node
+	text, err := p.MarshalYAML()
+	if err := errors.Join(err, yaml.Unmarshal(text, &root)); err != nil {
+		return nil, err
+	}
+	services, _ := (&document{root: root.Content[0]}).top().child("services")
+	for _, s := range services.entries() {
+		pairs := slices.SortedFunc(slices.Chunk(s.node.Content, 2),
+			func(a, b []*yaml.Node) int { return strings.Compare(a[0].Value, b[0].Value) })
+		s.node.Content = slices.Concat(pairs...)
+	}
+	return encodeYAML(&root)
+}
+
+func encodeYAML(value any) ([]byte, error) {
 	var text bytes.Buffer
 	encoder := yaml.NewEncoder(&text)
 	encoder.SetIndent(2)
-	err := errors.Join(encoder.Encode(m.written), encoder.Close())
+	err := errors.Join(encoder.Encode(value), encoder.Close())
 	return text.Bytes(), err
 }

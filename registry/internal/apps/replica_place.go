@@ -83,14 +83,14 @@ func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*
 	if reason := formerWriter(v, p.app, i); reason != "" {
 		return nil, model.Reason{Text: reason}
 	}
+	if old := p.parked[number]; old != nil && isParked(v, old) && fitsInstance(v, old, release) {
+		return p.resume(v, w, old, s)
+	}
 	for _, path := range release.OwnVolumes() {
 		reason := catalog.WhyImageVolumeTaken(v, state.ReplicaPrefix(p.app, number), path)
 		if reason.Text != "" && number > 0 {
 			return nil, reason
 		}
-	}
-	if old := p.parked[number]; old != nil && isParked(v, old) && fitsInstance(v, old, release) {
-		return p.resume(v, w, old, s)
 	}
 	need := p.need(v, release, s, i)
 	cacheable := number > 0 && len(release.OwnVolumes()) == 0 && !(release.OnePerNode && p.home[number] != "") &&

@@ -163,3 +163,21 @@ func TestStartProject_LeavesALostNode(t *testing.T) {
 		s.hasInstance("web", "i-2 1 RUNNING")
 	})
 }
+
+func TestApplyProject_VolumesOfAnImage(t *testing.T) {
+	t.Parallel()
+	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
+		s.putOCI(t, "app", "a", s.nodes[0].Architecture())
+		in := shopFile("web")
+		in.Apps[0].App.Image = new("app")
+		s.up(in)
+		s.order(s.Versions().RestartApps, model.ProjectRunning)
+		s.hasInstance("web", "i-1 2 RUNNING")
+		s.putOCI(t, "app", "b", s.nodes[0].Architecture())
+		warns := func(w model.Warning) bool { return w.Code == model.WarnAnonymousVolume }
+		same(t, "a warning", true, slices.ContainsFunc(s.up(in).Warnings, warns))
+		a := s.View().AppAt("shop/web")
+		same(t, "a refresh", true, slices.Contains(s.ReplicasOf(a)[0].Runtime.RefreshVolumes, "shop.web-1-data"))
+		same(t, "those of the release", 0, len(s.Releases(a)[0].Spec.Runtime.RefreshVolumes))
+	})
+}

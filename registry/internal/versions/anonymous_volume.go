@@ -42,7 +42,7 @@ func (c *change) warnOfAnonymousVolumes(v View, m *member, before *model.App, re
 			Code: model.WarnAnonymousVolume,
 			Message: fmt.Sprintf("%s keeps its anonymous volume at %s, which gets the files of a new image only if "+
 				"its node knows that nothing has written to it", a.Name, mount.Path),
-			Avoid:       "to delete all data of its anonymous volumes, run muster compose up --renew-anon-volumes " + a.Name,
+			Avoid:       "delete all its anonymous volumes with muster compose up --renew-anon-volumes " + a.Name,
 			Acknowledge: "do nothing",
 		})
 	}

@@ -161,7 +161,9 @@ func (d *composeDown) removePart(ctx context.Context, p *liveProject, apps, othe
 	if err := p.removeReplicas(ctx, apps, d.grace); err != nil {
 		return err
 	}
-	p.Notify("still deployed: %s; %s removes everything", staying, whole)
+	if len(others) > 0 {
+		p.Notify("still deployed: %s; %s removes everything", staying, whole)
+	}
 	return nil
 }
 

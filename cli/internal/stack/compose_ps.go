@@ -81,7 +81,7 @@ func (p *liveProject) newContainer(a *liveApp, number int, r *client.Release, cr
 		Command:    strings.Join(r.Spec.Command, " "),
 		Labels:     output.FormatPairs(*cmp.Or(r.Spec.Labels, &model.Map{})),
 		CreatedAt:  created.Truncate(time.Second).String(),
-		RunningFor: output.FormatSince(time.Now(), &created) + " ago",
+		RunningFor: output.FormatSince(time.Now(), &created),
 		Publishers: []publisher{},
 		digest:     r.ImageDigest,
 	}
@@ -110,7 +110,7 @@ func (c *container) describeReplica(s *client.Service) {
 		c.ExitCode = *cmp.Or(s.ExitCode, new(0))
 		c.Status += fmt.Sprintf(" (%d)", c.ExitCode)
 	case "running":
-		c.Status = "Up " + output.FormatSince(time.Now(), s.StartedAt)
+		c.Status = "Up " + strings.TrimSuffix(output.FormatSince(time.Now(), s.StartedAt), " ago")
 		if c.Health = healthOf(s); c.Health == "starting" {
 			c.Status += " (health: starting)"
 		} else if c.Health != "" {
@@ -227,8 +227,8 @@ func (ps *composePs) run(ctx context.Context, cc *composeCLI, services []string)
 	}
 	all = slices.DeleteFunc(all, func(c container) bool { return len(ps.states) > 0 && !slices.Contains(ps.states, c.State) })
 	for k, c := range all {
-		if !ps.whole {
-			c.Command = output.Truncate(c.Command, 20)
+		if short := output.Truncate(c.Command, 19); !ps.whole && short != c.Command {
+			c.Command = short + "…"
 		}
 		all[k].Command = strconv.Quote(c.Command)
 	}

@@ -114,7 +114,7 @@ func (r *composeRun) prepareProject(ctx context.Context, s *compose.Service) err
 			in.Jobs = slices.DeleteFunc(slices.Clone(in.Jobs), func(j model.JobInput) bool { return j.App == s.App.Name })
 		}
 	}
-	r.terse = true
+	r.onlyChanges = true
 	prepareImages := func(ctx context.Context) error {
 		if err := r.checkLocalChanges(s); err != nil {
 			return err

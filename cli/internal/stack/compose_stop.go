@@ -183,6 +183,9 @@ func (r *composeRestart) restartWithFiles(
 	if err := r.read(ctx, s.composeCLI, services); err != nil {
 		return err
 	}
+	if len(r.project.Files.Project.Configs) == 0 { // only their content can lose a variable in a restart
+		r.flags.consent.codes = append(r.flags.consent.codes, model.WarnVariableUnset)
+	}
 	if err := r.deploy(ctx, func(context.Context) error { return nil }); err != nil {
 		return err
 	}

@@ -24,8 +24,8 @@ type up struct {
 	flags upFlags
 	// amend, unless nil, changes each input before it is sent.
 	amend func(*model.ApplyProjectInput)
-	// terse omits a plan without changes.
-	terse bool
+	// onlyChanges neither shows nor applies a plan without changes, so that the server does not record its variables.
+	onlyChanges bool
 
 	api       *client.Client
 	project   *compose.Project
@@ -104,7 +104,7 @@ func (u *up) deploy(ctx context.Context, prepareImages func(context.Context) err
 		defer u.printWarnings(plan)
 		return u.PrintResult(u.result, func(w io.Writer) { u.printPlan(w, plan) })
 	}
-	if u.Format == output.AsTable && (plan.Changed || !u.terse) {
+	if u.Format == output.AsTable && (plan.Changed || !u.onlyChanges) {
 		u.printPlan(u.Std.Err, plan)
 	}
 	u.printWarnings(plan)
@@ -230,7 +230,7 @@ func (u *up) applyPlan(ctx context.Context, plan *model.ProjectPlan) error {
 	if err := u.askConsent(ctx, plan); err != nil {
 		return err
 	}
-	if err := u.sendFiles(ctx); err != nil {
+	if err := u.sendFiles(ctx); err != nil || u.onlyChanges && !plan.Changed {
 		return err
 	}
 	in := u.input()

@@ -1,0 +1,50 @@
+package e2e_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+const commandsProject = `
+name: shop
+x-base: &base {image: toolbox, stop_grace_period: 1s, x-muster: {stable_for: 0s}}
+services:
+  db: {<<: *base, command: sleep 1d, volumes: ["data:/data"]}
+  web:
+    <<: *base
+    entrypoint: [env, VIA=entrypoint]
+    command: sleep 1d
+    environment: {V: "${V:-old}"}
+    depends_on: [db]
+    volumes: ["data:/data", "./conf:/conf:ro"]
+  tests: {<<: *base, profiles: [tools], command: sh -c "echo tested; exit 3"}
+  after: {<<: *base, profiles: [tools], depends_on: {tests: {condition: service_completed_successfully}}}
+volumes: {data: {}}
+`
+
+func TestComposeCommands(t *testing.T) {
+	site, dir := newAppSite(t, 1), t.TempDir()
+	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
+	check(t, os.WriteFile(dir+"/compose.yaml", []byte(commandsProject), 0o644))
+	for _, step := range []struct {
+		line string
+		code int
+		want string
+	}{
+		{`echo first >conf; c run --rm web sh -c 'echo $VIA >/data/a; exit 4'`, 4, "shop-db-1 Started"},
+		{`echo dump | c exec -T db cat /data/a -`, 0, "entrypoint\ndump"},
+		{`c exec web true`, 1, "not running"},
+		{`c up -d && V=new c run --rm web sh -c 'echo $V' && c exec web sh -c 'echo $V'`, 0, "new\nold"},
+		{`c cp conf web:kept && echo second >conf && c restart web && c exec web cat /kept /conf`, 0, "first\nsecond"},
+		{`c up --exit-code-from tests tests`, 3, "tests-1  | tested"},
+		{`c up -d after`, 1, "dependency failed to start"},
+		{`c --profile tools down -v`, 0, "shop was removed"},
+	} {
+		shell := site.beside("sh", "-c", `cd "$0"; c() { muster compose "$@"; }; `+step.line, dir)
+		out, _ := shell.CombinedOutput()
+		if code := shell.ProcessState.ExitCode(); code != step.code || !strings.Contains(string(out), step.want) {
+			t.Fatalf("%s ended with %d, want %d and %q:\n%s", step.line, code, step.code, step.want, out)
+		}
+	}
+}

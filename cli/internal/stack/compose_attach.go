@@ -176,12 +176,12 @@ func (t *attachment) watchExits(ctx context.Context, synced func()) error {
 		if e.Type == model.EventSynced {
 			synced()
 		}
-		if s == nil || s.Replica == nil || s.Replica.Number == 0 || s.ExitCode == nil || !hasExited(s) {
+		if s == nil || s.Replica == nil || s.Replica.Number == 0 || !hasExited(s) {
 			return nil
 		}
 		last, now := ended[s.ID], run{s.Generation, s.Restarts}
 		ended[s.ID] = &now
-		isKnown := last != nil && *last == now && e.PreviousStatus == e.Status
+		isKnown := last != nil && (*last == now && e.PreviousStatus == e.Status || s.Desired != model.WantRunning)
 		if e.Type == model.EventChange && !isKnown {
 			select {
 			case t.exits <- s:
@@ -208,12 +208,12 @@ func (t *attachment) printExits() {
 		if !slices.Contains(t.watched, a.service) || s.Replica.Release < plannedRelease(t.result.Plan, a.Name) {
 			continue
 		}
-		printLine(t.Std.Out, "%s exited with code %d", s.Name, *s.ExitCode)
+		printLine(t.Std.Out, "%s exited with code %d", s.Name, exitCodeOf(s))
 		if s.Status == model.ServiceRestarting && t.live.hasRestartPolicy(a) && !t.attach.aborts() {
 			continue
 		}
-		t.codes[a.service] = cmp.Or(t.codes[a.service], *s.ExitCode)
-		if t.cause == "" && t.attach.aborts() && (*s.ExitCode != 0 || !t.attach.abortOnFailure) {
+		t.codes[a.service] = cmp.Or(t.codes[a.service], exitCodeOf(s))
+		if t.cause == "" && t.attach.aborts() && (exitCodeOf(s) != 0 || !t.attach.abortOnFailure) {
 			t.cause = a.service
 		}
 	}
@@ -278,8 +278,8 @@ func (t *attachment) exitStatus(service string) error {
 	if code, known := t.codes[service]; known {
 		return exit.Status(code)
 	}
-	if a := t.live.app(service); a != nil && len(a.replicas) > 0 && a.replicas[0].ExitCode != nil {
-		return exit.Status(*a.replicas[0].ExitCode)
+	if a := t.live.app(service); a != nil && len(a.replicas) > 0 && hasExited(a.replicas[0]) {
+		return exit.Status(exitCodeOf(a.replicas[0]))
 	}
 	return fmt.Errorf("%s has no exit code, because %s ended first; name only %[1]s after up", service, t.cause)
 }

@@ -135,10 +135,6 @@ func (p *liveProject) app(service string) *liveApp {
 // exists reports whether Docker would have a container for an app, which may be nil.
 func (a *liveApp) exists() bool { return a != nil && (a.Replicas > 0 || len(a.replicas) > 0) }
 
-func (a *liveApp) hasCompleted() bool {
-	return a.TargetRelease > 0 && a.member.CompletedRelease == a.TargetRelease
-}
-
 func (p *liveProject) isOrphan(a *liveApp) bool {
 	return p.files != nil && p.writtenNames()[a.Name] == ""
 }
@@ -224,7 +220,7 @@ func (p *liveProject) report(a *liveApp, event string) {
 
 // poll reads the project again and again, until step is done or fails.
 func (p *liveProject) poll(ctx context.Context, step func() (done bool, err error)) error {
-	pauses := delay.Backoff{First: 100 * time.Millisecond, Max: 500 * time.Millisecond}
+	pauses := delay.Backoff{First: 100 * time.Millisecond, Max: time.Second}
 	for {
 		if err := p.refresh(ctx); err != nil {
 			return cmp.Or(ctx.Err(), err)

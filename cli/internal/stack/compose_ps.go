@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
@@ -91,7 +92,7 @@ func (c *container) describeAbsence(a *liveApp) {
 	switch {
 	case a.Status == model.AppFailed:
 		c.State, c.Status, c.ExitCode = "exited", "Exited: "+a.StatusReason, 1
-	case a.hasCompleted(), a.Desired != model.WantRunning:
+	case a.Status == model.AppCompleted, a.Desired != model.WantRunning:
 		c.State, c.Status = "exited", "Exited (0)"
 	default:
 		c.State, c.Status = "created", "Created: "+a.StatusReason
@@ -107,7 +108,7 @@ func (c *container) describeReplica(s *client.Service) {
 	c.Status = strings.ToUpper(c.State[:1]) + c.State[1:]
 	switch c.State {
 	case "exited", "restarting":
-		c.ExitCode = *cmp.Or(s.ExitCode, new(0))
+		c.ExitCode = exitCodeOf(s)
 		c.Status += fmt.Sprintf(" (%d)", c.ExitCode)
 	case "running":
 		c.Status = "Up " + strings.TrimSuffix(output.FormatSince(time.Now(), s.StartedAt), " ago")
@@ -123,6 +124,22 @@ func (c *container) describeReplica(s *client.Service) {
 		}
 		c.Ports = strings.Join(ports, ", ")
 	}
+}
+
+// exitCodeOf returns the code of a replica that has ended. Nodes report none after a signal, so it is derived from the
+// signal that muster sent. Any other end without a code counts as 1.
+func exitCodeOf(s *client.Service) int {
+	const signalled = 128
+	killed := []model.ReasonCode{model.BecauseKilledAfterGrace, model.BecauseOutOfMemory, model.BecauseNodeOutOfMemory}
+	switch {
+	case s.ExitCode != nil:
+		return *s.ExitCode
+	case slices.Contains(killed, s.ReasonCode):
+		return signalled + int(unix.SIGKILL)
+	case s.Desired != model.WantRunning:
+		return signalled + int(cmp.Or(unix.SignalNum("SIG"+strings.TrimPrefix(s.StopSignal, "SIG")), unix.SIGTERM))
+	}
+	return 1
 }
 
 func stateOf(s *client.Service) string {

@@ -91,6 +91,9 @@ func (r *composeRun) launch(ctx context.Context, cc *composeCLI, f *pflag.FlagSe
 	if err != nil {
 		return err
 	}
+	if err := r.omitAnonymousVolumes(ctx, s, &settings); err != nil {
+		return err
+	}
 	oneOff, err := r.api.LaunchOneOffWith(ctx, model.AppID(model.AppPath(r.live.name, s.App.Name)), settings)
 	if err != nil {
 		return explainOlderServer(err)
@@ -182,6 +185,21 @@ func (r *composeRun) settings(s *compose.Service, f *pflag.FlagSet, command []st
 	}
 	err := r.addVolumes(&in)
 	return in, err
+}
+
+// omitAnonymousVolumes keeps a command from the anonymous volumes of the deployed replica. As in Docker, it finds the
+// files of the image at their paths.
+func (r *composeRun) omitAnonymousVolumes(ctx context.Context, s *compose.Service, in *model.DeployAppInput) error {
+	in.Volumes = slices.DeleteFunc(slices.Clone(in.Volumes), func(m model.VolumeMount) bool {
+		return m.Name == model.ProjectVolumeName(r.live.name, s.Name+m.Path)
+	})
+	in.Runtime.RefreshVolumes = nil
+	stored, err := r.storedImage(ctx, *in.Image)
+	if stored != nil && stored.OCI != nil {
+		paths := slices.Concat(in.TemporaryVolumes, stored.OCI.Config.Volumes)
+		in.TemporaryVolumes = slices.Compact(slices.Sorted(slices.Values(paths)))
+	}
+	return err
 }
 
 func without(list, removed []string) []string {

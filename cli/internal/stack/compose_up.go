@@ -202,7 +202,8 @@ func (u *composeUp) chooseReplacements() {
 		}
 		s.Skip = u.noRecreate && a.exists() && a.TargetRelease > 0
 		s.RenewVolumes = u.renew && (u.isNamed(s) || u.recreateDeps)
-		s.Recreate = !s.Skip && (a.hasCompleted() || u.recreate && u.isNamed(s) || u.recreateDeps && !u.isNamed(s))
+		ended := a.Status == model.AppCompleted
+		s.Recreate = !s.Skip && (ended || u.recreate && u.isNamed(s) || u.recreateDeps && !u.isNamed(s))
 	}
 }
 

@@ -174,6 +174,9 @@ func (u *up) planProject(ctx context.Context) (*model.ProjectPlan, error) {
 	if u.checkout != nil && model.ServerLacks(err, "checkout") {
 		u.checkout = nil
 		return u.planProject(ctx)
+	} else if u.otherProfiles != nil && model.ServerLacks(err, "skip") {
+		u.otherProfiles = nil
+		return u.planProject(ctx)
 	} else if err != nil {
 		return nil, u.project.ExplainError(explainOlderServer(err))
 	}

@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -35,6 +36,8 @@ type up struct {
 	asked     []Question
 	fills     map[*compose.Bind]*volumefill.Plan
 	result    Result
+
+	otherProfiles []model.ProjectAppInput
 
 	bypasses  []string            // of the restrictions of hosts
 	addresses map[string][]string // those of the result, with who reaches each port
@@ -86,7 +89,7 @@ func (u *up) run(ctx context.Context) error {
 func (u *up) deploy(ctx context.Context, prepareImages func(context.Context) error) error {
 	u.printFindings(u.Std.Err)
 	u.checkout = u.describeCheckout(ctx)
-	if err := u.prepareFills(ctx); err != nil {
+	if err := cmp.Or(u.readOtherProfiles(ctx), u.prepareFills(ctx)); err != nil {
 		return err
 	}
 	if err := prepareImages(ctx); err != nil {
@@ -212,6 +215,7 @@ func (u *up) reportCheck() error {
 
 func (u *up) input() model.ApplyProjectInput {
 	in := u.selection.Input()
+	in.Apps = append(in.Apps, u.otherProfiles...)
 	in.Source = projectdir.Canonical(in.Source)
 	in.Checkout = u.checkout
 	in.Prune = u.flags.prune

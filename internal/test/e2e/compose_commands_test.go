@@ -17,15 +17,18 @@ services:
     command: sleep 1d
     environment: {V: "${V:-old}"}
     depends_on: [db]
-    volumes: ["data:/data", "./conf:/conf:ro"]
+    volumes: ["data:/data", "./conf:/conf:ro", "only:/only"]
+  cache: {<<: *base, image: redis, command: sleep 1d, volumes: [/own]}
+  setup: {<<: *base, profiles: [setup], volumes: ["only:/only"]}
   tests: {<<: *base, profiles: [tools], command: sh -c "echo tested; exit 3"}
   after: {<<: *base, profiles: [tools], depends_on: {tests: {condition: service_completed_successfully}}}
-volumes: {data: {}}
+volumes: {data: {}, only: {}}
 `
 
 func TestComposeCommands(t *testing.T) {
 	site, dir := newAppSite(t, 1), t.TempDir()
 	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
+	site.mustCLI("image", "import", "redis", stackLayout(t, "redis"))
 	check(t, os.WriteFile(dir+"/compose.yaml", []byte(commandsProject), 0o644))
 	for _, step := range []struct {
 		line string
@@ -37,6 +40,8 @@ func TestComposeCommands(t *testing.T) {
 		{`c exec web true`, 1, "not running"},
 		{`c up -d && V=new c run --rm web sh -c 'echo $V' && c exec web sh -c 'echo $V'`, 0, "new\nold"},
 		{`c cp conf web:kept && echo second >conf && c restart web && c exec web cat /kept /conf`, 0, "first\nsecond"},
+		{`c exec cache touch /data/live /own/live && c run --rm cache sh -c '! ls /*/live'`, 0, "No such file"},
+		{`c run --rm setup touch /only/a && V=next c up -d web && echo V=next >.env`, 0, "shop-web-1 Started"},
 		{`c up --exit-code-from tests tests`, 3, "tests-1  | tested"},
 		{`c up -d after`, 1, "dependency failed to start"},
 		{`c --profile tools down -v`, 0, "shop was removed"},

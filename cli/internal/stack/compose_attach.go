@@ -193,7 +193,8 @@ func (t *attachment) watchExits(ctx context.Context, synced func()) error {
 }
 
 func hasExited(s *client.Service) bool {
-	return s.Status == model.ServiceStopped || s.Status == model.ServiceFailed || s.Status == model.ServiceRestarting
+	pauses := s.Status == model.ServiceRestarting && (s.ExitCode != nil || s.StatusReason != "") // and is not starting
+	return s.Status == model.ServiceStopped || s.Status == model.ServiceFailed || pauses
 }
 
 // printExits takes the exits that have arrived.

@@ -100,6 +100,9 @@ func (d *composeDown) removeAll(ctx context.Context, p *liveProject, apps []*liv
 	for _, a := range apps {
 		p.report(a, "Removed")
 	}
+	if d.volumes {
+		p.noteKeptPaths(ctx)
+	}
 	for _, name := range images {
 		switch _, err := p.api.RemoveImage(ctx, name); {
 		case err == nil:
@@ -111,6 +114,17 @@ func (d *composeDown) removeAll(ctx context.Context, p *liveProject, apps []*liv
 		}
 	}
 	return nil
+}
+
+// noteKeptPaths is for instructions that start afresh by deleting a directory after down --volumes.
+func (p *liveProject) noteKeptPaths(ctx context.Context) {
+	applied, _ := projectdir.Applied(ctx, p.api, p.name) // the plan has named the volumes too
+	for _, b := range cmp.Or(applied, &model.AppliedProject{}).Binds {
+		if b.Volume != "" {
+			p.Notify("note: the next up continues with the live data of %s, even if you delete it here; to start "+
+				"afresh, run muster volume remove %s", output.OneLine(b.Source), b.Volume)
+		}
+	}
 }
 
 // selectImages returns the names of the images that --rmi means.

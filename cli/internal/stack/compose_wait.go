@@ -163,7 +163,7 @@ func (s *startup) problemOf(a *liveApp, r *client.Service, patient bool) string 
 	case r.ExitCode != nil:
 		return fmt.Sprintf("%s exited (%d), and muster starts it again", name, *r.ExitCode)
 	}
-	return name + ": " + s.hide(r.StatusReason)
+	return name + ": " + cmp.Or(s.hide(r.StatusReason), "muster starts it again")
 }
 
 // hasRestartPolicy reports whether Docker would restart a service too.

@@ -29,3 +29,32 @@ func (u *up) readOtherProfiles(ctx context.Context) error {
 	}
 	return err
 }
+
+// checkSharedPaths refuses to change a local path below a skipped service that runs. It could write while the node
+// decides, and would keep a file that was replaced.
+func (u *up) checkSharedPaths(ctx context.Context) error {
+	apps := u.selection.Input().Apps
+	for b, fill := range u.fills {
+		mounts := func(m model.VolumeMount) bool { return m.Name == b.Volume }
+		sends := func(a model.ProjectAppInput) bool { return !a.Skip && slices.ContainsFunc(a.App.Volumes, mounts) }
+		if fill.First || len(fill.Changed) == 0 && !fill.Replaces || !slices.ContainsFunc(apps, sends) {
+			continue
+		}
+		writes := func(m model.VolumeMount) bool { return mounts(m) && !m.ReadOnly }
+		for _, a := range apps {
+			if !a.Skip || !slices.ContainsFunc(a.App.Volumes, writes) {
+				continue
+			}
+			o, err := u.api.App(ctx, model.AppID(model.AppPath(u.result.Project, a.App.Name)))
+			if err != nil && model.CodeOf(err) != model.NotFound {
+				return err
+			}
+			if err == nil && o.Replicas > 0 && (&liveApp{App: o}).mayWrite() {
+				return model.Errorf(model.Conflict, "nothing has changed: %s has local changes, and %s can write to it "+
+					"too; send them to all its services with muster compose restart, or name or stop %[2]s",
+					b.Source, a.App.Name)
+			}
+		}
+	}
+	return nil
+}

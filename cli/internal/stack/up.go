@@ -92,6 +92,9 @@ func (u *up) deploy(ctx context.Context, prepareImages func(context.Context) err
 	if err := cmp.Or(u.readOtherProfiles(ctx), u.prepareFills(ctx)); err != nil {
 		return err
 	}
+	if err := u.checkSharedPaths(ctx); err != nil {
+		return err
+	}
 	if err := prepareImages(ctx); err != nil {
 		return err
 	}

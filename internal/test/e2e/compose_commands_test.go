@@ -10,14 +10,14 @@ const commandsProject = `
 name: shop
 x-base: &base {image: toolbox, stop_grace_period: 1s, x-muster: {stable_for: 0s}}
 services:
-  db: {<<: *base, command: sleep 1d, volumes: ["data:/data"]}
+  db: {<<: *base, command: sleep 1d, volumes: ["data:/data", "./both:/both"]}
   web:
     <<: *base
     entrypoint: [env, VIA=entrypoint]
     command: sleep 1d
     environment: {V: "${V:-old}"}
     depends_on: [db]
-    volumes: ["data:/data", "./conf:/conf:ro", "only:/only"]
+    volumes: ["data:/data", "./conf:/conf:ro", "only:/only", "./both:/both"]
   cache: {<<: *base, image: redis, command: sleep 1d, volumes: [/own]}
   setup: {<<: *base, profiles: [setup], volumes: ["only:/only"]}
   tests: {<<: *base, profiles: [tools], command: sh -c "echo tested; exit 3"}
@@ -35,16 +35,17 @@ func TestComposeCommands(t *testing.T) {
 		code int
 		want string
 	}{
-		{`echo first >conf; c run --rm web sh -c 'echo $VIA >/data/a; exit 4'`, 4, "shop-db-1 Started"},
+		{`echo first | tee both >conf; c run --rm web sh -c 'echo $VIA >/data/a; exit 4'`, 4, "shop-db-1 Started"},
 		{`echo dump | c exec -T db cat /data/a -`, 0, "entrypoint\ndump"},
 		{`c exec web true`, 1, "not running"},
 		{`c up -d && V=new c run --rm web sh -c 'echo $V' && c exec web sh -c 'echo $V'`, 0, "new\nold"},
 		{`c cp conf web:kept && echo second >conf && c restart web && c exec web cat /kept /conf`, 0, "first\nsecond"},
 		{`c exec cache touch /data/live /own/live && c run --rm cache sh -c '! ls /*/live'`, 0, "No such file"},
 		{`c run --rm setup touch /only/a && V=next c up -d web && echo V=next >.env`, 0, "shop-web-1 Started"},
+		{`echo edited >both; c restart web`, 1, "db can write to it too"},
 		{`c up --exit-code-from tests tests`, 3, "tests-1  | tested"},
 		{`c up -d after`, 1, "dependency failed to start"},
-		{`c --profile tools down -v`, 0, "shop was removed"},
+		{`c --profile tools down -v`, 0, "muster volume remove shop.bind-both"},
 	} {
 		shell := site.beside("sh", "-c", `cd "$0"; c() { muster compose "$@"; }; `+step.line, dir)
 		out, _ := shell.CombinedOutput()

@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -24,8 +25,8 @@ type up struct {
 	flags upFlags
 	// amend, unless nil, changes each input before it is sent.
 	amend func(*model.ApplyProjectInput)
-	// terse omits a plan without changes.
-	terse bool
+	// onlyChanges neither shows nor applies a plan without changes, so that the server does not record its variables.
+	onlyChanges bool
 
 	api       *client.Client
 	project   *compose.Project
@@ -35,6 +36,8 @@ type up struct {
 	asked     []Question
 	fills     map[*compose.Bind]*volumefill.Plan
 	result    Result
+
+	otherProfiles []model.ProjectAppInput
 
 	bypasses  []string            // of the restrictions of hosts
 	addresses map[string][]string // those of the result, with who reaches each port
@@ -86,7 +89,10 @@ func (u *up) run(ctx context.Context) error {
 func (u *up) deploy(ctx context.Context, prepareImages func(context.Context) error) error {
 	u.printFindings(u.Std.Err)
 	u.checkout = u.describeCheckout(ctx)
-	if err := u.prepareFills(ctx); err != nil {
+	if err := cmp.Or(u.readOtherProfiles(ctx), u.prepareFills(ctx)); err != nil {
+		return err
+	}
+	if err := u.checkSharedPaths(ctx); err != nil {
 		return err
 	}
 	if err := prepareImages(ctx); err != nil {
@@ -104,7 +110,7 @@ func (u *up) deploy(ctx context.Context, prepareImages func(context.Context) err
 		defer u.printWarnings(plan)
 		return u.PrintResult(u.result, func(w io.Writer) { u.printPlan(w, plan) })
 	}
-	if u.Format == output.AsTable && (plan.Changed || !u.terse) {
+	if u.Format == output.AsTable && (plan.Changed || !u.onlyChanges) {
 		u.printPlan(u.Std.Err, plan)
 	}
 	u.printWarnings(plan)
@@ -212,6 +218,7 @@ func (u *up) reportCheck() error {
 
 func (u *up) input() model.ApplyProjectInput {
 	in := u.selection.Input()
+	in.Apps = append(in.Apps, u.otherProfiles...)
 	in.Source = projectdir.Canonical(in.Source)
 	in.Checkout = u.checkout
 	in.Prune = u.flags.prune
@@ -230,7 +237,7 @@ func (u *up) applyPlan(ctx context.Context, plan *model.ProjectPlan) error {
 	if err := u.askConsent(ctx, plan); err != nil {
 		return err
 	}
-	if err := u.sendFiles(ctx); err != nil {
+	if err := u.sendFiles(ctx); err != nil || u.onlyChanges && !plan.Changed {
 		return err
 	}
 	in := u.input()

@@ -44,11 +44,14 @@ func TestUp_WithVariablesOnTheServer(t *testing.T) {
 	c.muster(0, "up", "no changes")
 	c.muster(0, "project env list shop", "TOKEN DEPLOYED", "not PENDING")
 	c.sh("cd " + filepath.Dir(c.env["HOME"]) + "/server; grep -rq 'Add a cart' .; ! grep -r only-encrypted .")
+	c.muster(0, "project env set shop TOKEN=third")
+	c.muster(0, "compose restart")
+	c.muster(0, "project env list shop", "TOKEN PENDING")
 	c.muster(0, "project env unset shop MODE", "removed MODE")
 	c.muster(4, "up", "none here: MODE")
 
-	c.muster(0, "project rollback shop --wait")
-	c.muster(0, "project history shop", "(clean) Open the shop 2 yes", "(modified) Add a cart 1 yes", "not nothing")
+	c.muster(0, "project rollback shop --to 1 --wait")
+	c.muster(0, "project history shop", "(clean) Open the shop 3", "(modified) Add a cart 1 yes", "not nothing")
 	c.muster(0, "down -v", "keeps the variables of shop: PASSWORD, TOKEN")
 	c.muster(0, "up")
 }

@@ -19,3 +19,13 @@ func (t *target) takeCommit() error {
 	}
 	return model.CheckText("checkout.commit.subject", t.commit.Subject, model.MaxCommitSubjectBytes)
 }
+
+// inheritOrigin describes the version of a restart, which differs from the last one only in its files.
+func inheritOrigin(version *model.ProjectVersion, last model.ProjectVersion) {
+	version.ValueIDs = last.ValueIDs
+	version.Commit = nil
+	if last.Commit != nil {
+		version.Commit = new(*last.Commit)
+		version.Commit.Clean = new(false)
+	}
+}

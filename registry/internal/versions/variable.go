@@ -81,6 +81,10 @@ func (t *target) pinVariables(v View) (err error) {
 
 // recordValueIDs notes which values a new version has. An app that the target leaves alone may have an earlier one.
 func (t *target) recordValueIDs(v View, version *model.ProjectVersion) error {
+	if t.Restart != nil {
+		inheritOrigin(version, latestVersion(v, t.Name))
+		return nil
+	}
 	present := catalog.VariablesOf(v, t.Name)
 	version.ValueIDs = model.Map{}
 	if slices.ContainsFunc(version.Apps, func(a model.VersionApp) bool { return t.member(a.Name) == nil }) {

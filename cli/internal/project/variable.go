@@ -145,7 +145,7 @@ func changeVariables(ctx context.Context, cli *kit.CLI, in model.SetProjectVaria
 	}
 	out, err := api.SetProjectVariables(ctx, in)
 	if err != nil {
-		return err
+		return explainMissingVariables(err)
 	}
 	return cli.PrintResult(out, func(w io.Writer) {
 		if len(out.Changed) == 0 {
@@ -155,6 +155,13 @@ func changeVariables(ctx context.Context, cli *kit.CLI, in model.SetProjectVaria
 		_, _ = fmt.Fprintf(w, "%s %s; this takes effect with the next muster up of %s\n", verb,
 			output.JoinWords(out.Changed, "and"), in.Project)
 	})
+}
+
+func explainMissingVariables(err error) error {
+	if model.ServerLacks(err) {
+		return exit.UsageError("this server is too old to store variables: upgrade it")
+	}
+	return err
 }
 
 func envListCommand(cli *kit.CLI) *cobra.Command {
@@ -169,7 +176,7 @@ func envListCommand(cli *kit.CLI) *cobra.Command {
 			}
 			all, err := api.ProjectVariables(c.Context(), args[0])
 			if err != nil {
-				return err
+				return explainMissingVariables(err)
 			}
 			return cli.PrintResult(all, func(w io.Writer) { printVariables(cli, w, all) })
 		},

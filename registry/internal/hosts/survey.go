@@ -27,6 +27,7 @@ type survey struct {
 	*Area
 	stock   stock
 	edition *edition
+	outages map[string][]nodeOutage // by host
 
 	serving        []*model.Node
 	starting       int      // nodes that take part, and have not reported yet
@@ -40,7 +41,7 @@ func (r *Area) newSurvey(v View) *survey {
 	if v.Scope.Project() != "" { // the status of its hosts depends on certificates, which it does not see
 		v.Scope = state.Scope{}
 	}
-	s := &survey{Area: r, stock: newStock(v, r.now())}
+	s := &survey{Area: r, stock: newStock(v, r.now()), outages: r.feed.listOutages(v)}
 	s.edition, _ = r.feed.current()
 	s.findCutOff(v)
 	for n := range v.LiveNodes() {
@@ -132,6 +133,7 @@ func (s *survey) describeHost(stored *model.Host) *model.Host {
 		h.Certificate = &c.HostCertificate
 	}
 	h.Status, h.StatusReason = s.judgeHost(h, c)
+	h.State, h.StateReason = s.judgeRequests(h)
 	return h
 }
 

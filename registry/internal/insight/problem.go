@@ -19,18 +19,22 @@ import (
 type observation struct {
 	all   []state.Symptom
 	byApp map[model.AppID][]state.Symptom
+
+	hasIngressReports bool
 }
 
-// observeSymptoms asks all areas. A key with a scope sees no symptoms, and the past has only the stored conditions.
+// observeSymptoms asks all areas. A key for some nodes sees no symptoms, and the past has only the stored conditions.
 func (r *Area) observeSymptoms(v View) *observation {
 	if !v.Scope.SeesApps() {
 		return &observation{}
 	}
 	seen := v
 	v.Scope = state.Scope{}
-	all := volumes.BackupSymptoms(v, r.Opts.Now(), r.past != nil || backups.HasKey(r.backups))
+	o := &observation{}
+	o.all = volumes.BackupSymptoms(v, r.Opts.Now(), r.past != nil || backups.HasKey(r.backups))
 	if r.past == nil {
-		all = slices.Concat(all,
+		o.hasIngressReports = hosts.HasAllReports(r.hosts, v) // first, because a report may arrive meanwhile
+		o.all = slices.Concat(o.all,
 			r.catalog.FileSymptoms(v),
 			hosts.SettingSymptoms(r.hosts, v),
 			alerts.Symptoms(r.alerts, v),
@@ -40,19 +44,19 @@ func (r *Area) observeSymptoms(v View) *observation {
 			core.DrillSymptoms(v),
 		)
 	}
-	return newObservation(seen, all)
+	return o.within(seen)
 }
 
-// newObservation has the symptoms that are in a view's scope.
-func newObservation(v View, all []state.Symptom) *observation {
-	o := &observation{byApp: map[model.AppID][]state.Symptom{}}
-	for _, s := range all {
+// within returns the symptoms that are in a view's scope.
+func (o *observation) within(v View) *observation {
+	seen := &observation{byApp: map[model.AppID][]state.Symptom{}, hasIngressReports: o.hasIngressReports}
+	for _, s := range o.all {
 		if v.Scope.All() || v.App(s.App) != nil || s.Kind == model.KindProject && v.Scope.SeesProject(s.Name) {
-			o.all = append(o.all, s)
-			o.byApp[s.App] = append(o.byApp[s.App], s)
+			seen.all = append(seen.all, s)
+			seen.byApp[s.App] = append(seen.byApp[s.App], s)
 		}
 	}
-	return o
+	return seen
 }
 
 // judge returns an explainer of the whole cluster. Unless it is to poll, it has the symptoms of the last poll.
@@ -73,6 +77,9 @@ func (r *Area) findings(ctx context.Context, e explain.Explainer, patient bool) 
 		return r.problems.Current(ctx)
 	}
 	found := e.JudgeAll()
+	maps.DeleteFunc(found, func(_ string, f *explain.Finding) bool { // as in the stream
+		return f.Kind == model.KindCluster && !state.SeesCondition(e.View.Scope, model.ConditionName(f.Code))
+	})
 	for _, p := range state.Problems.From(e.View, "") {
 		if found[p.Key] == nil && p.Kind == model.KindHost && !explain.IsCondition(p.Code) {
 			found[p.Key] = e.Recall(p)

@@ -198,7 +198,7 @@ func TestMatrix_DeployerRoutes(t *testing.T) {
 	vpn := w.awaitReplica("shop/vpn")
 	w.report("")
 	want := map[string]model.Code{
-		"/exec/" + string(vpn.InstanceID): model.Forbidden,
+		"/exec/" + string(vpn.InstanceID):  model.Forbidden,
 		"/exec/services/" + string(vpn.ID): model.Forbidden,
 	}
 	for route, refusal := range map[string]model.Code{

@@ -123,8 +123,8 @@ func queries() map[string]rule {
 		"timeline":               reading(plain(`timeline { pageInfo { hasNextPage } }`), plain(`timeline(filter: {text: "b1"}, first: 100) { edges { node { change { objectId } } } }`), unseen),
 		"serverInfo":             reading(plain(`serverInfo { version }`), nil, ""),
 		"whoami":                 only(strings.Replace(everybody, joining, "", 1), plain(`whoami { id }`)),
-"deployerOperations": only(strings.Replace(everybody, joining, "", 1), plain(`deployerOperations`)),
-"projectVariables": only(admin+operator, plain(`projectVariables(project: "none") { pasted }`)),
+		"deployerOperations":     only(strings.Replace(everybody, joining, "", 1), plain(`deployerOperations`)),
+		"projectVariables":       only(admin+operator, plain(`projectVariables(project: "none") { pasted }`)),
 		"accessKeys":             only(admin, plain(`accessKeys { totalCount }`)),
 		"joinTokens":             only(admin, plain(`joinTokens { id }`)),
 		"servers":                reading(plain(`servers { name }`), nil, ""),
@@ -246,10 +246,10 @@ func mutations() map[string]rule {
 		"applyCompose":          only(admin+operator, plain(`applyCompose(input: {name: "pasted", file: "services: {idle: {image: minimal, scale: 0, command: x}}"}) { revision }`)),
 		"applyProject":          only(admin+operator, plain(`applyProject(input: {name: "whole", apps: {app: {name: "idle", replicas: 0, command: ["x"]}}}) { revision }`)),
 		"rollbackProject":       none(admin+operator, plain(`rollbackProject(input: {name: "none"}) { revision }`)),
-"stopProject": none(admin+operator, plain(`stopProject(input: {name: "none"}) { revision }`)),
-"startProject": none(admin+operator, plain(`startProject(input: {name: "none"}) { revision }`)),
-"restartProject": none(admin+operator, plain(`restartProject(input: {name: "none"}) { revision }`)),
-"setProjectVariables": only(admin+operator, plain(`setProjectVariables(input: {project: "whole", variables: {A: "b"}}) { revision }`)),
+		"stopProject":           none(admin+operator, plain(`stopProject(input: {name: "none"}) { revision }`)),
+		"startProject":          none(admin+operator, plain(`startProject(input: {name: "none"}) { revision }`)),
+		"restartProject":        none(admin+operator, plain(`restartProject(input: {name: "none"}) { revision }`)),
+		"setProjectVariables":   only(admin+operator, plain(`setProjectVariables(input: {project: "whole", variables: {A: "b"}}) { revision }`)),
 		"removeProject":         none(admin+operator, plain(`removeProject(input: {name: "none"}) { revision }`)),
 		"addHostCertificate": only(admin+operator, func(*town) string {
 			root, _ := hostcert.NewAuthority(time.Now())
@@ -302,10 +302,10 @@ func mutations() map[string]rule {
 		"deregister": registering(`deregister(input: %s) { revision }`, func(w *town, entry string) {
 			w.must(admin, fmt.Sprintf(`mutation { register(input: %s) { revision } }`, entry))
 		}),
-		"createAccessKey":            only(admin, each(`createAccessKey(input: {name: %q, role: VIEWER}) { revision }`, newName)),
-"grantAccessKey": only(admin, each(`grantAccessKey(input: {id: %q, add: "port=1"}) { revision }`, func(w *town) string {
-return idOf(w.keys[deployer])
-})),
+		"createAccessKey": only(admin, each(`createAccessKey(input: {name: %q, role: VIEWER}) { revision }`, newName)),
+		"grantAccessKey": only(admin, each(`grantAccessKey(input: {id: %q, add: "port=1"}) { revision }`, func(w *town) string {
+			return idOf(w.keys[deployer])
+		})),
 		"revokeAccessKey":            only(admin, each(`revokeAccessKey(input: {id: %q}) { revision }`, newKey)),
 		"rotateAccessKey":            only(admin, each(`rotateAccessKey(input: {id: %q}) { revision }`, newKey)),
 		"verifyFeed":                 only(admin, plain(`verifyFeed(input: {}) { findings { subject } }`)),

@@ -37,7 +37,7 @@ type town struct {
 const (
 	admin, operator, scopedOperator, viewer, scopedViewer = "A", "O", "o", "V", "v"
 	node, registrar, joining                              = "N", "R", "J"
-	deployer = "D" // of the project shop; TestMatrix_Deployer has its fields
+	deployer                                              = "D" // of the project shop; TestMatrix_Deployer has its fields
 	everybody                                             = admin + operator + scopedOperator + viewer + scopedViewer + node + registrar + joining
 )
 
@@ -57,11 +57,11 @@ func newTownThatLogs(t *testing.T, to slog.Handler, edits ...func(*server.Option
 	options := server.Options{
 		DataDir: dir, Listen: "127.0.0.1:0", Logger: slog.New(to), VolumeBackupTo: t.TempDir(),
 		UnhealthyAfter: time.Hour, PruneAfter: 2 * time.Hour, // its nodes have no agents
-}
-for _, edit := range edits {
-edit(&options)
-}
-s, err := server.Open(t.Context(), options)
+	}
+	for _, edit := range edits {
+		edit(&options)
+	}
+	s, err := server.Open(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +105,7 @@ func (w *town) populate() {
 	if a := w.http(caller{}, "POST", "/sign-in", `{"code": "`+w.keys["a spent sign-in code"]+`"}`); a.status != http.StatusOK {
 		w.t.Fatalf("sign-in: %+v", a)
 	}
-w.keys[deployer] = w.key("DEPLOYER", `, scope: {project: "shop"}`)
+	w.keys[deployer] = w.key("DEPLOYER", `, scope: {project: "shop"}`)
 	for name, id := range map[string]string{"own": "a1", "foreign": "b1"} {
 		w.ids[name+" instance"] = w.launch(id)
 		w.ids[name+" service"] = w.service(w.ids[name+" instance"], map[string]string{"own": "inside", "foreign": "outside"}[name])

@@ -37,6 +37,8 @@ func (r *review) isBookkeeping(after View, c *model.Change) bool {
 		return c.Key.Parent != "" && c.Key.Role == model.Deployer && c.Key.Scope.Project == r.Scope.Project
 	case c.Release != nil:
 		return c.Deleted && after.App(c.Release.AppID) == nil
+	case c.Kind == model.KindSetting: // the restrictions of removed hosts
+		return c.ObjectID == "setting:former-hosts/"+r.Scope.Project
 	case c.Kind == model.KindAlertSilence:
 		return c.Deleted && !r.Now.Before(state.Kind[model.AlertSilence](c.Kind).Changed(c).Until)
 	}

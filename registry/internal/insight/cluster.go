@@ -31,8 +31,12 @@ func (r *Area) ClusterHealth(scope state.Scope) *model.ClusterHealth {
 		Nodes: tally(model.NodeStatuses(), nodes), Instances: tally(model.InstanceStatuses(), instances),
 		Conditions: conditions, NodeConditions: inNodes, Brake: brake(v),
 	}
-	if r.Backups != nil && scope.Project() == "" {
+	if r.Backups != nil {
 		h.LastBackup = r.Backups.Last()
+	}
+	if h.LastBackup != nil && scope.Project() != "" {
+		h.LastBackup = new(*h.LastBackup)
+		h.LastBackup.Target = ""
 	}
 	if len(h.DegradedBecause) > 0 {
 		h.Status = model.ClusterDegraded

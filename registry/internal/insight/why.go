@@ -203,7 +203,7 @@ func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Wh
 	if j, _ := jobs.Find(e.View, strings.TrimPrefix(given, state.Jobs.ID(""))); j != nil {
 		return e.Job(j), nil
 	}
-	if name := strings.TrimPrefix(given, "volume/"); e.View.Scope.All() {
+	if name := strings.TrimPrefix(given, "volume/"); e.View.Scope.SeesApps() && e.View.Scope.SeesVolume(e.View, name) {
 		if lost := volumes.WhereLost(e.View, name); lost != "" || volumes.Exists(e.View, name) {
 			return e.Volume(name, lost, r.findings(ctx, e, false)), nil
 		}

@@ -66,7 +66,7 @@ func (w *projectTown) addProject(name string, port int) *strings.Replacer {
 }
 
 // wholeProject has a host whose forward authentication is missing, which is a problem at once.
-const wholeProject = `{name: "$project", checkout: {id: "c", paths: {source: "./d", location: "/home/d"}},
+const wholeProject = `{name: "$project", checkout: {id: "c", paths: {source: "./d", location: "/src/d"}},
 	apps: {app: {name: "web", image: "$project.web", port: 80, publish: {port: $port},
 	volumes: {name: "$project.data", path: "/data"}, runtime: {secretEnv: {variable: "T", name: "token"}},
 	hosts: {host: "$project.internal", forwardAuth: "http://auth:80/"}}}}`

@@ -27,7 +27,7 @@ func (k Key) Verify(before, after View, changes []*model.Change) error {
 	return r.result()
 }
 
-// isOfVolume reports whether a change could make a volume the project's own, so that only the earlier state can judge it.
+// isOfVolume reports whether a change could make a volume the project's own. Only the earlier state judges it.
 func isOfVolume(c *model.Change) bool { return c.VolumeRecord != nil || c.VolumeJob != nil }
 
 // isBookkeeping reports whether a change belongs to no project, and only accompanies others.
@@ -84,7 +84,7 @@ func (r *review) checkApp(after View, a *model.App) {
 	}
 	r.checkWorkload(after, ofApp(after, a))
 	current := after.Release(a.ID, a.CurrentRelease)
-	if current != nil && former != nil && !reflect.DeepEqual(former.Backup, a.Backup) { // its hooks run in those replicas
+	if current != nil && former != nil && !reflect.DeepEqual(former.Backup, a.Backup) { // its hooks run there
 		r.checkWorkload(after, ofRelease(a, current))
 	}
 }

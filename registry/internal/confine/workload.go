@@ -155,7 +155,8 @@ func (r *review) checkSettings(w workload) {
 
 func (r *review) checkSecret(user, name string) {
 	if !r.scope.SeesPath(state.SecretKey(r.Scope.Project, name)) {
-		r.refuse("use the secret %s in %s: set one of its own with muster secret set %s/NAME", name, user, r.Scope.Project)
+		r.refuse("use the secret %s in %s: set one of its own with muster secret set %s/NAME",
+			name, user, r.Scope.Project)
 	}
 }
 

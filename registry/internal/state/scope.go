@@ -29,7 +29,7 @@ func ScopeOf(ctx context.Context) Scope {
 	}
 }
 
-// ProjectScope returns the scope of a DEPLOYER. It has nothing if an older server has stored the key without its project.
+// ProjectScope returns the scope of a DEPLOYER. It has nothing if an older server has dropped the key's project.
 func ProjectScope(key model.KeyScope) Scope { return Scope{Key: key, blind: key.Project == ""} }
 
 // All reports whether the scope is the whole cluster.

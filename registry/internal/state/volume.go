@@ -95,7 +95,9 @@ func (v View) VolumeRecord(name string) *model.VolumeRecord {
 
 // VolumeRecords walks the records in order of their name.
 func (v View) VolumeRecords() iter.Seq[*model.VolumeRecord] {
-	return Where(tableVolumeRecord.all(v, byID), func(o *model.VolumeRecord) bool { return v.Scope.SeesVolume(v, o.Name) })
+	return Where(tableVolumeRecord.all(v, byID), func(o *model.VolumeRecord) bool {
+		return v.Scope.SeesVolume(v, o.Name)
+	})
 }
 
 // VolumeJob returns the job, or nil.

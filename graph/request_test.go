@@ -21,7 +21,7 @@ func safeToRepeat() map[string]string {
 			addHostCertificate removeHostCertificate setConsoleHost setForwarding addAlertTarget removeAlertTarget
 			deregister verifyFeed pullImage removeImage pruneImages loginRegistry logoutRegistry
 			createVolume acceptVolume removeVolume cancelVolumeJob scheduleVolumeBackups setVolumeBackupTarget
-			removeSecret enableEncryption createJob cancelJob removeJob revokeAccessKey revokeJoinToken
+			removeSecret setProjectVariables enableEncryption createJob cancelJob removeJob grantAccessKey revokeAccessKey revokeJoinToken
 			isolateProject retryRecovery`,
 		"it has several commits, and a repetition completes them and backs up again": `setUpBackups`,
 		"a repetition renews its time":                     `register reportCheck silenceAlerts`,
@@ -50,6 +50,9 @@ func requestCases() map[string][2]string {
 		"applyCompose":         {`name: "p", file: "services: {a: {image: shop, command: serve}}"`, "plan { version }"},
 		"rollbackProject":      {`name: "blog", version: 1`, "plan { version }"},
 		"removeProject":        {`name: "blog"`, "__typename"},
+		"stopProject":          {`name: "blog"`, "apps"},
+		"startProject":         {`name: "blog"`, "apps"},
+		"restartProject":       {`name: "blog"`, "apps"},
 		"runJob":               {`name: "shop/report"`, "run { id }"},
 		"setSecret":            {`name: "shop/token", generate: true`, "secret { id version } changed apps"},
 		"renewHostCertificate": {`name: "shop.internal"`, "certificate { name }"},

@@ -91,6 +91,8 @@ type Member struct {
 	Node NodeUID `json:"node,omitempty"`
 	// Fills has its choices by volume. They are not part of the API.
 	Fills map[string]FillChoice `json:"fills,omitempty"`
+	// Renews has the anonymous volumes that are deleted before its next replica starts. It is not part of the API.
+	Renews []string `json:"renews,omitempty"`
 }
 
 // HasCompleted reports whether the app is a one-shot whose target has run to its end, so that it needs no replica.
@@ -117,6 +119,10 @@ type ProjectVersion struct {
 	CreatedAt time.Time `json:"createdAt"`
 	// Variables are those of its checkout, for a rollback. They are not part of the API.
 	Variables []CheckoutVariable `json:"variables,omitempty"`
+	// ValueIDs has the ids of its values of each ProjectVariable, by name. They are not part of the API.
+	ValueIDs Map `json:"valueIds,omitempty"`
+	// Commit is that of its checkout, or of the version that it restores; nil for none.
+	Commit *GitCommit `json:"commit,omitempty"`
 }
 
 // VersionApp is an app in a ProjectVersion. The server retains its release, also after the removal of the app.

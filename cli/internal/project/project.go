@@ -37,7 +37,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 	return kit.NewGroup("project", "Projects: apps that belong together, and who may connect to them",
 		listCommand(cli),
 		verbCommand(cli, "show", "Show the status and names of a project, and who gets in", (*client.Client).Project),
-		historyCommand(cli), rollbackCommand(cli),
+		historyCommand(cli), rollbackCommand(cli), envCommand(cli),
 		backupCommand(cli), recoverCommand(cli), moveCommand(cli),
 		closing,
 		verbCommand(cli, "open", "Accept connections from every instance again", (*client.Client).OpenProject),
@@ -73,7 +73,7 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 				open := readProblems(c.Context(), api)
 				for _, p := range all {
 					status := open.stateOf(p)
-					t.AddRow(p.Name, access(p), strconv.Itoa(len(p.Apps)), status, strings.Join(p.Allowed, ", "))
+					t.AddRow(p.Name, describeAccess(p), strconv.Itoa(len(p.Apps)), status, strings.Join(p.Allowed, ", "))
 				}
 				t.Print(w)
 			})
@@ -155,7 +155,7 @@ func isUnknownCaller(ctx context.Context, api *client.Client, caller string) boo
 	return model.CodeOf(err) == model.NotFound
 }
 
-func access(p *client.Project) string {
+func describeAccess(p *client.Project) string {
 	if p.Isolated {
 		return "isolated"
 	}
@@ -180,7 +180,7 @@ func printAccess(w io.Writer, p *client.Project) {
 			callers = append(callers, caller)
 		}
 	}
-	_, _ = fmt.Fprintf(w, "%s is %s. It accepts connections from:\n", p.Name, access(p))
+	_, _ = fmt.Fprintf(w, "%s is %s. It accepts connections from:\n", p.Name, describeAccess(p))
 	for _, caller := range append(callers, p.Exceptions...) {
 		_, _ = fmt.Fprintln(w, "  "+output.OneLine(caller))
 	}

@@ -64,7 +64,7 @@ func (r *Area) checkDeployment(ctx context.Context, in *model.DeployAppInput) er
 	if err := cmp.Or(core.RequireWholeCluster(ctx), in.Validate()); err != nil {
 		return err
 	}
-	return r.fleet.CheckTTLs(in.RegisterWhenStable)
+	return cmp.Or(core.CheckDeployerInput(ctx, r.Core, in), r.fleet.CheckTTLs(in.RegisterWhenStable))
 }
 
 // identifyMountedFiles replaces the checksums of an input's mounted files by ids.
@@ -351,7 +351,7 @@ func placedReplicas(v View, a *model.App) int {
 	numbers := map[int]bool{}
 	for s := range v.ReplicasOf(a.ID) {
 		n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID)))
-		if s.Replica.Number > 0 && !s.Gone() && n != nil && n.Status == model.Healthy {
+		if s.Replica.Number > 0 && !s.Gone() && !s.Replica.Parked && n != nil && n.Status == model.Healthy {
 			numbers[s.Replica.Number] = true
 		}
 	}

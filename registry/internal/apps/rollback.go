@@ -39,7 +39,7 @@ func (r *Area) PlanRollback(ctx context.Context, in model.RollbackAppInput) (*mo
 	}
 	choose := r.prepareRollback(ctx, in)
 	plan := &model.AppPlan{}
-	err := r.Commits.Try(func(v View, w *Writes) error {
+	err := core.Try(ctx, r.Core, func(v View, w *Writes) error {
 		before := core.FindApp(v, in.ID)
 		d, err := switchRelease(v, w, in.ID, choose)
 		if err != nil {
@@ -143,6 +143,7 @@ func (r *Area) RestartApp(ctx context.Context, in model.RestartAppInput) (*Deplo
 			return nil, model.Errorf(model.Conflict,
 				"release %d of %s is being rolled out: wait for that, or roll it back", a.TargetRelease, a.Name)
 		}
+		r.RemoveParked(v, w, a, "its app is being restarted")
 		return r.RepeatRelease(v, w, a, model.PrincipalOf(ctx).Actor().Name), nil
 	})
 }

@@ -34,6 +34,10 @@ func (r *Area) ClusterHealth(scope state.Scope) *model.ClusterHealth {
 	if r.Backups != nil {
 		h.LastBackup = r.Backups.Last()
 	}
+	if h.LastBackup != nil && scope.Project() != "" {
+		h.LastBackup = new(*h.LastBackup)
+		h.LastBackup.Target = ""
+	}
 	if len(h.DegradedBecause) > 0 {
 		h.Status = model.ClusterDegraded
 	}
@@ -53,6 +57,9 @@ func tally[S ~string](order []S, counts map[S]int) []*model.StatusCount {
 // conditions returns the conditions that hold: the stored ones, and those computed from the present situation.
 func (r *Area) conditions(v View) []*model.Condition {
 	out := []*model.Condition{}
+	if v.Scope.Project() != "" { // their reasons name places, hosts and volumes
+		return out
+	}
 	for c := range v.Conditions() {
 		if c.Status == model.Holds && (!state.IsDerived(c.Name) || r.past != nil && v.Scope.All()) {
 			out = append(out, c)

@@ -23,12 +23,14 @@ type observation struct {
 	hasIngressReports bool
 }
 
-// observeSymptoms asks all areas. A key with a scope sees no symptoms, and the past has only the stored conditions.
+// observeSymptoms asks all areas. A key for some nodes sees no symptoms, and the past has only the stored conditions.
 func (r *Area) observeSymptoms(v View) *observation {
-	o := &observation{byApp: map[model.AppID][]state.Symptom{}}
-	if !v.Scope.All() {
-		return o
+	if !v.Scope.SeesApps() {
+		return &observation{}
 	}
+	seen := v
+	v.Scope = state.Scope{}
+	o := &observation{}
 	o.all = volumes.BackupSymptoms(v, r.Opts.Now(), r.past != nil || backups.HasKey(r.backups))
 	if r.past == nil {
 		o.hasIngressReports = hosts.HasAllReports(r.hosts, v) // first, because a report may arrive meanwhile
@@ -42,10 +44,19 @@ func (r *Area) observeSymptoms(v View) *observation {
 			core.DrillSymptoms(v),
 		)
 	}
+	return o.within(seen)
+}
+
+// within returns the symptoms that are in a view's scope.
+func (o *observation) within(v View) *observation {
+	seen := &observation{byApp: map[model.AppID][]state.Symptom{}, hasIngressReports: o.hasIngressReports}
 	for _, s := range o.all {
-		o.byApp[s.App] = append(o.byApp[s.App], s)
+		if v.Scope.All() || v.App(s.App) != nil || s.Kind == model.KindProject && v.Scope.SeesProject(s.Name) {
+			seen.all = append(seen.all, s)
+			seen.byApp[s.App] = append(seen.byApp[s.App], s)
+		}
 	}
-	return o
+	return seen
 }
 
 // judge returns an explainer of the whole cluster. Unless it is to poll, it has the symptoms of the last poll.

@@ -37,8 +37,10 @@ func (r *Area) explainer(ctx context.Context, lookUpTag bool) explain.Explainer 
 // quickExplainer returns one with the symptoms of the last poll, for the rows of lists.
 func (r *Area) quickExplainer(ctx context.Context) explain.Explainer {
 	v, polled := r.ViewFor(ctx), r.symptoms.Load()
-	if polled == nil || !v.Scope.All() {
+	if polled == nil {
 		polled = &observation{}
+	} else if !v.Scope.All() {
+		polled = polled.within(v)
 	}
 	return r.explainerOf(facts{r, ctx, v, false, func() *observation { return polled }})
 }
@@ -201,7 +203,7 @@ func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Wh
 	if j, _ := jobs.Find(e.View, strings.TrimPrefix(given, state.Jobs.ID(""))); j != nil {
 		return e.Job(j), nil
 	}
-	if name := strings.TrimPrefix(given, "volume/"); e.View.Scope.All() {
+	if name := strings.TrimPrefix(given, "volume/"); e.View.Scope.SeesApps() && e.View.Scope.SeesVolume(e.View, name) {
 		if lost := volumes.WhereLost(e.View, name); lost != "" || volumes.Exists(e.View, name) {
 			return e.Volume(name, lost, r.findings(ctx, e, false)), nil
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/placeholder"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -58,9 +59,11 @@ func nextResource(v View, kind ResourceKind, after string) (name string) {
 func (row *userRow) resolve(v View) (User, bool) {
 	switch row.id[:1] {
 	case releaseRow:
-		return releaseUser(v, v.ReleaseByID(row.object)), v.Scope.All()
+		u := releaseUser(v, v.ReleaseByID(row.object))
+		return u, v.Scope.All() || u.App != nil
 	case jobRow:
-		return User{Kind: JobUser, Job: Jobs.decode(tableObject.get(v, byID, row.object)), Pins: true}, v.Scope.All()
+		j := Jobs.decode(tableObject.get(v, byID, row.object))
+		return User{Kind: JobUser, Job: j, Pins: true}, v.Scope.SeesProject(j.Project)
 	case instanceRow:
 		i := v.Instance(model.InstanceID(row.object))
 		return User{Kind: InstanceUser, Instance: i, Pins: true}, i != nil
@@ -95,6 +98,7 @@ func releaseUses(v View, r *model.Release) *userRow {
 	row.add(ImageName, r.Spec.Image)
 	row.add(ImageDigest, r.ImageDigest)
 	row.add(Upload, model.UploadChecksum(r.Spec.DeployURL))
+	row.add(VariableValue, placeholder.Value.KeysIn(r.Env)...)
 	row.addMounts(User{Release: r, App: v.App(r.AppID)})
 	return row
 }
@@ -113,6 +117,7 @@ func serviceUses(_ View, s *model.Service) *userRow {
 	row := &userRow{id: serviceRow + string(sequenced(s.ID)), object: string(s.ID)}
 	if !s.Gone() {
 		row.add(Upload, model.UploadChecksum(s.DeployURL))
+		row.add(VariableValue, placeholder.Value.KeysIn(s.Env)...)
 		row.addMounts(User{Service: s})
 	}
 	return row
@@ -124,6 +129,7 @@ func objectUses(_ View, o *model.Object) (row *userRow) {
 		j := Jobs.decode(o)
 		row = &userRow{id: jobRow + o.ID, object: o.ID}
 		row.add(ImageName, j.Image)
+		row.add(VariableValue, slices.Collect(placeholder.Value.Keys(string(o.Sealed)))...)
 		row.addMounts(User{Job: j})
 		for _, name := range slices.AppendSeq(slices.Clip(j.Secrets), maps.Values(j.SecretEnv)) {
 			row.add(SecretName, SecretKey(j.Project, name))

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/fscall"
 )
 
 // Names by which a layer deletes files of the layers below it.
@@ -92,7 +94,7 @@ func (u *unpacking) markImplied() error {
 // makePipe creates a named pipe.
 func (u *unpacking) makePipe(name string, e *tar.Header) error {
 	return u.inDir(path.Dir(name), func(dir int) error {
-		if err := unix.Mkfifoat(dir, path.Base(name), 0o600); err != nil {
+		if err := fscall.MakeNode(dir, path.Base(name), unix.S_IFIFO|0o600); err != nil {
 			return fmt.Errorf("create the pipe %s: %w", name, err)
 		}
 		return errors.Join(u.own(name, e), unix.Fchmodat(dir, path.Base(name), uint32(e.Mode), 0))
@@ -216,7 +218,7 @@ func (u *unpacking) markDeleted() error {
 		if kind := u.tree[name]; kind != 0 && !isDevice(kind) || u.layer.isHidden(name) {
 			continue
 		}
-		whiteout := func(dir int) error { return unix.Mknodat(dir, path.Base(name), unix.S_IFCHR, 0) }
+		whiteout := func(dir int) error { return fscall.MakeNode(dir, path.Base(name), unix.S_IFCHR) }
 		if err := u.inDir(path.Dir(name), whiteout); err != nil {
 			return fmt.Errorf("create the whiteout of %s: %w", name, err)
 		}

@@ -25,7 +25,7 @@ func Pack(ctx context.Context, to io.Writer, dir string) (left int, err error) {
 	if !info.IsDir() {
 		return 0, fmt.Errorf("%s is not a directory", dir)
 	}
-	p := &packing{dir: dir, to: tar.NewWriter(to), device: statOf(info).Dev, links: map[inode]string{}}
+	p := &packing{dir: dir, to: tar.NewWriter(to), device: uint64(statOf(info).Dev), links: map[inode]string{}}
 	err = filepath.WalkDir(dir, func(file string, entry fs.DirEntry, err error) error {
 		if err == nil {
 			err = ctx.Err()
@@ -74,7 +74,7 @@ func (p *packing) add(file string, info fs.FileInfo) error {
 		return p.addFile(file, h, stat)
 	case fs.ModeDir:
 		h.Typeflag, h.Name = tar.TypeDir, name+"/"
-		if err := p.to.WriteHeader(h); err != nil || stat.Dev == p.device {
+		if err := p.to.WriteHeader(h); err != nil || uint64(stat.Dev) == p.device {
 			return err
 		}
 		p.left++
@@ -92,7 +92,7 @@ func (p *packing) add(file string, info fs.FileInfo) error {
 
 func (p *packing) addFile(file string, h *tar.Header, stat *syscall.Stat_t) (err error) {
 	h.Typeflag = tar.TypeReg
-	if at := (inode{stat.Dev, stat.Ino}); stat.Nlink > 1 {
+	if at := (inode{uint64(stat.Dev), stat.Ino}); stat.Nlink > 1 {
 		if first, ok := p.links[at]; ok {
 			h.Typeflag, h.Linkname = tar.TypeLink, first
 			return p.to.WriteHeader(h)

@@ -9,8 +9,7 @@ import (
 	"strings"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/muster-cloud/muster/internal/fscall"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -122,8 +121,7 @@ func (s *Server) owns(info os.FileInfo, owners []uint32) bool {
 		return false
 	}
 	defer func() { _ = root.Close() }()
-	how := unix.OpenHow{Flags: unix.O_PATH | unix.O_CLOEXEC, Resolve: unix.RESOLVE_IN_ROOT}
-	fd, err := unix.Openat2(int(root.Fd()), s.KeyFile, &how)
+	fd, err := fscall.OpenInRoot(root, s.KeyFile)
 	if err != nil {
 		return false
 	}

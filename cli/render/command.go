@@ -43,7 +43,9 @@ func (c command) run(ctx context.Context) (string, error) {
 	cmd.Env = append(environment(), fileVariable+"="+c.file)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if c.mounts {
-		cmd.SysProcAttr.Unshareflags = syscall.CLONE_NEWNS
+		if err := unshareMounts(cmd.SysProcAttr); err != nil {
+			return "", err
+		}
 	}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = outputPatience

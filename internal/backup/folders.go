@@ -2,6 +2,8 @@ package backup
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -57,4 +59,13 @@ func sizesByName(files []Stored, err error) (map[string]int64, error) {
 		sizes[f.Name] += f.Size
 	}
 	return sizes, err
+}
+
+// ListServers returns the backups of servers at the place of a whole cluster, newest first.
+func ListServers(ctx context.Context, place Target) ([]Stored, error) {
+	all, err := List(ctx, Below(place, ServerFolder), "")
+	if errors.Is(err, fs.ErrNotExist) {
+		_, err = place.Names(ctx, ServerFolder) // tells an empty place from a missing one
+	}
+	return all, err
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/fscall"
 )
 
 const (
@@ -30,10 +32,10 @@ func holds(path string, bytes int64) bool {
 // limitOf returns the largest size of a reserve on the disk of a path.
 func limitOf(path string) int64 {
 	var disk unix.Statfs_t
-	if unix.Statfs(path, &disk) != nil || disk.Type == unix.TMPFS_MAGIC {
+	if unix.Statfs(path, &disk) != nil || fscall.IsTmpfs(&disk) {
 		return 0
 	}
-	return min(Parts*PartSize, int64(disk.Blocks)*disk.Bsize/diskShare)
+	return min(Parts*PartSize, int64(disk.Blocks)*int64(disk.Bsize)/diskShare)
 }
 
 // canSpare reports whether the disk is still far from full after the allocation of some bytes.
@@ -71,11 +73,7 @@ func allocatePath(path string, flags int, bytes int64) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(allocate(f, 0, bytes), f.Close())
-}
-
-func allocate(f *os.File, from, bytes int64) error {
-	return unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, from, bytes)
+	return errors.Join(fscall.Allocate(f, 0, bytes), f.Close())
 }
 
 func isFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
@@ -99,7 +97,7 @@ func Extend(dir string, f *os.File, bytes int64, keep int) bool {
 		return false
 	}
 	for {
-		if err := allocate(f, info.Size(), bytes); !isFull(err) || !releasePart(dir, keep) {
+		if err := fscall.Allocate(f, info.Size(), bytes); !isFull(err) || !releasePart(dir, keep) {
 			return err == nil
 		}
 	}
@@ -125,5 +123,12 @@ func Release(dir string, parts int) (released bool) {
 
 // hasSpace reports whether this process can write some bytes. Root can use more blocks than are called available.
 func hasSpace(dir string, disk *unix.Statfs_t, bytes int64) bool {
-	return int64(disk.Bavail)*disk.Bsize >= bytes || !isFull(allocatePath(dir, unix.O_TMPFILE, bytes))
+	if int64(disk.Bavail)*int64(disk.Bsize) >= bytes {
+		return true
+	}
+	f, err := fscall.CreateUnnamed(dir)
+	if err == nil {
+		err = errors.Join(fscall.Allocate(f, 0, bytes), f.Close())
+	}
+	return !isFull(err)
 }

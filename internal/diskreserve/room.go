@@ -16,7 +16,7 @@ func measure(path string) (free, margin int64, err error) {
 	if err := unix.Statfs(path, &disk); err != nil {
 		return 0, 0, fmt.Errorf("read the free space of %s: %w", path, err)
 	}
-	return int64(disk.Bavail) * disk.Bsize, Margin(int64(disk.Blocks) * disk.Bsize), nil
+	return int64(disk.Bavail) * int64(disk.Bsize), Margin(int64(disk.Blocks) * int64(disk.Bsize)), nil
 }
 
 // Room returns the bytes that backups and copies may write into an existing directory before its disk counts as full.

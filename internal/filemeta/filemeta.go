@@ -16,10 +16,13 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/fscall"
 )
 
 func belongsToMachine(attribute string) bool {
-	return attribute == "security.selinux" || strings.HasSuffix(attribute, ".muster.volume")
+	return attribute == "security.selinux" || strings.HasPrefix(attribute, "com.apple.") ||
+		strings.HasSuffix(attribute, ".muster.volume")
 }
 
 // ReadAttributes returns the extended attributes of a file, including its ACLs, or nil.
@@ -76,10 +79,10 @@ func Stat(info fs.FileInfo) *syscall.Stat_t { return info.Sys().(*syscall.Stat_t
 type Inode struct{ device, number uint64 }
 
 // InodeOf returns the inode of a file, which its hard links share.
-func InodeOf(info fs.FileInfo) Inode { return Inode{Stat(info).Dev, Stat(info).Ino} }
+func InodeOf(info fs.FileInfo) Inode { return Inode{uint64(Stat(info).Dev), Stat(info).Ino} }
 
 // ChangeTime returns the time at which the content or the attributes of a file have last changed.
-func ChangeTime(info fs.FileInfo) time.Time { return time.Unix(Stat(info).Ctim.Unix()).UTC() }
+func ChangeTime(info fs.FileInfo) time.Time { return fscall.ChangeTime(Stat(info)).UTC() }
 
 // CopySparse writes size bytes to a new file. Blocks of zeros become holes.
 func CopySparse(to *os.File, from io.Reader, size int64) error {
@@ -113,10 +116,10 @@ func writeNonZero(to *os.File, data []byte, offset int64) error {
 
 // Identity returns a text that survives a renaming of a file, but not a copy. It is empty if there is no such file.
 func Identity(path string) string {
-	var stat unix.Statx_t
-	if err := unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_BTIME, &stat); err != nil {
+	stat, err := fscall.Stat(unix.AT_FDCWD, path, 0)
+	if err != nil {
 		return ""
 	}
 	machine, _ := os.Hostname()
-	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, machine, stat.Ino, stat.Btime.Sec, stat.Btime.Nsec)))
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, machine, stat.Inode, stat.Born.Unix(), stat.Born.Nanosecond())))
 }

@@ -4,20 +4,10 @@ import (
 	"context"
 	"errors"
 	"io"
-	"io/fs"
 
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/model"
 )
-
-// List returns the backups of servers at the place of a whole cluster, newest first.
-func List(ctx context.Context, place backup.Target) ([]backup.Stored, error) {
-	all, err := backup.List(ctx, backup.Below(place, backup.ServerFolder), "")
-	if errors.Is(err, fs.ErrNotExist) {
-		_, err = place.Names(ctx, backup.ServerFolder) // tells an empty place from a missing one
-	}
-	return all, err
-}
 
 // Candidate is an intact backup.
 type Candidate struct {
@@ -33,7 +23,8 @@ type Choice struct {
 	Faults []string
 }
 
-// Choose verifies results of List until each line has an intact one. INVALID: the key opens none, or all are damaged.
+// Choose verifies results of backup.ListServers until each line has an intact one.
+// INVALID: the key opens none, or all are damaged.
 func Choose(ctx context.Context, place backup.Target, all []backup.Stored, key string) (*Choice, error) {
 	choice := &Choice{}
 	found := map[string]bool{} // by epoch

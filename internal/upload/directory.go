@@ -111,7 +111,7 @@ func (d *Directory) describeFile(h *tar.Header, info fs.FileInfo) {
 		h.Mode = 0o644
 	}
 	if stat, ok := info.Sys().(*syscall.Stat_t); ok && stat.Nlink > 1 {
-		inode := [2]uint64{stat.Dev, stat.Ino}
+		inode := [2]uint64{uint64(stat.Dev), stat.Ino}
 		if first, ok := d.linked[inode]; ok {
 			h.Typeflag, h.Linkname = tar.TypeLink, first
 			return

@@ -192,7 +192,7 @@ func (s *Store) admit(size, unwritten int64) error {
 	if err := unix.Statfs(s.o.Dir, &disk); err != nil {
 		return err
 	}
-	if free := int64(disk.Bavail) * disk.Bsize; free-unwritten < s.o.Reserve {
+	if free := int64(disk.Bavail) * int64(disk.Bsize); free-unwritten < s.o.Reserve {
 		return model.Errorf(model.Unavailable, "the server's disk has %d MiB free, and uploads must leave %d MiB "+
 			"for the database; this one has at least %d bytes: %s", free>>20, s.o.Reserve>>20, size, makeRoom)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/fscall"
 	"github.com/muster-cloud/muster/internal/replace"
 	"github.com/muster-cloud/muster/model"
 )
@@ -21,10 +22,10 @@ func idFile(path string) string { return filepath.Join(filepath.Dir(path), ".id-
 // would also change at a reboot.
 func describePlace(dir *os.File) (string, error) {
 	var system unix.Statfs_t
-	var stat unix.Statx_t
 	fd := int(dir.Fd())
-	err := errors.Join(unix.Fstatfs(fd, &system), unix.Statx(fd, "", unix.AT_EMPTY_PATH, 0, &stat))
-	return fmt.Sprintf("type=%x mounted=%t", system.Type, stat.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0), err
+	stat, err := fscall.Stat(fd, "", 0)
+	err = errors.Join(unix.Fstatfs(fd, &system), err)
+	return fmt.Sprintf("type=%x mounted=%t", system.Type, stat.IsMountRoot), err
 }
 
 // readIDFile returns the id from the file of a directory, or "" if there is none or it is about another place.

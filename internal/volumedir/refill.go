@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/fscall"
 	"github.com/muster-cloud/muster/internal/replace"
 )
 
@@ -62,7 +63,7 @@ func (r Refill) Prepare() error {
 	if err := errors.Join(err, unix.Statfs(filepath.Dir(r.Kept), &disk)); err != nil {
 		return err
 	}
-	if free := int64(disk.Bavail) * disk.Bsize; needed > 0 && free < needed+spareRoom {
+	if free := int64(disk.Bavail) * int64(disk.Bsize); needed > 0 && free < needed+spareRoom {
 		return fmt.Errorf("keeping the present files of %s needs %d MiB in %s, which has %d MiB free: make room, or "+
 			"move these files away", r.Path, (needed+spareRoom)>>20+1, filepath.Dir(r.Kept), free>>20)
 	}
@@ -174,7 +175,7 @@ func copyAttributes(from, to string) error {
 			}
 		}
 	}
-	return errors.Join(os.Lchown(to, int(stat.Uid), int(stat.Gid)), unix.Chmod(to, stat.Mode&0o7777))
+	return errors.Join(os.Lchown(to, int(stat.Uid), int(stat.Gid)), unix.Chmod(to, uint32(stat.Mode)&0o7777))
 }
 
 func syncFS(path string) error {
@@ -182,5 +183,5 @@ func syncFS(path string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(unix.Syncfs(int(dir.Fd())), dir.Close())
+	return errors.Join(fscall.Syncfs(int(dir.Fd())), dir.Close())
 }

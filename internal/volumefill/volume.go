@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/fscall"
 	"github.com/muster-cloud/muster/internal/volumedir"
 	"github.com/muster-cloud/muster/model"
 )
@@ -270,7 +271,7 @@ func (v *volume) syncEntries(names []string) error {
 	sync := unix.Fsync
 	if len(names) > many {
 		names = []string{"."}
-		sync = unix.Syncfs
+		sync = fscall.Syncfs
 	}
 	for _, name := range names {
 		f, err := v.openFile(name)

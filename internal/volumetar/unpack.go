@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/internal/filemeta"
+	"github.com/muster-cloud/muster/internal/fscall"
 )
 
 type unpacker struct {
@@ -57,7 +58,7 @@ func Unpack(ctx context.Context, dir string, from io.Reader) (Summary, error) {
 			return u.Summary, err
 		}
 	}
-	return u.Summary, unix.Syncfs(int(top.Fd()))
+	return u.Summary, fscall.Syncfs(int(top.Fd()))
 }
 
 // padding accepts only zeros.
@@ -138,7 +139,7 @@ func (u *unpacker) createPipe(name string) error {
 		return err
 	}
 	defer dir.Close()
-	return unix.Mkfifoat(int(dir.Fd()), path.Base(name), 0o600)
+	return fscall.MakeFIFO(dir, path.Base(name))
 }
 
 func (u *unpacker) createFile(h *tar.Header) error {

@@ -15,7 +15,7 @@ func Confirm(ctx context.Context, cli *kit.CLI, question string) (bool, error) {
 	if !ok || !output.IsTerminal(terminal) {
 		return false, nil
 	}
-	answer, err := readLine(ctx, terminal, cli.Std.Err, question+" [y/N] ")
+	answer, err := ReadLine(ctx, terminal, cli.Std.Err, question+" [y/N] ")
 	answer = strings.ToLower(strings.TrimSpace(answer))
 	return answer == "y" || answer == "yes", err
 }

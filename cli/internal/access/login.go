@@ -230,7 +230,7 @@ func pinOf(
 		"This machine has not connected to %s before. The pin of its certificate authority is\n\n    %s\n\nCompare it "+
 			"with the output of muster ca show on the server.\n",
 		server, pin)
-	answer, err := readLine(ctx, file, cli.Std.Err, "Is it the same? [y/N] ")
+	answer, err := ReadLine(ctx, file, cli.Std.Err, "Is it the same? [y/N] ")
 	if err != nil {
 		return auth.Pin{}, err
 	}

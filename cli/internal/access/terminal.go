@@ -10,33 +10,35 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ReadHidden prompts for a line on a terminal without echo.
+// ReadHidden prompts for a line on a terminal without echo. Unlike term.ReadPassword, it ends with ctx.
 func ReadHidden(ctx context.Context, terminal *os.File, out io.Writer, question string) (string, error) {
 	fd := int(terminal.Fd())
-	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
+	before, err := unix.IoctlGetTermios(fd, getTermios)
 	if err != nil {
 		return "", fmt.Errorf("read from the terminal: %w", err)
 	}
 	quiet := *before
 	quiet.Lflag &^= unix.ECHO
-	if err := unix.IoctlSetTermios(fd, unix.TCSETS, &quiet); err != nil {
+	if err := unix.IoctlSetTermios(fd, setTermios, &quiet); err != nil {
 		return "", fmt.Errorf("read from the terminal: %w", err)
 	}
 	defer func() {
-		_ = unix.IoctlSetTermios(fd, unix.TCSETS, before)
+		_ = unix.IoctlSetTermios(fd, setTermios, before)
 		_, _ = fmt.Fprintln(out) // the typed line break was not echoed
 	}()
-	return readLine(ctx, terminal, out, question)
+	return ReadLine(ctx, terminal, out, question)
 }
 
-// readLine prompts for a line on a terminal, until ctx ends.
-func readLine(ctx context.Context, terminal *os.File, out io.Writer, question string) (string, error) {
+// ReadLine prompts for a line on a terminal, until ctx ends.
+func ReadLine(ctx context.Context, terminal *os.File, out io.Writer, question string) (string, error) {
 	_, _ = fmt.Fprint(out, question)
 	fd := int(terminal.Fd())
 	var line strings.Builder
 	for buffer := make([]byte, 1024); ; {
-		// a blocking read would ignore the end of ctx
-		ready, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 100)
+		// a blocking read would ignore the end of ctx, and the poll of macOS does not support terminals
+		var readable unix.FdSet
+		readable.Set(fd)
+		ready, err := unix.Select(fd+1, &readable, nil, nil, &unix.Timeval{Usec: 100_000})
 		switch {
 		case ctx.Err() != nil:
 			return "", ctx.Err()

@@ -14,7 +14,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
@@ -175,7 +174,7 @@ func hostOfHere(cli *kit.CLI, listening netip.AddrPort) string {
 				"(MUSTER_LISTEN in /etc/default/muster-server), then create a token for them. The token below works "+
 				"on this machine only", listening, listening.Port())
 	case addr.IsUnspecified():
-		others, err := network.HostAddresses()
+		others, err := OwnAddresses()
 		if err != nil || len(others) == 0 {
 			cli.Notify(
 				"this machine has no address that other machines reach; name one with --host, for example of a router "+

@@ -38,6 +38,9 @@ func ReadInfo() Info {
 
 // String returns the line that `muster version` prints.
 func (i Info) String() string {
+	if ClientOnly {
+		i.Platform += ", client only"
+	}
 	return fmt.Sprintf("muster %s (%s, %s%s)", i.Version, i.Go, i.Platform, commitSuffix(i))
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/phrase"
-	"github.com/muster-cloud/muster/internal/restore"
 )
 
 const backupListLong = `List the scheduled backups in a directory or S3 bucket, newest first. A server writes
@@ -32,7 +31,7 @@ func backupListCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			ofSetup, err := restore.List(c.Context(), target)
+			ofSetup, err := backup.ListServers(c.Context(), target)
 			if err != nil {
 				return err
 			}

@@ -1,3 +1,5 @@
+//go:build linux && !client
+
 package cluster
 
 import (
@@ -69,7 +71,7 @@ func (r *recovery) makePlan(ctx context.Context) (*recoveryPlan, error) {
 }
 
 func (r *recovery) listBackups(ctx context.Context) ([]backup.Stored, error) {
-	all, err := restore.List(ctx, r.place)
+	all, err := backup.ListServers(ctx, r.place)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, model.Errorf(model.NotFound, "%s does not exist: correct the path, or mount its disk", r.place)
 	} else if err != nil || len(all) > 0 {

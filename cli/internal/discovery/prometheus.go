@@ -8,8 +8,8 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/render"
+	"github.com/muster-cloud/muster/internal/scrapelist"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registration"
 )
 
 const registrationPrometheusLong = `Write the entries that Prometheus should scrape to a file for its file_sd_configs,
@@ -59,11 +59,11 @@ func prometheusTargets(f model.RegistrationFilter) render.Content {
 		if err != nil {
 			return nil, nil, err
 		}
-		entries := make([]registration.Target, len(found))
+		entries := make([]scrapelist.Target, len(found))
 		for i, e := range found {
 			entries[i].Registration = &e.Registration
 		}
-		text, err := registration.Prometheus(entries)
+		text, err := scrapelist.Format(entries)
 		if err != nil {
 			return nil, nil, err
 		}

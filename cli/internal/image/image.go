@@ -2,13 +2,11 @@ package image
 
 import (
 	"io"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
 	"github.com/muster-cloud/muster/cli/internal/kit"
@@ -40,9 +38,6 @@ func DeclareLimitFlags(f *pflag.FlagSet, l *archive.Limits) {
 	f.IntVar(&l.Ratio, "max-image-ratio", l.Ratio,
 		"maximum ratio of an image's unpacked size to the size of its archive")
 }
-
-// OpenStore returns the images in an agent's state directory.
-func OpenStore(stateDir string) *image.Store { return image.Open(filepath.Join(stateDir, "images")) }
 
 func stateDirFlag(c *cobra.Command, dir *string) {
 	kit.DeclareSettings(c.Flags(), func(f *pflag.FlagSet) {
@@ -105,30 +100,6 @@ func FormatName(name, digest string) string {
 	return name + " (" + shortDigest(digest) + ")"
 }
 
-func listLocalImages(cli *kit.CLI, dir string) error {
-	images, err := OpenStore(dir).List()
-	if err != nil {
-		return err
-	}
-	if images == nil {
-		images = []image.Image{}
-	}
-	return cli.PrintResult(images, func(w io.Writer) { printLocalImages(w, images) })
-}
-
-func printLocalImages(w io.Writer, images []image.Image) {
-	t := &output.Table{}
-	t.AddRow("NAME", "MADE FROM", "CREATED", "PATH")
-	for _, i := range images {
-		created := ""
-		if !i.Created.IsZero() {
-			created = i.Created.Format(time.RFC3339)
-		}
-		t.AddRow(i.Name, i.Source, created, i.Path)
-	}
-	t.Print(w)
-}
-
 const imageRemoveLong = `Remove an image from the server. No new instance can be launched from it. Existing
 instances continue to run and can be stopped and started: the server and the nodes keep
 the image until the last of these instances is terminated.`
@@ -155,23 +126,4 @@ func imageRemoveCommand(cli *kit.CLI) *cobra.Command {
 			return cli.PrintResult(removed, func(w io.Writer) { printImages(w, []*client.Image{removed.Image}) })
 		},
 	}
-}
-
-func buildMinimalCommand(cli *kit.CLI) *cobra.Command {
-	var dir, busybox string
-	c := &cobra.Command{
-		Use: "build-minimal", Short: "Create the local image minimal from a static busybox",
-		Args:        kit.ExactArgs(0, "no arguments"),
-		Annotations: kit.UsesOnly("output"),
-		RunE: func(c *cobra.Command, _ []string) error {
-			made, err := OpenStore(dir).BuildMinimal(c.Context(), busybox)
-			if err != nil {
-				return err
-			}
-			return cli.PrintResult(made, func(w io.Writer) { printLocalImages(w, []image.Image{made}) })
-		},
-	}
-	stateDirFlag(c, &dir)
-	c.Flags().StringVar(&busybox, "busybox", "", "`PATH` of a static busybox; if unset, it is searched in PATH")
-	return c
 }

@@ -4,14 +4,13 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/cli/internal/access"
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
@@ -140,22 +139,15 @@ func readPassword(in io.Reader, whole bool) (string, error) {
 // prompt reads a line of standard input. On a terminal it asks for it, and shows what is typed only with echo.
 func prompt(ctx context.Context, cli *kit.CLI, question string, echo bool) (string, error) {
 	if terminal, ok := cli.Std.In.(*os.File); ok && output.IsTerminal(terminal) {
-		fd := int(terminal.Fd())
-		before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
-		if err != nil {
-			return "", err
+		read := access.ReadHidden
+		if echo {
+			read = access.ReadLine
 		}
-		if quiet := *before; !echo {
-			quiet.Lflag = quiet.Lflag&^unix.ECHO | unix.ECHONL
-			_ = unix.IoctlSetTermios(fd, unix.TCSETS, &quiet)
-			defer func() { _ = unix.IoctlSetTermios(fd, unix.TCSETS, before) }()
+		line, err := read(ctx, terminal, cli.Std.Err, question)
+		if ctx.Err() != nil {
+			return "", exit.Status(exit.Interrupted)
 		}
-		_, _ = fmt.Fprint(cli.Std.Err, question)
-		for n := 0; n <= 0; n, _ = unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 100) {
-			if ctx.Err() != nil { // a read would not notice Ctrl-C
-				return "", exit.Status(exit.Interrupted)
-			}
-		}
+		return line, err
 	}
 	line, err := textfile.FirstLine(cli.Std.In, maxLoginFile)
 	if err != nil && !errors.Is(err, io.EOF) {

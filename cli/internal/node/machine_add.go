@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/cli/internal/access"
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
@@ -185,7 +184,7 @@ func serverAddresses(cli *kit.CLI, wish string) ([]string, error) {
 	addresses := []netip.Addr{listening.Addr().Unmap()}
 	if listening.Addr().IsUnspecified() {
 		var err error
-		if addresses, err = network.HostAddresses(); err != nil || len(addresses) == 0 {
+		if addresses, err = access.OwnAddresses(); err != nil || len(addresses) == 0 {
 			return nil, model.Errorf(model.Conflict,
 				"this machine has no address that other machines reach; name one with --host, for example of a router "+
 					"that forwards port %d", listening.Port())

@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 )
 
 // PaintStatus colours a status, also if text in brackets follows it. It returns other text unchanged.
@@ -35,18 +35,14 @@ func PaintNothing(cell string) string { return cell }
 // IsTerminal reports whether a reader or writer is a terminal.
 func IsTerminal(end any) bool {
 	file, ok := end.(*os.File)
-	if !ok {
-		return false
-	}
-	_, err := unix.IoctlGetTermios(int(file.Fd()), unix.TCGETS)
-	return err == nil
+	return ok && term.IsTerminal(int(file.Fd()))
 }
 
 // TerminalWidth returns the width of a terminal, or 80 if it is unknown.
 func TerminalWidth(w io.Writer) int {
 	if file, ok := w.(*os.File); ok {
-		if size, err := unix.IoctlGetWinsize(int(file.Fd()), unix.TIOCGWINSZ); err == nil && size.Col > 0 {
-			return int(size.Col)
+		if width, _, err := term.GetSize(int(file.Fd())); err == nil && width > 0 {
+			return width
 		}
 	}
 	return 80

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/model"
@@ -23,7 +23,7 @@ type screen struct {
 	told  sync.WaitGroup
 
 	mu     sync.Mutex
-	before *unix.Termios // original settings; nil: unchanged
+	before *term.State // original settings; nil: unchanged
 	closed bool
 }
 
@@ -58,9 +58,8 @@ func openScreen(in io.Reader, out io.Writer) *screen {
 // size returns the size of the terminal, or 24 rows and 80 columns if it is unknown.
 func (s *screen) size() model.ExecSize {
 	for _, file := range s.files {
-		if size, err := unix.IoctlGetWinsize(int(file.Fd()), unix.TIOCGWINSZ); err == nil && size.Col > 0 &&
-			size.Row > 0 {
-			return model.ExecSize{Rows: int(size.Row), Columns: int(size.Col)}
+		if columns, rows, err := term.GetSize(int(file.Fd())); err == nil && columns > 0 && rows > 0 {
+			return model.ExecSize{Rows: rows, Columns: columns}
 		}
 	}
 	return model.ExecSize{Rows: 24, Columns: 80}
@@ -81,20 +80,7 @@ func (s *screen) grab() {
 	if !ok || s.closed || s.before != nil {
 		return
 	}
-	before, err := unix.IoctlGetTermios(int(file.Fd()), unix.TCGETS)
-	if err != nil {
-		return // not a terminal
-	}
-	raw := *before
-	raw.Iflag &^= unix.IGNBRK | unix.BRKINT | unix.PARMRK | unix.ISTRIP |
-		unix.INLCR | unix.IGNCR | unix.ICRNL | unix.IXON
-	raw.Oflag &^= unix.OPOST
-	raw.Lflag &^= unix.ECHO | unix.ECHONL | unix.ICANON | unix.ISIG | unix.IEXTEN
-	raw.Cflag = raw.Cflag&^(unix.CSIZE|unix.PARENB) | unix.CS8
-	raw.Cc[unix.VMIN], raw.Cc[unix.VTIME] = 1, 0
-	if unix.IoctlSetTermios(int(file.Fd()), unix.TCSETS, &raw) == nil {
-		s.before = before
-	}
+	s.before, _ = term.MakeRaw(int(file.Fd())) // nil, if it is not a terminal
 }
 
 // close restores the terminal. It can be called more than once.
@@ -103,7 +89,7 @@ func (s *screen) close() {
 	s.closed = true
 	if s.before != nil {
 		file, _ := s.in.(*os.File)
-		_ = unix.IoctlSetTermios(int(file.Fd()), unix.TCSETS, s.before)
+		_ = term.Restore(int(file.Fd()), s.before)
 		s.before = nil
 	}
 	s.mu.Unlock()

@@ -7,12 +7,12 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/internal/serviceenv"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -103,9 +103,9 @@ func (t *target) exec(
 		return t.api.ExecInService(ctx, t.service.ID, request, streams)
 	}
 	if s := t.service; s != nil {
-		dir, lookup := deploy.Surroundings(s.ID, s.DeployURL, s.Dir)
+		dir, lookup := serviceenv.Surroundings(s.ID, s.DeployURL, s.Dir)
 		request.Dir = cmp.Or(request.Dir, dir)
-		request.User = cmp.Or(request.User, s.User, deploy.Nobody)
+		request.User = cmp.Or(request.User, s.User, serviceenv.Nobody)
 		if lookup != "" && request.Env["PATH"] == "" {
 			request.Env["PATH"] = lookup
 		}

@@ -1,0 +1,24 @@
+//go:build linux && !client
+
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/daemon"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/stack"
+)
+
+const firstSteps = `To begin, start a cluster on this machine as root, and deploy an app in a second terminal:
+
+  muster dev
+  muster deploy web --image nginx --publish 8080 --wait`
+
+// daemonCommands returns the commands that make this machine a part of a cluster.
+func daemonCommands(cli *kit.CLI) []*cobra.Command {
+	return []*cobra.Command{
+		daemon.DevCommand(cli, stack.Deploy), daemon.ServerCommand(cli), daemon.AgentCommand(cli),
+		daemon.DoctorCommand(cli), daemon.ShimCommand(),
+	}
+}

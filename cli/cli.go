@@ -65,6 +65,8 @@ func interruption(c *cobra.Command) string {
 	switch c.CommandPath() {
 	case "muster server", "muster agent", "muster dev", "muster forward":
 		return "interrupted before it was ready"
+	case "muster init":
+		return "interrupted; run the command again to continue"
 	case "muster machine add":
 		return "interrupted; run the command again for machines that were not added"
 	case "muster exec", "muster run":
@@ -78,10 +80,7 @@ func interruption(c *cobra.Command) string {
 const rootLong = `muster manages a small cloud. It runs your apps in containers on your machines, updates
 them without an outage, and restarts what fails.
 
-To begin, start a cluster on this machine as root, and deploy an app in a second terminal:
-
-  muster dev
-  muster deploy web --image nginx --publish 8080 --wait
+` + firstSteps + `
 
 For an existing cluster, begin with muster login URL. Every setting is both a flag and an
 environment variable; the flag takes precedence.`

@@ -10,7 +10,6 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/alert"
 	"github.com/muster-cloud/muster/cli/internal/app"
 	"github.com/muster-cloud/muster/cli/internal/cluster"
-	"github.com/muster-cloud/muster/cli/internal/daemon"
 	"github.com/muster-cloud/muster/cli/internal/discovery"
 	"github.com/muster-cloud/muster/cli/internal/help"
 	"github.com/muster-cloud/muster/cli/internal/host"
@@ -33,7 +32,9 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 	group := func(title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title})
 		for _, c := range commands {
-			c.GroupID = title
+			if !c.Hidden {
+				c.GroupID = title
+			}
 		}
 		root.AddCommand(commands...)
 	}
@@ -51,12 +52,10 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 		inspect.LogsCommand(cli, "INSTANCE|SERVICE|APP"), inspect.WhyCommand(cli),
 		session.ExecCommand(cli), session.RunCommand(cli), session.CopyCommand(cli), session.ForwardCommand(cli),
 		job.Command(cli), access.ConsoleCommand(cli))
-	group("Commands to run a cluster",
-		daemon.DevCommand(cli, stack.Deploy),
-		daemon.ServerCommand(cli), daemon.AgentCommand(cli), daemon.DoctorCommand(cli),
-		alert.Command(cli),
+	group("Commands to run a cluster", append(daemonCommands(cli),
+		node.InitCommand(cli), alert.Command(cli),
 		machine, node.Command(cli), cluster.Command(cli), cluster.BrakeCommand(cli), cluster.BackupCommand(cli),
-		secret.EncryptionCommand(cli))
+		secret.EncryptionCommand(cli))...)
 	group("Commands for access",
 		access.LoginCommand(cli), access.LogoutCommand(cli), access.ContextCommand(cli), access.WhoamiCommand(cli),
 		access.KeyCommand(cli), access.TokenCommand(cli), access.CACommand(cli), access.AuditCommand(cli))
@@ -64,7 +63,7 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 		instance.Command(cli), service.Command(cli), inspect.WatchCommand(cli), access.PlaygroundCommand(cli),
 		discovery.RegistrationCommand(cli), discovery.RenderCommand(cli), cluster.SimCommand(cli))
 	group("Commands about this program", help.CompletionCommand(cli), help.ManCommand(), help.VersionCommand(cli))
-	root.AddCommand(help.ExitCodesTopic(), daemon.ShimCommand())
+	root.AddCommand(help.ExitCodesTopic())
 }
 
 // addSynonyms makes the words work that users know from other programs.

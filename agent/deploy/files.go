@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/url"
 	"path"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -16,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/proc"
 	"github.com/muster-cloud/muster/internal/delay"
+	"github.com/muster-cloud/muster/internal/serviceenv"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -222,18 +222,13 @@ func (u *unit) uninstall(ctx context.Context, w wanted) error {
 }
 
 // Nobody is the user ID of services and checks that configure no user.
-const Nobody = "65534"
+const Nobody = serviceenv.Nobody
 
 // Surroundings returns the working directory of a service's process and checks, and the PATH in which their commands
 // are looked up. from is the URL of the service's artifact, dir its configured directory. An empty result stands for
 // the default of the instance.
 func Surroundings(id model.ServiceID, from, dir string) (where, lookup string) {
-	if from == "" {
-		return dir, ""
-	}
-	files := path.Join(driver.ArtifactsDir, string(id))
-	lookup = strings.Join([]string{files, path.Join(files, "bin"), "/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"}, ":")
-	return cmp.Or(dir, files), lookup
+	return serviceenv.Surroundings(id, from, dir)
 }
 
 // fileName returns the name of an executable that is not in an archive: the last element of its URL, or app if that is

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"fmt"
@@ -27,10 +28,13 @@ MUSTER_KEY and MUSTER_KEY_FILE are ignored. It is tried first and then saved in
 
 A server whose certificate comes from its own cluster is unknown to this machine. Pass
 the certificates of its authority with --ca, or the pin that muster ca show prints on
-the server with --ca-pin. On a terminal, you can also compare the pin when asked.`
+the server with --ca-pin. On a terminal, you can also compare the pin when asked.
+
+With an ssh:// URL, commands use your ssh to reach port 9000 on that machine's loopback.`
 
 const loginExamples = `  muster login https://ops.example:9000
   muster login https://ops.example/muster   # behind a reverse proxy
+  muster login ssh://root@ops.example
   muster login https://10.0.0.1:9000 --name prod --ca ca.crt --key-file admin.key`
 
 // loginFlags are the flags of `login`. Certificates come from the shared flag --ca.
@@ -65,8 +69,11 @@ func logIn(ctx context.Context, cli *kit.CLI, address string, flags loginFlags) 
 		return err
 	}
 	c := kit.SavedContext{Name: flags.name, Server: at}
-	if c.Name, err = chooseContextName(s, at, flags.name); err != nil {
+	if c.Name, err = ChooseContextName(s, at, flags.name); err != nil {
 		return err
+	}
+	if before := s.Find(c.Name); before != nil && before.Server == at {
+		c.SSH = before.SSH
 	}
 	if c.CA, err = trustServer(ctx, cli, at, flags.pin); err != nil {
 		return err
@@ -74,7 +81,7 @@ func logIn(ctx context.Context, cli *kit.CLI, address string, flags loginFlags) 
 	if c.Key, err = askForKey(ctx, cli, at); err != nil {
 		return err
 	}
-	key, err := tryKey(ctx, cli, c)
+	key, err := TryKey(ctx, cli, c)
 	if err != nil {
 		return err
 	}
@@ -89,8 +96,8 @@ func logIn(ctx context.Context, cli *kit.CLI, address string, flags loginFlags) 
 	})
 }
 
-// chooseContextName returns the name for a new context: the requested one, or one derived from the host.
-func chooseContextName(s *kit.Config, server, wish string) (string, error) {
+// ChooseContextName returns the name for a new context: the requested one, or one derived from the host.
+func ChooseContextName(s *kit.Config, server, wish string) (string, error) {
 	if wish != "" {
 		return wish, model.CheckName("--name", wish)
 	}
@@ -105,7 +112,7 @@ func chooseContextName(s *kit.Config, server, wish string) (string, error) {
 	}
 	name := strings.Trim(strings.ReplaceAll(u.Hostname(), ":", "-"), "-")
 	if s.Find(name) != nil {
-		name += "-" + u.Port()
+		name += "-" + cmp.Or(u.Port(), u.User.Username(), u.Scheme)
 	}
 	if model.CheckName("name", name) != nil || s.Find(name) != nil {
 		return "", exit.UsageError("no name for the context can be derived from the URL; give one with --name")
@@ -148,10 +155,16 @@ func firstWord(in io.Reader) (string, error) {
 	return line, nil
 }
 
-// tryKey verifies the key by asking the server for its owner.
-func tryKey(ctx context.Context, cli *kit.CLI, c kit.SavedContext) (*client.AccessKey, error) {
+// TryKey verifies the key of a context by asking the server for its owner.
+func TryKey(ctx context.Context, cli *kit.CLI, c kit.SavedContext) (*client.AccessKey, error) {
 	t := &kit.Endpoint{URL: c.Server, Key: c.Key, KeySource: "this login"}
 	cli.Endpoint = t
+	if err := t.UseTunnel(&c); err != nil {
+		return nil, err
+	}
+	if err := t.OpenTunnel(ctx); err != nil {
+		return nil, err
+	}
 	if c.CA != "" {
 		roots, err := auth.DecodeBundle([]byte(c.CA))
 		if err != nil {
@@ -186,7 +199,8 @@ func trustServer(ctx context.Context, cli *kit.CLI, server, pin string) (string,
 		return string(text), nil
 	case !strings.HasPrefix(server, "https://"):
 		if pin != "" {
-			return "", exit.UsageError("--ca-pin needs TLS, and %s is an http URL; use https://", server)
+			return "", exit.UsageError("--ca-pin needs TLS, and %s is an %s URL; use https://",
+				server, strings.Split(server, ":")[0])
 		}
 		return "", nil
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"net"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -90,7 +91,7 @@ func createToken(ctx context.Context, cli *kit.CLI, flags tokenFlags) error {
 	if err != nil {
 		return err
 	}
-	host, err := FindJoinHost(cli, flags.host)
+	host, err := FindJoinHost(ctx, cli, flags.host)
 	if err != nil {
 		return err
 	}
@@ -132,7 +133,7 @@ func printServerToken(cli *kit.CLI, made *client.CreatedToken, host string) erro
 }
 
 // FindJoinHost returns the server's address for --join.
-func FindJoinHost(cli *kit.CLI, wish string) (string, error) {
+func FindJoinHost(ctx context.Context, cli *kit.CLI, wish string) (string, error) {
 	if wish != "" {
 		// Only the address is validated; the token does not exist yet.
 		_, err := auth.ParseJoin(auth.JoinToken{ID: "t-0"}.Text() + "@" + wish)
@@ -147,6 +148,12 @@ func FindJoinHost(cli *kit.CLI, wish string) (string, error) {
 	}
 	if cli.Endpoint.Local != nil {
 		return hostOfHere(cli, cli.Endpoint.Local.Addr), nil
+	}
+	if tunnel := cli.Endpoint.Tunnel; tunnel != nil {
+		name, _ := tunnel.HostName(ctx)
+		cli.Notify("machines join without ssh, so the server needs MUSTER_LISTEN=0.0.0.0:%d in "+
+			"/etc/default/muster-server, and that port open for them", auth.DefaultPort)
+		return net.JoinHostPort(name, strconv.Itoa(auth.DefaultPort)), nil
 	}
 	u, err := url.Parse(cli.Endpoint.URL)
 	if err != nil {

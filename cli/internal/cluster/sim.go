@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/cli/internal/buildversion"
+	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/sim"
@@ -56,6 +57,9 @@ func SimCommand(cli *kit.CLI) *cobra.Command {
 			t, err := cli.ResolveEndpoint()
 			if err != nil {
 				return err
+			}
+			if t.Tunnel != nil {
+				return exit.UsageError("a load test cannot use ssh; run it on the server's machine, or with --server https://…")
 			}
 			cli.WarnOfPlainText(t)
 			o.Server = t.ClientOptions(0)

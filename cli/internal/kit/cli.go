@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"context"
 	"io"
 	"time"
 
@@ -44,6 +45,9 @@ func (cli *CLI) Connect() (*client.Client, error) {
 	}
 	t, err := cli.ResolveEndpoint()
 	if err != nil {
+		return nil, err
+	}
+	if err := t.OpenTunnel(context.Background()); err != nil { // Ctrl-C reaches ssh itself
 		return nil, err
 	}
 	cli.WarnOfPlainText(t)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/remote"
 	"github.com/muster-cloud/muster/cli/internal/yamlfile"
 	"github.com/muster-cloud/muster/keyfile"
 	"github.com/muster-cloud/muster/model"
@@ -25,10 +26,11 @@ type Config struct {
 
 // SavedContext is a server with its access key.
 type SavedContext struct {
-	Name   string `json:"name"`
-	Server string `json:"server"`
-	Key    string `json:"key,omitempty"` // empty: logged out
-	CA     string `json:"ca,omitempty"`  // PEM certificates to verify the server; empty: those of this machine
+	Name   string   `json:"name"`
+	Server string   `json:"server"`
+	Key    string   `json:"key,omitempty"` // empty: logged out
+	CA     string   `json:"ca,omitempty"`  // PEM certificates to verify the server; empty: those of this machine
+	SSH    []string `json:"ssh,omitempty"` // options for ssh, if Server is an ssh:// URL
 }
 
 // configPath returns the path of the file, below XDG_CONFIG_HOME or ~/.config.
@@ -165,8 +167,12 @@ func sameServer(one, other string) bool {
 	return errA == nil && errB == nil && a == b
 }
 
-// ParseOrigin returns scheme, host and port of a URL in a normalized form.
+// ParseOrigin returns scheme, host and port of a URL in a normalized form, for ssh with the user.
 func ParseOrigin(text string) (string, error) {
+	if remote.IsURL(text) {
+		address, err := remote.ParseAddress(text)
+		return address.URL(), err
+	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return "", exit.UsageError("%s is not the address of a server: use one such as https://ops.example:9000",

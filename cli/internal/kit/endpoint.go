@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"os"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -18,6 +20,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/buildversion"
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/remote"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/loopback"
 	"github.com/muster-cloud/muster/internal/textfile"
@@ -37,6 +40,7 @@ const MaxCAFile = 16 << 20
 // Endpoint is the server that a command connects to, with the credentials for it.
 type Endpoint struct {
 	URL        string
+	Tunnel     *remote.Tunnel          // nil: the URL is not one of ssh
 	Local      *LocalServer            // nil: not a server that announced itself on this machine
 	IsAdminKey bool                    // the key is the server's own ADMIN key
 	Named      bool                    // the server was named by a flag, a variable or a context
@@ -84,6 +88,9 @@ func (cli *CLI) ResolveEndpoint() (*Endpoint, error) {
 func (cli *CLI) findEndpoint() (*Endpoint, error) {
 	t, context, err := cli.chooseServer()
 	if err != nil {
+		return nil, err
+	}
+	if err := t.UseTunnel(context); err != nil {
 		return nil, err
 	}
 	if err := cli.FindCredentials(t, context); err != nil {
@@ -159,8 +166,8 @@ func (cli *CLI) LocalServers() []local.Server { return local.Servers(local.Looku
 // runs here on another address, it uses that one.
 func (cli *CLI) findLocalServer(t *Endpoint) (*LocalServer, error) {
 	u, err := url.Parse(t.URL)
-	if _, invalid := ParseOrigin(t.URL); err != nil || invalid != nil {
-		return nil, nil // the client reports the invalid URL
+	if _, invalid := ParseOrigin(t.URL); err != nil || invalid != nil || remote.IsURL(t.URL) {
+		return nil, nil // the client reports an invalid URL
 	}
 	// origin has validated it
 	port, _ := strconv.ParseUint(cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme]), 10, 16)
@@ -300,6 +307,11 @@ func (t *Endpoint) ClientOptions(timeout time.Duration) client.Options {
 		Within:    timeout,
 		Servers:   t.others,
 	}
+	if t.Tunnel != nil {
+		o.URL = tunnelURL
+		o.Transport = &http.Transport{DialContext: t.Tunnel.DialContext, IdleConnTimeout: 90 * time.Second}
+		return o
+	}
 	if len(t.Roots) > 0 {
 		o.Trust = func() auth.Trust { return auth.Trust{Roots: t.Roots} }
 	}
@@ -316,6 +328,9 @@ func (cli *CLI) ExplainError(err error) error {
 			"the server at %s was still starting; run the command again", output.Redact(cli.Endpoint.URL))
 	case model.CodeOf(err) == model.Unauthenticated:
 		return cli.Endpoint.ExplainRefusal(err)
+	case model.CodeOf(err) == model.Unavailable && cli.Endpoint.Tunnel != nil:
+		message := strings.ReplaceAll(err.Error(), tunnelURL, cli.Endpoint.URL)
+		return &model.Error{Code: model.Unavailable, Err: err, Message: message}
 	case model.CodeOf(err) == model.Unavailable:
 		return cli.Endpoint.explainNoServer(err)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
-	"github.com/muster-cloud/muster/cli/machine"
+	"github.com/muster-cloud/muster/cli/internal/remote"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/loopback"
 	"github.com/muster-cloud/muster/model"
@@ -29,9 +29,9 @@ const machineAddLong = `Install muster on other machines with ssh, and join them
 login is root's, or that of a user with sudo that asks for no password. The machines need
 systemd 252 or later, as in Debian 12.
 
-Without --package, this program is copied to /usr/local, with its units. A machine that has
-joined this cluster before is upgraded and stays the same node. If a step fails, the machine
-is left as it was.
+Without --package, this program is copied to /usr/local, with its units; the client sends the
+package beside it. A machine that has joined this cluster before is upgraded and stays the
+same node. If a step fails, the machine is left as it was.
 
 Arguments after -- are options for ssh, whose configuration and known host keys apply.`
 
@@ -102,7 +102,7 @@ func (f *machineFlags) check(hosts []string) error {
 }
 
 // login returns how to reach a machine. Options of the command line come first, because ssh uses the first of each.
-func (f *machineFlags) login(host string, servers []string) machine.Login {
+func (f *machineFlags) login(host string, servers []string) remote.Login {
 	options := append([]string{}, f.options...)
 	if f.port != 0 {
 		options = append(options, "-p", fmt.Sprint(f.port))
@@ -110,7 +110,7 @@ func (f *machineFlags) login(host string, servers []string) machine.Login {
 	if f.identity != "" {
 		options = append(options, "-i", f.identity)
 	}
-	return machine.Login{Host: host, Options: options, Servers: servers}
+	return remote.Login{Host: host, Options: options, Servers: servers}
 }
 
 // addMachines adds machines one after the other. A failure does not keep the others from being added.
@@ -119,7 +119,7 @@ func addMachines(ctx context.Context, cli *kit.CLI, hosts []string, flags machin
 	if err != nil {
 		return err
 	}
-	servers, err := serverAddresses(cli, flags.host)
+	servers, err := serverAddresses(ctx, cli, flags.host)
 	if err != nil {
 		return err
 	}
@@ -156,14 +156,14 @@ func addMachines(ctx context.Context, cli *kit.CLI, hosts []string, flags machin
 }
 
 // serverAddresses returns the addresses HOST:PORT at which other machines may reach the server, the most likely first.
-func serverAddresses(cli *kit.CLI, wish string) ([]string, error) {
+func serverAddresses(ctx context.Context, cli *kit.CLI, wish string) ([]string, error) {
 	if wish == "" && cli.Endpoint.Local == nil {
 		if loopback.IsURL(cli.Endpoint.URL) {
 			return nil, model.Errorf(model.Conflict,
 				"other machines cannot reach %s; name an address that they reach with --host", cli.Endpoint.URL)
 		}
 		var err error
-		if wish, err = access.FindJoinHost(cli, ""); err != nil {
+		if wish, err = access.FindJoinHost(ctx, cli, ""); err != nil {
 			return nil, err
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
-	"github.com/muster-cloud/muster/cli/machine"
+	"github.com/muster-cloud/muster/cli/internal/remote"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/phrase"
 	"github.com/muster-cloud/muster/model"
@@ -37,7 +37,7 @@ func (m *newMachine) begin(step string) { m.Notify("%s: %s", m.host, output.OneL
 
 // sayWords prints the lines that a machine printed before the one in the error.
 func (m *newMachine) sayWords(err error) {
-	if failed, ok := errors.AsType[*machine.StepError](err); ok && len(failed.Words) > 1 {
+	if failed, ok := errors.AsType[*remote.StepError](err); ok && len(failed.Words) > 1 {
 		for _, line := range failed.Words[:len(failed.Words)-1] {
 			m.begin("| " + line)
 		}
@@ -47,29 +47,29 @@ func (m *newMachine) sayWords(err error) {
 // add installs muster on the machine and returns its node.
 func (m *newMachine) add(ctx context.Context) (*client.Node, error) {
 	m.begin("connect")
-	remote, err := machine.Connect(ctx, m.flags.login(m.host, m.servers))
+	login, err := remote.Connect(ctx, m.flags.login(m.host, m.servers))
 	if err != nil {
 		return nil, err
 	}
-	defer remote.Close()
-	payload, err := machine.Choose(remote.Facts, m.flags.packages)
+	defer login.Close()
+	payload, err := remote.Choose(login.Facts, m.flags.packages)
 	if err != nil {
 		return nil, err
 	}
-	if remote.Facts.Node == "" {
-		if err := m.join(ctx, remote, payload); err != nil {
+	if login.Facts.Node == "" {
+		if err := m.join(ctx, login, payload); err != nil {
 			return nil, err
 		}
-		return m.awaitAgent(ctx, remote.Facts.Node, 0)
+		return m.awaitAgent(ctx, login.Facts.Node, 0)
 	}
-	return m.upgrade(ctx, remote, payload)
+	return m.upgrade(ctx, login, payload)
 }
 
 // upgrade installs muster on a machine that has joined. It stays the same node.
 func (m *newMachine) upgrade(
-	ctx context.Context, remote *machine.Connection, payload machine.Payload,
+	ctx context.Context, login *remote.Connection, payload remote.Payload,
 ) (*client.Node, error) {
-	before, err := m.node(ctx, remote.Facts.Node)
+	before, err := m.node(ctx, login.Facts.Node)
 	if err != nil {
 		return nil, err
 	}
@@ -78,15 +78,15 @@ func (m *newMachine) upgrade(
 			"the machine is the node %s already, and nodes keep their names; leave out --name to upgrade it", before.ID)
 	}
 	m.begin("upgrade the node " + string(before.ID) + ", which keeps its role and labels")
-	if err := remote.Install(ctx, payload, m.begin); err != nil {
+	if err := login.Install(ctx, payload, m.begin); err != nil {
 		return nil, err
 	}
-	return m.awaitAgent(ctx, remote.Facts.Node, before.Incarnation)
+	return m.awaitAgent(ctx, login.Facts.Node, before.Incarnation)
 }
 
 // join installs muster on a machine that has not joined, with a token for it alone.
-func (m *newMachine) join(ctx context.Context, remote *machine.Connection, payload machine.Payload) error {
-	server := remote.Facts.Server
+func (m *newMachine) join(ctx context.Context, login *remote.Connection, payload remote.Payload) error {
+	server := login.Facts.Server
 	if server == "" {
 		return model.Errorf(model.Conflict,
 			"the machine does not reach the server at %s; open that port in the firewall, or name another address "+
@@ -104,7 +104,7 @@ func (m *newMachine) join(ctx context.Context, remote *machine.Connection, paylo
 		payload.Settings += "MUSTER_ID=" + m.flags.name + "\n"
 	}
 	m.begin("reaches the server at " + server)
-	if err = remote.Install(ctx, payload, m.begin); err != nil {
+	if err = login.Install(ctx, payload, m.begin); err != nil {
 		_, _ = m.api.RevokeJoinToken(context.WithoutCancel(ctx), made.JoinToken.ID) // if this fails, the token expires
 	}
 	return withNameFlag(err)
@@ -112,7 +112,7 @@ func (m *newMachine) join(ctx context.Context, remote *machine.Connection, paylo
 
 // withNameFlag replaces the agent's flag --id in the advice of a failed step with --name, which sets it.
 func withNameFlag(err error) error {
-	if failed, ok := errors.AsType[*machine.StepError](err); ok {
+	if failed, ok := errors.AsType[*remote.StepError](err); ok {
 		flags := strings.NewReplacer("another --id", "another --name", "the node with --id", "the node with --name")
 		for k, line := range failed.Words {
 			failed.Words[k] = flags.Replace(line)

@@ -1,4 +1,4 @@
-package machine
+package remote
 
 import (
 	"bufio"
@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -16,12 +17,18 @@ import (
 //go:embed remote.sh
 var script string
 
+//go:embed cluster.sh
+var clusterScript string
+
 // bootstrap reads a script from the first line of standard input and runs it as root. It works with every login shell.
 const bootstrap = `sh -c 'run="read -r line; eval \"\$(echo \"\$line\" | base64 -d)\""; ` +
 	`if [ "$(id -u)" = 0 ]; then exec sh -c "$run"; fi; exec sudo -n sh -c "$run"'`
 
 // mark begins each line that the script sends to its caller.
 const mark = "@muster "
+
+// outputDelay limits the wait for the output of an ssh that has ended. A shared connection may keep its pipes open.
+const outputDelay = time.Second
 
 // Login describes how to reach a machine.
 type Login struct {
@@ -44,6 +51,8 @@ type Facts struct {
 // Connection is a login to a machine. Close it after use.
 type Connection struct {
 	Facts Facts
+	Site  Site // only after Examine
+	key   string
 	ssh   *exec.Cmd
 	in    io.WriteCloser
 	out   *bufio.Scanner
@@ -53,10 +62,16 @@ type Connection struct {
 // Connect logs in with the system's ssh and returns facts about the machine, without changing it. The login ends with
 // ctx. The error is a *StepError.
 func Connect(ctx context.Context, l Login) (*Connection, error) {
+	return startScript(ctx, l, "servers='"+strings.Join(l.Servers, " ")+"'\n"+script+"add_machine", func(string) {})
+}
+
+// startScript runs a script on a machine until it is ready.
+func startScript(ctx context.Context, l Login, text string, begin func(step string)) (*Connection, error) {
 	c := &Connection{}
 	args := append(append([]string{"-T"}, l.Options...), "-o", "ServerAliveInterval=15", "--", l.Host, bootstrap)
 	c.ssh = exec.CommandContext(ctx, "ssh", args...)
 	c.ssh.Stderr = &c.said
+	c.ssh.WaitDelay = outputDelay
 	in, err := c.ssh.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -66,16 +81,19 @@ func Connect(ctx context.Context, l Login) (*Connection, error) {
 		return nil, err
 	}
 	if err := c.ssh.Start(); err != nil {
-		return nil, model.Errorf(model.Invalid, "the program ssh cannot be started: %w; install openssh-client", err)
+		return nil, cannotStart(err)
 	}
 	c.in, c.out = in, bufio.NewScanner(out)
-	text := "servers='" + strings.Join(l.Servers, " ") + "'\n" + script
 	_, _ = io.WriteString(c.in, base64.StdEncoding.EncodeToString([]byte(text))+"\n") // if it fails, so does follow
-	if err := c.follow("connect", "ready", nil); err != nil {
+	if err := c.follow("connect", "ready", begin); err != nil {
 		c.Close()
 		return nil, err
 	}
 	return c, nil
+}
+
+func cannotStart(err error) error {
+	return model.Errorf(model.Invalid, "the program ssh cannot be started: %w; install openssh-client", err)
 }
 
 // Close ends the login. An installation that is complete on the machine continues there.
@@ -99,6 +117,10 @@ func (c *Connection) follow(step, last string, begin func(step string)) error {
 			return nil
 		case "fact":
 			c.Facts.set(text)
+		case "site":
+			c.Site.set(text)
+		case "key":
+			c.key = text
 		case "step":
 			step = text
 			begin(step)

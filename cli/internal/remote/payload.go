@@ -1,4 +1,4 @@
-package machine
+package remote
 
 import (
 	"archive/tar"
@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/muster-cloud/muster/cli/internal/buildversion"
 	"github.com/muster-cloud/muster/examples/systemd"
 	"github.com/muster-cloud/muster/model"
 )
@@ -35,31 +36,86 @@ func archNames() map[string]string {
 }
 
 // Choose returns the payload for a machine: the package that fits, from a file or a directory, or without one this
-// program.
+// program. If this program is only a client or cannot run there, it is the package of its version beside it.
 // CONFLICT: the machine cannot take it; INVALID: there is no package for it.
 func Choose(f Facts, packages string) (Payload, error) {
+	if err := checkSystem(f); err != nil {
+		return Payload{}, err
+	}
+	runsThere := !buildversion.ClientOnly && f.Arch == runtime.GOARCH
 	switch {
-	case f.Systemd == 0:
+	case f.Installed == "program" && !runsThere:
 		return Payload{}, model.Errorf(model.Conflict,
-			"%s is not run by systemd; install muster there as docs/reference/nodes.md says", f.System)
-	case f.Systemd < minSystemd:
-		return Payload{}, model.Errorf(model.Conflict,
-			"%s has systemd %d, and muster needs %d or later; upgrade the machine", f.System, f.Systemd, minSystemd)
-	case packages != "" && f.Installed == "program":
+			"muster is installed there without a package; upgrade it with the whole program for linux/%s", f.Arch)
+	case f.Installed == "program" && packages != "":
 		return Payload{}, model.Errorf(model.Conflict,
 			"muster is installed there without a package; leave out --package")
-	case packages == "" && f.Installed == "package":
-		return Payload{}, model.Errorf(model.Conflict,
-			"muster is installed there from a package; upgrade it with --package FILE, from make package")
-	case packages == "" && f.Arch != runtime.GOARCH:
-		return Payload{}, model.Errorf(model.Conflict,
-			"the machine is %s, and this program is for %s; run make package in a checkout, then add the machine with "+
-				"--package bin/packages", f.Arch, runtime.GOARCH)
-	case packages == "":
+	case packages != "":
+		path, err := findPackage(f, packages)
+		return Payload{Package: path}, err
+	case runsThere && f.Installed != "package":
 		return Payload{}, nil
 	}
-	path, err := findPackage(f, packages)
-	return Payload{Package: path}, err
+	if path := findOwnPackage(f); path != "" {
+		return Payload{Package: path}, nil
+	}
+	if runsThere {
+		return Payload{}, model.Errorf(model.Conflict,
+			"muster is installed there from a package; upgrade it with --package FILE, from make package")
+	}
+	return Payload{}, model.Errorf(model.Conflict,
+		"this program has no server and agent for linux/%s; put the %s package of version %s beside it, or run "+
+			"make package in a checkout on Linux and give --package bin/packages",
+		f.Arch, f.Format, buildversion.Current())
+}
+
+func checkSystem(f Facts) error {
+	switch {
+	case f.Systemd == 0:
+		return model.Errorf(model.Conflict,
+			"%s is not run by systemd; install muster there as docs/reference/nodes.md says", f.System)
+	case f.Systemd < minSystemd:
+		return model.Errorf(model.Conflict,
+			"%s has systemd %d, and muster needs %d or later; upgrade the machine", f.System, f.Systemd, minSystemd)
+	case f.Arch != "amd64" && f.Arch != "arm64":
+		return model.Errorf(model.Conflict, "the machine is %s, and muster runs on amd64 and arm64", f.Arch)
+	}
+	return nil
+}
+
+// packageName returns a package's file name without its architecture and format, or "" if it is for other machines.
+func packageName(f Facts, path string) string {
+	for suffix, arch := range archNames() {
+		name, found := strings.CutSuffix(filepath.Base(path), suffix)
+		if found && arch == f.Arch && strings.HasSuffix(suffix, "."+f.Format) {
+			return name
+		}
+	}
+	return ""
+}
+
+// findOwnPackage returns the package for a machine that lies beside this program and has its version, or "".
+func findOwnPackage(f Facts) string {
+	self, err := os.Executable()
+	if err == nil {
+		self, err = filepath.EvalSymlinks(self)
+	}
+	if err != nil {
+		return ""
+	}
+	// Formats and download sites spell the punctuation of a version differently.
+	normalize := strings.NewReplacer("-", ".", "_", ".", "~", ".", "+", ".").Replace
+	want := "muster-" + buildversion.Current()
+	if f.Format == "rpm" {
+		want += "-1"
+	}
+	entries, _ := os.ReadDir(filepath.Dir(self)) // an unreadable directory offers none
+	for _, entry := range entries {
+		if normalize(packageName(f, entry.Name())) == normalize(want) {
+			return filepath.Join(filepath.Dir(self), entry.Name())
+		}
+	}
+	return ""
 }
 
 // findPackage returns the package for a machine.
@@ -74,10 +130,8 @@ func findPackage(f Facts, path string) (string, error) {
 	}
 	var fitting []string
 	for _, path := range paths {
-		for suffix, arch := range archNames() {
-			if strings.HasSuffix(path, suffix) && arch == f.Arch && strings.HasSuffix(suffix, "."+f.Format) {
-				fitting = append(fitting, path)
-			}
+		if packageName(f, path) != "" {
+			fitting = append(fitting, path)
 		}
 	}
 	switch len(fitting) {

@@ -1,12 +1,17 @@
-# Runs as root on a machine that is added, see doc.go. $servers are the addresses HOST:PORT of the cluster's server.
+# Runs as root on a machine, see doc.go. The caller appends the call of a function, such as add_machine.
+# $servers are the addresses HOST:PORT of the cluster's server.
 # Lines for the caller begin with @muster; everything else is only shown if the connection fails.
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export NEEDRESTART_SUSPEND=1 # apt may run before the rule that protects instances is installed
 umask 022
 exec 3>&1 >&2
 settings=/etc/default/muster-agent
-state=$(sed -n "s/^MUSTER_STATE_DIR=[\"']*\([^\"']*\).*/\1/p" $settings 2>/dev/null | tail -n 1)
-state=${state:-/var/lib/muster}
+
+setting() { # server or agent, name, default
+	value=$(sed -n "s/^MUSTER_$2=[\"']*\([^\"']*\).*/\1/p" "/etc/default/muster-$1" 2>/dev/null | tail -n 1)
+	echo "${value:-$3}"
+}
+state=$(setting agent STATE_DIR /var/lib/muster)
 
 # tell ignores a caller that has gone, because an installation that has begun has to end.
 tell() { (trap '' PIPE && printf '@muster %s\n' "$*" 2>/dev/null >&3) || :; }
@@ -47,7 +52,7 @@ format() {
 
 empty() { [ -z "$(ls -A "$state" /var/lib/muster-server 2>/dev/null | grep -v ':$')" ]; }
 
-# run runs a function as a step. If it fails, run reports its last words and undoes everything.
+# run runs a function as a step. If it fails, run reports its last words and calls the function $on_failure.
 run() { # function, description
 	tell "step $2"
 	(
@@ -56,7 +61,7 @@ run() { # function, description
 	) >"$work/log" 2>&1
 	[ $? -ne 0 ] || return 0
 	tail -n 12 "$work/log" | while read -r line; do tell "word $line"; done
-	undo >"$work/log" 2>&1
+	"${on_failure:-:}" >"$work/log" 2>&1
 	tell failed
 	exit 1
 }
@@ -152,28 +157,36 @@ start_agent() {
 		put 0600 "$work/settings" $settings
 	fi
 	systemctl --quiet enable muster-agent
-	systemctl restart muster-agent 2>/dev/null || explain_agent
+	systemctl restart muster-agent 2>/dev/null || explain agent
+	await_join
+}
+
+await_join() {
 	tries=0
 	until [ -n "$(uid)" ]; do
 		tries=$((tries + 1))
-		[ $tries -le 120 ] || explain_agent
+		[ $tries -le 120 ] || explain agent
 		sleep 0.5
 	done
 	# The token has no effect any more, nor has one that was tried before.
 	[ ! -e "$work/join" ] || sed -i '/^MUSTER_JOIN=/d' $settings
 }
 
-explain_agent() {
-	said=$(journalctl --quiet --no-pager --output=cat --lines=3 --since="@$began" _SYSTEMD_UNIT=muster-agent.service)
-	echo "${said:-the agent did not start, and printed nothing}"
+explain() { # server or agent
+	said=$(journalctl --quiet --no-pager --output=cat --lines=3 --since="@$began" "_SYSTEMD_UNIT=muster-$1.service")
+	echo "${said:-the $1 did not start, and printed nothing}"
 	exit 1
+}
+
+restore_files() {
+	while read -r path; do
+		if [ -e "$work/old$path" ]; then mv -f "$work/old$path" "$path"; else rm -f "$path"; fi
+	done <"$work/changed"
 }
 
 undo() {
 	[ -n "$active" ] || systemctl disable --now muster-agent
-	while read -r path; do
-		if [ -e "$work/old$path" ]; then mv -f "$work/old$path" "$path"; else rm -f "$path"; fi
-	done <"$work/changed"
+	restore_files
 	if [ -z "$installed" ] && [ "$(kind)" = package ]; then
 		case $(format) in
 		deb) if [ -n "$fresh" ]; then dpkg --purge muster; else dpkg --remove muster; fi ;;
@@ -185,33 +198,63 @@ undo() {
 	[ -z "$active" ] || systemctl restart muster-agent
 }
 
-installed=$(kind)
-tell "fact system $(. /etc/os-release && echo "$PRETTY_NAME")"
-tell "fact machine $(uname -m)"
-[ ! -d /run/systemd/system ] || tell "fact systemd $(systemctl --version | sed -n '1s/^systemd \([0-9]*\).*/\1/p')"
-tell "fact format $(format)"
-tell "fact installed $installed"
-tell "fact node $(uid)"
-[ -n "$(uid)" ] || tell "fact server $(reachable)"
-tell ready
-read -r answer && [ "$answer" = install ] || exit 0
+# lock waits for another installation, such as one whose caller was interrupted.
+lock() {
+	[ -d /run/systemd/system ] || return 0 # the caller refuses this machine
+	(umask 077 && : >>/run/muster-install.lock)
+	exec 9</run/muster-install.lock
+	flock -n 9 && return
+	tell "step wait for an installation that still runs there"
+	flock 9
+}
 
-active=$({ systemctl is-active --quiet muster-agent || systemctl is-enabled --quiet muster-agent; } && echo yes)
-fresh=$(empty && echo yes)
-work=$(mktemp -d /var/lib/muster-add.XXXXXX) || exit 1
-trap 'rm -rf "$work"' EXIT
-: >"$work/changed"
-run unpack "copy muster"
-if [ -e "$work/muster" ]; then
-	run try_program "check that it runs there"
-	needed=$(missing | tr '\n' ' ')
-	[ -z "$needed" ] || run install_missing "install what agents need: $needed"
-	run install_program "install muster in /usr/local"
-else
-	run install_package "install the package"
-fi
-# The default image of launches. A node that only runs imported images works without it.
-[ -z "$fresh" ] || MUSTER_STATE_DIR=$state muster image build-minimal >/dev/null 2>&1 || :
-run start_agent "start the agent"
-tell "fact node $(uid)"
-tell done
+tell_facts() {
+	lock
+	tell "fact system $( (. /etc/os-release && echo "$PRETTY_NAME") 2>/dev/null || uname -s)"
+	tell "fact machine $(uname -m)"
+	[ ! -d /run/systemd/system ] || tell "fact systemd $(systemctl --version | sed -n '1s/^systemd \([0-9]*\).*/\1/p')"
+	tell "fact format $(format)"
+	tell "fact installed $(kind)"
+	tell "fact node $(uid)"
+	exec 9<&- # a caller whose network has gone may be waited for very long
+}
+
+# receive waits for the caller's answer, and unpacks its files. It takes the lock once it needs the caller no more.
+receive() {
+	tell ready
+	read -r answer || exit 0
+	work=$(mktemp -d /var/lib/muster-add.XXXXXX) || exit 1
+	trap 'rm -rf "$work"' EXIT
+	: >"$work/changed"
+	[ "$answer" != install ] || run unpack "copy muster"
+	lock
+}
+
+install_muster() {
+	if [ -e "$work/muster" ]; then
+		run try_program "check that it runs there"
+		needed=$(missing | tr '\n' ' ')
+		[ -z "$needed" ] || run install_missing "install what agents need: $needed"
+		run install_program "install muster in /usr/local"
+	else
+		run install_package "install the package"
+	fi
+}
+
+# build_image creates the default image of launches. A node that only runs imported images works without it.
+build_image() { MUSTER_STATE_DIR=$state muster image build-minimal >/dev/null 2>&1 || :; }
+
+add_machine() {
+	tell_facts
+	[ -n "$(uid)" ] || tell "fact server $(reachable)"
+	receive
+	installed=$(kind)
+	active=$({ systemctl is-active --quiet muster-agent || systemctl is-enabled --quiet muster-agent; } && echo yes)
+	fresh=$(empty && echo yes)
+	on_failure=undo
+	install_muster
+	[ -z "$fresh" ] || build_image
+	run start_agent "start the agent"
+	tell "fact node $(uid)"
+	tell done
+}

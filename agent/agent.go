@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -18,6 +19,10 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/internal/apporder"
+	"github.com/muster-cloud/muster/agent/internal/loop"
+	"github.com/muster-cloud/muster/agent/internal/part/sessions"
+	"github.com/muster-cloud/muster/agent/internal/part/traffic"
+	"github.com/muster-cloud/muster/agent/internal/part/volumes"
 	"github.com/muster-cloud/muster/internal/diskreserve"
 	"github.com/muster-cloud/muster/model"
 )
@@ -76,26 +81,44 @@ type Options struct {
 	hostname string
 }
 
+// Router connects the node's instances with those of other nodes.
+type Router interface {
+	// Route sets the routes for these peers. It is called when the peers have changed, and with every heartbeat,
+	// because other programs on the host may have changed the routes.
+	Route(ctx context.Context, peers *model.Peers) error
+}
+
+// IngressOptions configure how a node answers for the hosts of apps. The zero value works.
+type IngressOptions struct {
+	Address        string         // IP address to listen on; default all
+	HTTPPort       int            // default 80
+	HTTPSPort      int            // default 443
+	TrustedProxies []netip.Prefix // may name the client, by header or PROXY protocol; default none
+	AnyPorts       bool           // other ports are chosen if these are in use at the agent's start
+	EndsWithAgent  bool           // default: it continues
+}
+
 // Agent is the process on a node. See the package documentation.
 type Agent struct {
 	o Options
 
-	fetchDue, passDue, reportDue, registerDue, attendDue, routeDue, tasksDue, storeDue, pathsDue signal
+	fetchDue, passDue, reportDue, registerDue, storeDue loop.Signal
 
-	services  *deploy.Manager
-	directory *directoryCopy
-	order     *apporder.Tracker
-	ranking   diskRanking
-	ingress   *ingressState  // nil: the node has none
-	sessions  sync.WaitGroup // running commands
+	services *deploy.Manager
+	volumes  *volumes.Part
+	traffic  *traffic.Part
+	sessions *sessions.Part
+	order    *apporder.Tracker
+	ranking  diskRanking
+
+	partFailure chan error // ends the agent
 
 	portMu sync.Mutex // guards port; taken before mu
 	port   port       // for nudges
 	ports  chan port  // to serve, one after the other
 
-	mu      sync.Mutex
-	state   state
-	volumes volumeState
+	mu    sync.Mutex
+	state state
 }
 
 // state is shared by the agent's goroutines. mu guards all of it.
@@ -118,21 +141,16 @@ type state struct {
 	past         map[string]bool             // machines that had ended before this agent started and stay ended
 	preparing    bool                        // a launch by an earlier agent is still in progress
 	looking      bool                        // lookAgain runs
-	removing     bool                        // volumes are being removed
 	disks        map[string]diskFigure       // of running machines
 	accepted     *model.ReportInstancesInput // the last report that the registry accepted; nil: unknown
 	reportedAt   time.Time                   // when the last report was sent
 	sequence     int64
 	taken        int64             // sequence of accepted; 0: it came with a registration
 	usage        *model.UsageInput // the last measurement; nil: none yet
-	peers        *model.Peers      // the last ones; nil: not fetched yet
-	peersTag     string            // from the answer to the last heartbeat
-	hangUp       func()            // closes the connection for the registry's requests; nil: there is none
 	// conditions are the node's problems, by the part of the agent that has found them.
 	conditions map[string][]model.NodeConditionInput
-	results    map[taskID]model.VolumeTaskResult // of the assigned tasks that have ended
-	records    serviceRecords                    // from the last assignments, or from an earlier agent
-	offline    *offlinePlan                      // stored in an earlier boot; nil: none
+	records    serviceRecords // from the last assignments, or from an earlier agent
+	offline    *offlinePlan   // stored in an earlier boot; nil: none
 }
 
 // New returns an agent. Run starts its work. INVALID: a required option is missing.
@@ -171,19 +189,20 @@ func New(o Options) (*Agent, error) {
 		return nil, err
 	}
 	a := &Agent{
-		o: o, ports: make(chan port, 1),
-		fetchDue: newSignal(), passDue: newSignal(), reportDue: newSignal(),
-		registerDue: newSignal(), attendDue: newSignal(), routeDue: newSignal(), tasksDue: newSignal(),
-		storeDue: newSignal(), pathsDue: newSignal(),
+		o: o, ports: make(chan port, 1), partFailure: make(chan error),
+		fetchDue: loop.NewSignal(), passDue: loop.NewSignal(), reportDue: loop.NewSignal(),
+		registerDue: loop.NewSignal(), storeDue: loop.NewSignal(),
 		state: state{
 			interval: o.Interval,
 			busy:     map[string]step{}, failed: map[string]string{},
-			pulls: map[string]pull{}, results: map[taskID]model.VolumeTaskResult{},
+			pulls:  map[string]pull{},
 			remove: map[string]bool{}, revive: map[string]bool{},
 		},
 	}
+	a.traffic = a.newTraffic()
 	a.services = deploy.New(a.deployment())
-	a.directory = newDirectoryCopy(o)
+	a.volumes = a.newVolumes()
+	a.sessions = a.newSessions()
 	host, _ := o.Driver.(apporder.Host)
 	a.order = apporder.NewTracker(apporder.Options{
 		Host:    host,
@@ -192,7 +211,7 @@ func New(o Options) (*Agent, error) {
 		Logger:  o.Logger,
 	})
 	if host != nil {
-		a.directory.consumers = append(a.directory.consumers, a.order)
+		a.traffic.AddConsumer(a.order)
 	}
 	return a, nil
 }
@@ -221,45 +240,33 @@ func (a *Agent) Run(ctx context.Context) error {
 	defer func() { _ = a.port.listener.Close() }()
 
 	a.limitTotalMemory(ctx)
-	a.prepareIngress()
-	a.loadDirectory(ctx)
+	a.traffic.Prepare(ctx)
 	if len(file.read().Revive) > 0 {
 		a.order.NoteBoot()
 		a.ranking.update(a.rankDiskUsers(ctx))
 	}
 	whole := ctx
 	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return a.awaitPartFailure(ctx) })
 	group.Go(func() error { return a.serve(ctx) })
 	group.Go(func() error { return a.beat(ctx) })
 	group.Go(func() error { return a.fetch(ctx) })
 	group.Go(func() error { return a.keepOfflinePlan(ctx) })
 	group.Go(func() error { return a.report(ctx) })
 	group.Go(func() error { return a.watch(ctx) })
-	group.Go(func() error { return a.attend(ctx) })
-	group.Go(func() error { return a.trimAppLogs(ctx) })
+	group.Go(func() error { return a.sessions.Run(ctx) })
 	group.Go(func() error { return a.measure(ctx) })
 	group.Go(func() error { return a.measureDisks(ctx) })
 	group.Go(func() error { return a.keepDiskReserve(ctx) })
 	group.Go(func() error { return a.examine(ctx) })
 	group.Go(func() error { return a.examineUnits(ctx) })
-	group.Go(func() error { return a.serveNames(ctx) })
-	group.Go(func() error { return a.updateResolvers(ctx) })
 	group.Go(func() error { return a.renew(ctx) })
-	group.Go(func() error { return a.route(ctx) })
-	group.Go(func() error { return a.keepPaths(ctx) })
-	group.Go(func() error { return a.watchNetwork(ctx) })
-	group.Go(func() error { return a.followDirectory(ctx) })
-	group.Go(func() error { return a.retryDirectory(ctx) })
-	group.Go(func() error { return a.reportDirectory(ctx) })
-	group.Go(func() error { return a.runIngress(ctx) })
+	group.Go(func() error { return a.traffic.Run(ctx) })
 	group.Go(func() error { return a.reconcile(ctx) })
-	group.Go(func() error { return a.runVolumeTasks(ctx) })
-	group.Go(func() error { return a.watchVolumes(ctx) })
-	group.Go(func() error { return a.measureVolumes(ctx) })
+	group.Go(func() error { return a.volumes.Run(ctx) })
 	group.Go(func() error { return a.services.Run(ctx) })
 	group.Go(func() error { return a.order.Run(ctx) })
 	err = group.Wait()
-	a.sessions.Wait()
 	if whole.Err() != nil {
 		a.farewell(context.WithoutCancel(whole))
 	}
@@ -334,8 +341,8 @@ func (a *Agent) identity() (is identity, ok bool) {
 // watch triggers a reconciliation and a report whenever the driver reports a change.
 func (a *Agent) watch(ctx context.Context) error {
 	for range a.o.Driver.Watch(ctx) {
-		a.passDue.raise()
-		a.reportDue.raise()
+		a.passDue.Raise()
+		a.reportDue.Raise()
 	}
 	return nil
 }

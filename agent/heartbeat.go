@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/auth"
 )
 
 // beat registers the node and sends heartbeats. No other part of the agent can delay it.
@@ -25,9 +27,9 @@ func (a *Agent) beat(ctx context.Context) error {
 // register registers the node, and retries until the registry accepts it. It returns an error if retries are useless,
 // and nil when ctx ends.
 func (a *Agent) register(ctx context.Context, first bool) error {
-	p, away := a.newPauses(), a.complaint("the node is not registered yet")
+	p, away := a.newPauses(), a.newFailureLog("the node is not registered yet")
 	for {
-		if a.atOtherCluster() && !sleep(ctx, a.jittered(otherClusterPause), nil) {
+		if a.atOtherCluster() && !delay.Sleep(ctx, a.jittered(otherClusterPause)) {
 			return nil
 		}
 		a.relocate(ctx)
@@ -38,13 +40,13 @@ func (a *Agent) register(ctx context.Context, first bool) error {
 		case final(err) || first && a.hopeless(err):
 			return err
 		case a.refusedByOther(err):
-			a.routeDue.raise()
+			a.traffic.TriggerRoutes()
 			continue
 		}
-		a.routeDue.raise() // repairs of the network do not need the registry
+		a.traffic.TriggerRoutes() // repairs of the network do not need the registry
 		pause := p.next(a.interval())
-		away.log(ctx, err, pause)
-		if !sleep(ctx, pause, nil) {
+		away.LogFailure(ctx, err, pause)
+		if !delay.Sleep(ctx, pause) {
 			return nil
 		}
 	}
@@ -89,15 +91,10 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 	a.mu.Unlock()
 	a.o.Logger.Info("the node is registered", "node", a.o.ID, "uid", answer.Node.UID, "incarnation", is.Incarnation)
 	a.named(answer.Remove)
-	a.fetchDue.raise()
-	a.reportDue.raise()
-	a.attendDue.raise()
-	a.directory.due.raise()
-	a.pathsDue.raise()
-	if a.ingress != nil {
-		a.ingress.followDue.raise()
-	}
-	a.routeDue.raise()
+	a.fetchDue.Raise()
+	a.reportDue.Raise()
+	a.sessions.NoteRegistration()
+	a.traffic.NoteRegistration()
 	return nil
 }
 
@@ -117,8 +114,8 @@ func (a *Agent) remember(uid model.NodeUID, cluster, epoch string) {
 // beatWhileKnown sends heartbeats. It returns nil when the node has to register again, and an error when the agent must
 // stop.
 func (a *Agent) beatWhileKnown(ctx context.Context) error {
-	p, away := a.newPauses(), a.complaint("a heartbeat failed")
-	for wait := a.jittered(a.interval()); sleep(ctx, wait, a.registerDue); {
+	p, away := a.newPauses(), a.newFailureLog("a heartbeat failed")
+	for wait := a.jittered(a.interval()); a.registerDue.Sleep(ctx, wait); {
 		if a.relocate(ctx) || !a.isRegistered() {
 			return nil
 		}
@@ -126,7 +123,7 @@ func (a *Agent) beatWhileKnown(ctx context.Context) error {
 		switch {
 		case err == nil:
 			p.reset()
-			away.end()
+			away.LogRecovery()
 			wait = a.jittered(a.interval())
 			continue
 		case ctx.Err() != nil:
@@ -139,9 +136,9 @@ func (a *Agent) beatWhileKnown(ctx context.Context) error {
 			a.forgotten()
 			return nil
 		}
-		a.routeDue.raise()
+		a.traffic.TriggerRoutes()
 		wait = p.next(a.interval())
-		away.log(ctx, err, wait)
+		away.LogFailure(ctx, err, wait)
 	}
 	return nil
 }
@@ -164,16 +161,34 @@ func (a *Agent) beatOnce(ctx context.Context) error {
 		a.state.accepted = nil // the registry has restarted, or has applied a late report
 	}
 	desired := a.state.desired
-	a.state.peersTag = beat.Peers
 	a.mu.Unlock()
+	a.traffic.SetPeersTag(beat.Peers)
 	if desired == nil || desired.Epoch != beat.Epoch || desired.DesiredRevision != beat.DesiredRevision ||
 		hasLeases(desired) {
-		a.fetchDue.raise()
+		a.fetchDue.Raise()
 	}
-	a.passDue.raise() // in case the driver has missed a change
-	a.reportDue.raise()
-	a.routeDue.raise()
+	a.passDue.Raise() // in case the driver has missed a change
+	a.reportDue.Raise()
+	a.traffic.TriggerRoutes()
 	return nil
+}
+
+// dismissed returns the error for a connection that the registry has ended with FORBIDDEN. A heartbeat finds out
+// whether the key has become invalid: its error contains the next step, for which the registry's farewell has no room.
+func (a *Agent) dismissed(ctx context.Context, farewell error) error {
+	err := a.beatOnce(ctx)
+	joined := a.o.Credentials != nil
+	switch {
+	case joined && auth.IsOtherCluster(err):
+		return err
+	case model.CodeOf(err) == model.Unauthenticated:
+		return model.Errorf(model.Forbidden, "%w", err)
+	case joined && err != nil:
+		return err
+	case joined: // the key is valid: a server with another database refused it for a moment
+		return model.Errorf(model.Unavailable, "%w", farewell)
+	}
+	return farewell
 }
 
 // farewellTime limits how long a stopping agent waits for its server.
@@ -204,7 +219,7 @@ func (a *Agent) forgotten() {
 // unknown handles UNKNOWN_NODE from calls other than heartbeats.
 func (a *Agent) unknown() {
 	a.forgotten()
-	a.registerDue.raise()
+	a.registerDue.Raise()
 }
 
 func (a *Agent) isRegistered() bool {

@@ -18,7 +18,7 @@ endif
 export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS 2>/dev/null)) $(BUILD_FLAGS)
 # Tests and checks are limited by processor time, so they trade memory for fewer garbage collections.
 # The programs that tests start do not inherit this.
-test lint check-generated: export GOGC ?= 400
+test lint check-client check-generated: export GOGC ?= 400
 # The commit is in the binary wherever git can tell it.
 VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 # Where goroutines matter; real instances are slow under the race detector and
@@ -29,7 +29,7 @@ RACE := -skip='^TestProbes_' \
 	./agent/internal/proxy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... ./internal/nameserver \
 	./internal/test/simulation ./registration ./registry/... ./server ./server/internal/quorum
 
-.PHONY: help setup run build install package man test test-all test-v2 test-upgrade test-packages test-images test-console proof race fuzz soak bench bench-peers bench-growth lint generate check compat clean
+.PHONY: help setup run build client install package release man test test-all test-v2 test-upgrade test-packages test-images test-console proof race fuzz soak bench bench-peers bench-growth lint generate check compat clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -47,6 +47,9 @@ build: ## build bin/muster; with DWARF=1 for a debugger
 	@internal/build/setup.sh run
 	@$(MAKE) --no-print-directory $(BIN)
 
+client: ## build bin/client/muster, without server, agent and cgo: also on macOS
+	CGO_ENABLED=0 go build -tags=client -buildvcs=$(VCS) -o bin/client/muster ./cmd/muster
+
 # Go knows by itself what is out of date.
 .PHONY: $(BIN)
 $(BIN):
@@ -60,6 +63,11 @@ package: ## build .deb and .rpm packages in bin/packages: ARCH='amd64 arm64' VER
 	@internal/build/setup.sh package
 	@$(MAKE) --no-print-directory $(BIN)
 	@internal/build/package.sh
+
+release: ## build clients, packages, licences and checksums in bin/release: VERSION=
+	@internal/build/setup.sh package
+	@$(MAKE) --no-print-directory $(BIN)
+	@internal/build/release.sh
 
 man: ## write the manual pages to bin/man1
 	@$(MAKE) --no-print-directory build
@@ -140,12 +148,14 @@ generate: ## write the generated code anew: gqlgen, genqlient, muster-init, must
 	@internal/build/setup.sh generate
 	@internal/build/generated.sh
 
-check: ## what CI asks beside the tests: generated code is current, lint, the checks of the console, and compat
+check: ## what CI asks beside the tests: generated code is current, lint, the console, the client for macOS, and compat
 	@internal/build/setup.sh generate
 	@$(MAKE) --no-print-directory --jobs=2 --output-sync check-generated check-console
-	@$(MAKE) --no-print-directory --jobs=2 --output-sync lint compat # compat mostly waits
+	@$(MAKE) --no-print-directory --jobs=2 --output-sync lint compat check-client # compat mostly waits
 
-.PHONY: check-generated check-console
+.PHONY: check-client check-generated check-console
+check-client:
+	@internal/build/client-check.sh
 check-generated:
 	@internal/build/generated.sh --check
 check-console:

@@ -5,6 +5,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/cli/internal/cluster"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 )
 
@@ -13,6 +14,13 @@ const firstSteps = `To begin, start a cluster on a Linux machine, and deploy the
   muster init root@203.0.113.7
   muster up --host web=shop.example`
 
-func daemonCommands(*kit.CLI) []*cobra.Command {
-	return kit.LeftOut("dev", "server", "agent", "doctor")
+func daemonCommands(cli *kit.CLI) []*cobra.Command {
+	server := &cobra.Command{
+		Use:                "server",
+		Short:              "List and remove servers",
+		FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
+		RunE:               func(c *cobra.Command, _ []string) error { return kit.LeftOutError(c.CommandPath()) },
+	}
+	server.AddCommand(append(cluster.ServerCommands(cli), kit.LeftOut("recover")...)...)
+	return append(kit.LeftOut("dev", "agent", "doctor"), server)
 }

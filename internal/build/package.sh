@@ -15,23 +15,6 @@ host=$(go env GOHOSTARCH)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/muster-build
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-if [ -n "${VERSION:-}" ]; then
-	# A server refuses agents whose version is longer than 63 bytes.
-	if [[ ! $VERSION =~ ^v?[0-9][0-9A-Za-z.+~-]{0,62}$ ]]; then
-		echo "package: VERSION=$VERSION is not a version of up to 63 characters; use one such as 1.2.3 or 1.2.3-rc1" >&2
-		exit 2
-	fi
-fi
-
-version_of_source() {
-	local version
-	version=$("${PROGRAM:-bin/muster}" version -o json | sed -n 's/.*"version": *"\([^"]*\)".*/\1/p')
-	# Go does not record the commit in every checkout, but each later package has to be an upgrade.
-	if [[ $version == *-dev ]] && git rev-parse HEAD >/dev/null 2>&1; then
-		version+=.$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=%cd+%h --abbrev=7)
-	fi
-	echo "$version"
-}
 
 # build writes the program for an architecture.
 build() { # arch, file
@@ -51,7 +34,7 @@ build() { # arch, file
 # newest_glibc prints the lowest version of the C library that a program runs with.
 newest_glibc() { readelf --version-info "$1" | grep -o 'GLIBC_[0-9.]*' | sed 's/GLIBC_//' | sort --version-sort | tail -n 1; }
 
-VERSION=${VERSION:-$(version_of_source)}
+VERSION=$(internal/build/version.sh)
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 export VERSION SOURCE_DATE_EPOCH
 nfpm=$cache/nfpm-$(sha256sum <"$parts/nfpm.mod" | cut -c 1-12)
@@ -72,6 +55,7 @@ if [ -n "${PROGRAM:-}" ]; then
 else
 	build "$host" "$work/muster-$host"
 fi
+internal/build/licenses.sh >"$work/THIRD-PARTY-LICENSES"
 for ARCH in "${all[@]}"; do
 	files=$work/files-$ARCH
 	[ "$ARCH" = "$host" ] || build "$ARCH" "$work/muster-$ARCH"
@@ -83,7 +67,7 @@ for ARCH in "${all[@]}"; do
 	rmdir -p "$files/usr/share/zsh/site-functions" 2>/dev/null || true
 	mkdir "$files/scripts"
 	cp "$parts"/*.sh "$files/scripts"
-	cp LICENSE "$files"
+	install -m 0644 LICENSE "$work/THIRD-PARTY-LICENSES" "$files"
 	for format in ${FORMAT:-deb rpm}; do
 		(cd "$files" && "$nfpm" package --config="$parts/nfpm.yaml" --packager="$format" --target="$out" >/dev/null)
 	done

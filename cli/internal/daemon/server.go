@@ -14,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/cli/internal/buildversion"
+	"github.com/muster-cloud/muster/cli/internal/cluster"
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
 	"github.com/muster-cloud/muster/cli/internal/image"
 	"github.com/muster-cloud/muster/cli/internal/kit"
@@ -62,7 +63,7 @@ func ServerCommand(cli *kit.CLI) *cobra.Command {
 		logs.Declare(f, slog.LevelInfo)
 	})
 	recoveryFlags(c.Flags(), &o)
-	c.AddCommand(serverListCommand(cli), serverRemoveCommand(cli), serverRecoverCommand(cli))
+	c.AddCommand(append(cluster.ServerCommands(cli), serverRecoverCommand(cli))...)
 	return c
 }
 

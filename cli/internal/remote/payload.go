@@ -77,7 +77,7 @@ func checkSystem(f Facts) error {
 	case f.Systemd < minSystemd:
 		return model.Errorf(model.Conflict,
 			"%s has systemd %d, and muster needs %d or later; upgrade the machine", f.System, f.Systemd, minSystemd)
-	case f.Arch != "amd64" && f.Arch != "arm64":
+	case f.Arch != "amd64" && f.Arch != "arm64" && f.Arch != runtime.GOARCH:
 		return model.Errorf(model.Conflict, "the machine is %s, and muster runs on amd64 and arm64", f.Arch)
 	}
 	return nil

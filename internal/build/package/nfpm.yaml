@@ -43,6 +43,12 @@ contents:
   - src: LICENSE
     dst: /usr/share/licenses/muster/LICENSE
     packager: rpm
+  - src: THIRD-PARTY-LICENSES
+    dst: /usr/share/doc/muster/THIRD-PARTY-LICENSES
+    packager: deb
+  - src: THIRD-PARTY-LICENSES
+    dst: /usr/share/licenses/muster/THIRD-PARTY-LICENSES
+    packager: rpm
 
 scripts:
   postinstall: scripts/postinstall.sh

@@ -44,6 +44,7 @@ if [ "$1" = purge ]; then
 		remove_network
 		await_net
 	fi
+	rm -f /var/lib/muster-init.unfinished
 	# Another file system that is mounted below is not ours to empty.
 	rm -rf --one-file-system "$state" /var/lib/muster-server /var/lib/private/muster-server || true
 fi

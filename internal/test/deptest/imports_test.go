@@ -36,7 +36,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"registry/auth", []string{"model"}, "what both ends of a connection spell the same: the client and the agent use it too"},
 	{"registry/store", []string{"model", "keyfile"}, "a leaf like the others, with its key in a file"},
 	{"registry/...", []string{"model"}, "leaves never import each other: what two of them need is vocabulary, or the registry's to connect"},
-	{"registration", []string{"model", "internal/textfile", "internal/natsd"}, "a protocol, usable without the registry"},
+	{"registration", []string{"model", "internal/scrapelist", "internal/textfile", "internal/natsd"}, "a protocol, usable without the registry"},
 	{"registration/natstest", []string{"model"}, "it tests registration from outside"},
 	{"graph/scalar", []string{"model", "internal/units"}, "how the vocabulary is written in GraphQL"},
 	{"graph/generated", []string{"model", "graph/scalar"}, "bound to the vocabulary, nothing between"},
@@ -69,7 +69,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/network/internal/ruleset", []string{"agent/network/internal/dump"}, "it writes tables, and knows no rule"},
 	{"agent/network/internal/traffic", []string{"agent/network/internal/ruleset", "internal/directory"}, "it turns the directory into rules"},
 	{"agent/nspawn", []string{"model", "agent/internal/apporder", "agent/internal/hostunit", "agent/internal/tunnel", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/directory", "internal/nameserver", "internal/applog", "agent/internal/ingress", "internal/volumedir"}, "a driver is put together from parts that know neither it nor each other"},
-	{"agent/deploy", []string{"model", "agent/driver", "agent/proc", "agent/check", "agent/artifact", "internal/redact"}, "a service is put together from parts that know neither it nor each other"},
+	{"agent/deploy", []string{"model", "internal/serviceenv", "agent/driver", "agent/proc", "agent/check", "agent/artifact", "internal/redact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{"model", "internal/replace"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/thread"}, "it runs a program, and knows neither jobs nor instances"},
 	{"agent/internal/netd", []string{"model", "internal/directory", "internal/nameserver", "internal/textfile", "internal/thread", "agent/internal/companion"}, "it outlives the agent, and knows instances only as network namespaces"},
@@ -94,7 +94,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"cli/render", []string{"model", "client", "internal/replace", "internal/textfile", "cli/internal/yamlfile"}, "an output that reads the API"},
 	{"cli/render/tooltest", nil, "only a test"},
 	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
-	{"cli/machine", []string{"model", "examples/systemd"}, "it carries the program and its units to another machine, and knows nothing of either"},
+	{"cli/machine", []string{"cli/internal/remote"}, "it offers the installer to programs outside"},
 	{"cli/doctor", []string{"model", "client", "agent/...", "internal/distro", "internal/nameserver", "cli/internal/launchcheck"}, "it asks the packages whose needs it checks"},
 	{"cli/internal/launchcheck", []string{"model", "agent/...", "internal/distro", "internal/thread"}, "it tries the real driver, and needs no server"},
 	{"cmd/muster", []string{"cli"}, "main hands over"},
@@ -115,6 +115,9 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/backup", []string{"model", "internal/replace"}, "a format and where it is written to: what is in a backup is the server's business"},
 	{"server/internal/quorum", []string{"model", "internal/replace", "internal/scrub"}, "it carries entries and files, and knows neither the database nor the registry"},
 	{"server/internal/feedcluster", []string{"model", "internal/natsd", "server/internal/quorum"}, "it moves streams, and does not know what is in them"},
+	{"internal/scrapelist", []string{"model"}, "the client writes targets without linking NATS"},
+	{"internal/serviceenv", []string{"model", "agent/driver"}, "the client shares these defaults without linking the agent"},
+	{"cli/internal/remote", []string{"model", "examples/systemd", "cli/internal/buildversion"}, "it runs ssh, and calls no API"},
 	{"internal/natsd", nil, "it runs a NATS server, and does not know what for"},
 	{"internal/test/rowtest", nil, "only for tests"},
 	{"internal/build/reference", []string{"cli"}, "it prints the command tree into the manual"},
@@ -166,7 +169,7 @@ func areaLayers() (rows []layer) {
 func commandLayers() (rows []layer) {
 	below := []string{
 		"model", "archive", "keyfile", "local", "client", "client/operations", "registry/auth", "registration", "agent/...",
-		"cli/render", "cli/sim", "cli/doctor", "cli/machine", "cli/internal/launchcheck",
+		"cli/render", "cli/sim", "cli/doctor", "cli/internal/remote", "internal/scrapelist", "internal/serviceenv", "cli/internal/launchcheck",
 		"cli/internal/buildversion", "internal/envfile", "cli/internal/filecopy", "cli/internal/yamlfile",
 		"internal/backup", "internal/naming", "internal/phrase", "internal/textfile", "internal/units", "internal/upload",
 		"internal/imageref", "internal/distro", "internal/mesh", "internal/agentport", "internal/applog",
@@ -186,7 +189,7 @@ func commandLayers() (rows []layer) {
 }
 
 // anywhere lists the packages of a few lines that every other may import.
-var anywhere = []string{"internal/diskreserve", "internal/takeover", "internal/delay", "internal/lazy", "internal/loopback", "internal/cors", "internal/tcplimit", "agent/internal/workers"}
+var anywhere = []string{"internal/fscall", "internal/diskreserve", "internal/takeover", "internal/delay", "internal/lazy", "internal/loopback", "internal/cors", "internal/tcplimit", "agent/internal/workers"}
 
 // ban forbids what a package reaches, however many imports away.
 type ban struct {

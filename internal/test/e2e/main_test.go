@@ -46,6 +46,7 @@ func TestMain(m *testing.M) {
 		First:       longTests(),
 		Alone:       []string{"TestDirectory_AmongManyReplicas"},
 		HostNetwork: downloadingTests(),
+		Prepare:     map[string]func() error{"TestLaptop": prepareLaptop},
 	}))
 }
 

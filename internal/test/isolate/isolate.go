@@ -22,6 +22,8 @@ type Options struct {
 	First       []string // long tests, which start before the others
 	Alone       []string // tests that need all processors, which run one at a time after the others
 	HostNetwork []string // tests that stay in the machine's network, because they download packages
+	// Prepare has functions that download or build what a test needs, by its name. They run before it is isolated.
+	Prepare map[string]func() error
 	// Around is called in each test's process, and calls run between its set-up and its clean-up. It may be nil.
 	Around func(run func() int) int
 }
@@ -147,7 +149,14 @@ func (r *run) runTest(name string) {
 		pattern += "/" + subtests
 	}
 	cmd := child(slices.Contains(r.o.HostNetwork, name), "-test.run="+pattern)
-	out, err := outputOf(cmd)
+	var out []byte
+	var err error
+	if prepare := r.o.Prepare[name]; prepare != nil {
+		err = prepare()
+	}
+	if err == nil {
+		out, err = outputOf(cmd)
+	}
 	out = verdict.ReplaceAll(out, nil)
 	if err == nil && bytes.Contains(out, []byte("WARNING: DATA RACE")) {
 		err = errors.New("a process that the test started has a data race")

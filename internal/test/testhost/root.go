@@ -62,6 +62,16 @@ func masked() []string {
 	return []string{"console-getty.service", "getty.target", "systemd-timesyncd.service", "systemd-networkd.service", "systemd-resolved.service", "timers.target"}
 }
 
+// Download fetches the release of a host, so that Boot needs no network.
+func Download(ctx context.Context, o Options) error {
+	dir, err := os.MkdirTemp("/var/tmp", "debian-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	return buildHost(ctx, dir, o)
+}
+
 // buildHost creates the root file system of a host.
 func buildHost(ctx context.Context, dir string, o Options) error {
 	name, args := "mkdeb.sh", []string{dir}

@@ -1,0 +1,29 @@
+name: CI
+
+# The tests boot containers as root, so they need a whole Debian machine, and never run for the pull request of a fork.
+on:
+  push:
+    branches: ['**']
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  ci:
+    runs-on: [self-hosted, linux] # see docs/releasing.md
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the tests of upgrades build earlier releases
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+          cache: false # the machine keeps it
+      - run: .ci/run

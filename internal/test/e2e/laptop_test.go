@@ -29,6 +29,7 @@ const (
 func rentedMachine() testhost.Options {
 	return testhost.Options{
 		Release:  "bookworm",
+		Binds:    map[string]string{"/opt/docker-registry": "/usr/bin/docker-registry"},
 		Packages: []string{"openssh-server", "sudo", "ufw", "restic", "e2fsprogs", "ca-certificates"},
 	}
 }
@@ -58,6 +59,7 @@ type laptopSite struct {
 
 func TestLaptop(t *testing.T) {
 	l := bootLaptop(t)
+	l.serveImage()
 	l.checkRelease()
 	l.meetRefusals()
 	l.deployInTwoCommands()
@@ -105,6 +107,16 @@ ufw allow 22,80,443/tcp; ufw default allow routed; ufw logging off; ufw --force 
 		}
 	})
 	return l
+}
+
+// serveImage starts a registry in the place of Docker Hub. On the machine's loopback it needs no certificate.
+func (l *laptopSite) serveImage() {
+	l.onMachine(`printf '%s\n' 'version: 0.1' 'http: {addr: "127.0.0.1:5000"}' 'log: {level: error}' \
+	'storage: {filesystem: {rootdirectory: /var/tmp/registry}}' >/etc/registry.yml
+systemd-run /opt/docker-registry serve /etc/registry.yml
+await busybox nc 127.0.0.1 5000 -e true`)
+	command(l.t, "nsenter", "--net", "--target="+strconv.Itoa(l.rented.PID()), "skopeo", "copy", "--quiet",
+		"--dest-tls-verify=false", "oci:"+stackLayout(l.t, "nginx"), "docker://127.0.0.1:5000/web")
 }
 
 // run runs a script, and expects some texts in its two streams. The manual's address stands for the rented machine.
@@ -251,7 +263,7 @@ muster exec shop/web -- env
 muster project history shop
 fails muster key list
 fails ssh ci@203.0.113.7 true
-fails ssh -W 127.0.0.1:22 ci@203.0.113.7`, "GREETING=stored", "Change the page", "administratively prohibited")
+fails ssh -W 127.0.0.1:5000 ci@203.0.113.7`, "GREETING=stored", "Change the page", "administratively prohibited")
 }
 
 // interruptOnBlankMachine also uses sudo, a closed port, a server that fails, and the key of a former cluster.

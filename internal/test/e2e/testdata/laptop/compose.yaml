@@ -1,8 +1,8 @@
 services:
   web:
-    image: minimal
-    command: httpd -f -p 8080 -h /www
-    expose: [8080]
+    image: 127.0.0.1:5000/web
+    command: httpd -f -h /www
+    init: true
     environment:
       GREETING: ${GREETING:-none}
     volumes: ["./www:/www:ro"]

@@ -27,6 +27,7 @@ var readsWording = map[string]string{
 	"agent/internal/restic/complaints.go":           foreignText,
 	"agent/nspawn/console.go":                       foreignText,
 	"cli/internal/session/copy.go:runTool":          foreignText,
+	"cli/internal/remote/tunnel.go:explainFailure":  foreignText,
 	"cli/internal/yamlfile/syntax.go":               foreignText,
 	"internal/compose/composefile":                  foreignText,
 	"internal/natsd/natsd.go:storeFailure":          foreignText,
@@ -42,6 +43,7 @@ var readsWording = map[string]string{
 
 	"cli/internal/daemon/join.go:explain":                   rewording,
 	"cli/internal/exit/advice.go":                           rewording,
+	"cli/internal/kit/endpoint.go:ExplainError":             rewording,
 	"cli/internal/spec/input_error.go:ExplainError":         rewording,
 	"cli/internal/volume/volume.go:finishVolume":            rewording,
 	"graph/internal/pasted/plan.go:withoutFlags":            rewording,

@@ -95,7 +95,7 @@ ln -s /opt/releases/99.0.0-rc1/`+laptopClient+` /usr/local/bin/muster
 echo 203.0.113.7 shop.example >>/etc/hosts`)
 	key := l.asUser(`ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519; cat ~/.ssh/id_ed25519.pub`)
 	l.onMachine(`useradd -m admin
-for home in /root /home/admin; do mkdir -p $home/.ssh; echo '` + key + `' >$home/.ssh/authorized_keys; done
+for home in ~root ~admin; do mkdir -p $home/.ssh; echo '` + key + `' >$home/.ssh/authorized_keys; done
 mkdir -p /var/tmp/muster /var/lib/muster; mount --bind /var/tmp/muster /var/lib/muster
 install -m 644 /var/tmp/ca.pem /etc
 printf 'MUSTER_%s\n' DEFAULT_REGISTRY=none ACME_DIRECTORY=https://pebble.internal:14000/dir ACME_CA_FILE=/etc/ca.pem \
@@ -207,12 +207,12 @@ func (l *laptopSite) deployInTwoCommands() {
 
 func (l *laptopSite) useCommands() {
 	l.asUser(`head -c 5000000 /dev/urandom >~/data
-test "$(muster exec -i web -- cat <~/data | sha256sum)" = "$(sha256sum <~/data)"
-script -qec 'muster exec -it web -- tty' /dev/null`, "/dev/pts/")
+test "$(muster exec -i shop/web -- cat <~/data | sha256sum)" = "$(sha256sum <~/data)"
+script -qec 'muster exec -it shop/web -- tty' /dev/null`, "/dev/pts/")
 	l.asUser(`muster console >~/link & console=$!
 await test -s ~/link
 page=$(cut -d '#' -f 1 ~/link)
-curl -sfL --compressed $page | grep -i '<html'
+curl -sf -H 'Accept: text/html' --compressed $page | grep -i '<html'
 curl -sf -H "Authorization: Bearer $(muster key create page)" --json '{"query": "{whoami {name}}"}' ${page}graphql
 kill $console; wait $console || test $? = 130`, `"name":"page"`)
 	l.asUser(`muster key create bob >~/key; export XDG_CONFIG_HOME=~/bob
@@ -229,8 +229,8 @@ await grep -q later ~/events`)
 
 func (l *laptopSite) repeatAndUpgrade() {
 	const processes = "systemctl show -p MainPID muster-server muster-agent"
-	const kept = "muster whoami; muster cluster forwarding; muster exec web -- cat /tmp/mark; serves first"
-	l.asUser("muster cluster forwarding open; muster exec web -- touch /tmp/mark")
+	const kept = "muster whoami; muster cluster forwarding; muster exec shop/web -- cat /tmp/mark; serves first"
+	l.asUser("muster cluster forwarding open; muster exec shop/web -- touch /tmp/mark")
 	l.run(l.own, 0, "ln -sf /opt/releases/99.0.0/"+laptopClient+" /usr/local/bin/muster")
 	running, before := l.onMachine(processes), l.asUser(kept)
 	l.asUser("muster init root@203.0.113.7", "--upgrade replaces it")

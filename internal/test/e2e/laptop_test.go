@@ -191,6 +191,7 @@ func (l *laptopSite) meetRefusals() {
 }
 
 func (l *laptopSite) deployInTwoCommands() {
+	l.asUser("git init -q -b main; git remote add origin /srv/runner/origin")
 	began := time.Now()
 	out := l.asUser(l.page["Deploy"][0]+"await serves first", "muster backup setup", "muster alert add")
 	took := time.Since(began).Round(100 * time.Millisecond)
@@ -248,12 +249,12 @@ func (l *laptopSite) deployByPush() {
 	blocks := l.page["Let a pipeline in"]
 	l.asUser(blocks[0] + strings.TrimSpace(blocks[1]) + ` >~/ci-key
 muster project env set shop GREETING=stored
-git init -q -b main; echo second >www/index.html; git add .
+echo second >www/index.html; git add .
 git -c user.name=ann -c user.email=ann@shop.example commit -qm 'Change the page'`)
 	l.run(l.own, 0, `cd /srv/runner; cp -r ../ann/shop ../ann/ci-key .
 cp -p ../ann/ci-ssh-key .ssh/id_ed25519; cp ../ann/.ssh/known_hosts .ssh; chown -R 1501 .`)
 	l.run(l.own, 1501, `cd; git init -q --bare -b main origin
-printf '%s\n' '#!/bin/sh -e' 'unset GIT_DIR' 'git clone -q . ~/clone' 'cd ~/clone' 'muster up -p shop --wait' \
+printf '%s\n' '#!/bin/sh -e' 'unset GIT_DIR' 'git clone -q ~/origin ~/clone' 'cd ~/clone' 'muster up -p shop --wait' \
 	>origin/hooks/post-receive
 chmod +x origin/hooks/post-receive
 export MUSTER_SERVER=ssh://ci@203.0.113.7 MUSTER_KEY=$(cat ci-key)

@@ -70,9 +70,10 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 			return cli.PrintResult(all, func(w io.Writer) {
 				t := &output.Table{Paint: cli.Painter(), Whole: []int{0, 1, 2}}
 				t.AddRow("NAME", "ACCESS", "APPS", "STATUS", "ALLOWED")
+				open := readProblems(c.Context(), api)
 				for _, p := range all {
-					status := string(cmp.Or(p.Applied, &model.AppliedProject{}).Status)
-					t.AddRow(p.Name, access(p), strconv.Itoa(len(p.Apps)), status, strings.Join(p.Allowed, ", "))
+					status := open.stateOf(p)
+					t.AddRow(p.Name, describeAccess(p), strconv.Itoa(len(p.Apps)), status, strings.Join(p.Allowed, ", "))
 				}
 				t.Print(w)
 			})
@@ -97,7 +98,9 @@ func verbCommand(cli *kit.CLI, verb, short string, call projectCall) *cobra.Comm
 			if err != nil {
 				return err
 			}
-			return cli.PrintResult(p, func(w io.Writer) { printProject(cli, w, p) })
+			return cli.PrintResult(p, func(w io.Writer) {
+				printProject(cli, w, readProblems(c.Context(), api).markDegraded(p))
+			})
 		},
 	}
 }
@@ -152,7 +155,7 @@ func isUnknownCaller(ctx context.Context, api *client.Client, caller string) boo
 	return model.CodeOf(err) == model.NotFound
 }
 
-func access(p *client.Project) string {
+func describeAccess(p *client.Project) string {
 	if p.Isolated {
 		return "isolated"
 	}
@@ -177,7 +180,7 @@ func printAccess(w io.Writer, p *client.Project) {
 			callers = append(callers, caller)
 		}
 	}
-	_, _ = fmt.Fprintf(w, "%s is %s. It accepts connections from:\n", p.Name, access(p))
+	_, _ = fmt.Fprintf(w, "%s is %s. It accepts connections from:\n", p.Name, describeAccess(p))
 	for _, caller := range append(callers, p.Exceptions...) {
 		_, _ = fmt.Fprintln(w, "  "+output.OneLine(caller))
 	}

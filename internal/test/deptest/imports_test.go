@@ -23,7 +23,7 @@ type layer struct {
 // house lists the specific rows before the general ones; arrows point down.
 var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{".", []string{"model"}, "only aliases, for programs outside"},
-	{"model", []string{"internal/units", "internal/imageref"}, "the vocabulary needs only parsers, so that everything can stand on it"},
+	{"model", []string{"internal/grant", "internal/units", "internal/imageref"}, "the vocabulary needs only parsers, so that everything can stand on it"},
 	{"internal/diskreserve", []string{"model"}, "server, agent and backups agree on when a disk is full"},
 	{"internal/drill", []string{"model"}, "the mark is written before a registry exists"},
 	{"internal/test/smalldisk", nil, "tests of every layer use it"},
@@ -31,7 +31,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"keyfile", []string{"model", "internal/replace", "internal/textfile"}, "secrets in files: all who keep one keep it the same way"},
 	{"local", []string{"model"}, "how programs find the server of their machine: the commands write it and read it, and neither needs the other's code"},
 	{"registry/images", []string{"model", "archive", "internal/replace", "internal/oci", "internal/scrub"}, "a leaf like the others, on the format that it keeps"},
-	{"registry/internal/state", []string{"model"}, "the state in memory knows no rules: package registry decides what is written"},
+	{"registry/internal/state", []string{"internal/grant", "internal/imageref", "model"}, "the state in memory knows no rules: package registry decides what is written"},
 	{"registry/internal/explain", []string{"internal/routing", "internal/schedule", "model", "registry/internal/state", "internal/naming", "internal/phrase", "internal/imageref"}, "it reads a view and the facts that it is given, and changes nothing"},
 	{"registry/auth", []string{"model"}, "what both ends of a connection spell the same: the client and the agent use it too"},
 	{"registry/store", []string{"model", "keyfile"}, "a leaf like the others, with its key in a file"},
@@ -48,8 +48,12 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"graph", []string{"model", "graph/internal/plainjson", "internal/envfile", "graph/internal/pasted", "registry", "registry/watch", "graph/scalar", "graph/generated", "graph/transport"}, "resolvers parse, call once, and return"},
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
+	{"server/internal/authority", []string{"model", "keyfile", "registry/auth"}, "it issues certificates, and knows the database by an interface"},
+	{"server/internal/listener", []string{"model"}, "it accepts connections, and reads no request"},
+	{"server/internal/exec", []string{"model", "internal/keepalive"}, "it relays streams, and knows the registry by an interface"},
+	{"server/internal/feed", []string{"model", "internal/nameserver", "registration", "registry"}, "it connects the registry with the feed, and does not know which server leads"},
 	{"server/internal/zone", []string{"model", "internal/directory", "internal/nameserver"}, "it answers from what it is given"},
-	{"server", []string{"internal/drill", "model", "internal/notify/sender", "internal/nameserver", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/place", "internal/inventory", "internal/placedir", "internal/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient"}, "the one place where the control plane is put together"},
+	{"server", []string{"internal/grant", "internal/drill", "model", "internal/notify/sender", "server/internal/zone", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/place", "internal/inventory", "internal/placedir", "internal/restore", "server/internal/quorum", "server/internal/feedcluster", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub", "internal/mailbox", "internal/routing", "server/internal/acmeclient", "server/internal/authority", "server/internal/listener", "server/internal/exec", "server/internal/feed"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"model"}, "generated from the schema"},
 	{"client/internal/replay", nil, "it knows streams, and nothing of the API"},
 	{"client", []string{"model", "client/internal/replay", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
@@ -68,11 +72,14 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/network/internal/paths", []string{"model", "internal/mesh", "agent/internal/tunnel", "agent/network/internal/probe"}, "it leaves the routes to its caller"},
 	{"agent/network/internal/ruleset", []string{"agent/network/internal/dump"}, "it writes tables, and knows no rule"},
 	{"agent/network/internal/traffic", []string{"agent/network/internal/ruleset", "internal/directory"}, "it turns the directory into rules"},
-	{"agent/nspawn", []string{"model", "agent/internal/apporder", "agent/internal/hostunit", "agent/internal/tunnel", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/directory", "internal/nameserver", "internal/applog", "agent/internal/ingress", "internal/volumedir"}, "a driver is put together from parts that know neither it nor each other"},
+	{"agent/nspawn", []string{"model", "agent/internal/apporder", "agent/internal/hostunit", "agent/internal/tunnel", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program", "agent/internal/shim", "agent/internal/shim/program", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "agent/internal/netd", "internal/directory", "internal/nameserver", "internal/applog", "agent/internal/ingress", "internal/volumedir"}, "a driver is put together from parts that know neither it nor each other"},
 	{"agent/deploy", []string{"model", "internal/serviceenv", "agent/driver", "agent/proc", "agent/check", "agent/artifact", "internal/redact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{"model", "internal/replace"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/thread"}, "it runs a program, and knows neither jobs nor instances"},
 	{"agent/internal/netd", []string{"model", "internal/directory", "internal/nameserver", "internal/textfile", "internal/thread", "agent/internal/companion"}, "it outlives the agent, and knows instances only as network namespaces"},
+	{"agent/nspawn/internal/systemdconn", []string{"model", "internal/distro"}, "it knows systemd, and no instance"},
+	{"agent/nspawn/internal/machine", []string{"model", "agent/driver", "agent/failpoint", "agent/network", "agent/nspawn/cgroup", "agent/nspawn/internal/systemdconn", "agent/internal/pid1", "agent/internal/shim", "internal/thread", "agent/internal/rawfile", "agent/internal/shim/program", "internal/replace"}, "driver and supervisor share it, and it knows neither"},
+	{"agent/nspawn/internal/supervisor", []string{"model", "agent/driver", "agent/failpoint", "agent/network", "agent/nspawn/cgroup", "agent/nspawn/internal/systemdconn", "agent/internal/pid1", "agent/internal/shim", "internal/thread", "agent/nspawn/internal/machine", "agent/internal/cgroupfs", "agent/internal/pid1/program", "agent/internal/smallheap", "archive", "internal/applog", "internal/distro", "internal/upload"}, "a supervisor knows the driver only by its records"},
 	{"agent/nspawn/cgroup", []string{"model", "agent/internal/cgroupfs", "agent/internal/rawfile", "internal/thread"}, "it knows groups, and no instance"},
 	{"agent/internal/shim", []string{"agent/internal/pid1", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "internal/applog/logfile"}, "it runs beside every instance, and its binaries must not change with the API"},
 	{"agent/internal/shim/supervisor", []string{"agent/internal/shim", "internal/thread"}, "it is only the main function of muster-shim"},
@@ -151,14 +158,14 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 // areaLayers returns the rows of the registry's areas: each may import only the areas before it.
 func areaLayers() (rows []layer) {
 	below := []string{
-		"internal/place", "internal/mesh", "internal/volumefill", "internal/drill",
+		"internal/place", "internal/mesh", "internal/volumefill", "internal/drill", "internal/grant",
 		"model", "internal/naming", "internal/imageref", "internal/agentport", "internal/applog", "internal/directory",
 		"internal/notify", "internal/hostcert", "internal/inventory", "internal/mailbox", "internal/routing", "internal/redact",
 		"registry/watch", "registry/scheduler", "registry/liveness", "internal/schedule", "internal/phrase", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 	}
-	for area := range strings.FieldsSeq(`controller core network volumes heartbeats access catalog agentcalls hosts fleet
-		discovery projects traffic apps backups disaster jobs links versions nodesync problems alerts insight`) {
+	for area := range strings.FieldsSeq(`controller confine core network volumes heartbeats access catalog agentcalls hosts
+		fleet discovery projects traffic apps backups disaster jobs links versions nodesync problems alerts insight`) {
 		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})
 		below = append(below, "registry/internal/"+area)
 	}
@@ -199,6 +206,7 @@ type ban struct {
 }
 
 var bans = []ban{
+	{"agent/nspawn/internal/supervisor", []string{"agent/nspawn", "agent", "agent/internal/part/...", "client"}, "a supervisor outlives the agent and its driver, and works without a server"},
 	{"model", []string{"net/http", "os", "database/sql", "log/slog"}, "the vocabulary does nothing: no I/O, no log"},
 	{"agent", []string{"gorm.io/...", "github.com/mattn/go-sqlite3", "database/sql", "registry", "server"}, "an agent on a small machine must not carry a database, and must not reach around the API"},
 	{"client", []string{"gorm.io/...", "registry", "graph", "graph/...", "server"}, "whoever imports the client gets a client"},

@@ -27,7 +27,7 @@ func (k Key) Verify(before, after View, changes []*model.Change) error {
 	return r.result()
 }
 
-// isOfVolume reports whether a change could make a volume the project's own, so that only the earlier state can judge it.
+// isOfVolume reports whether a change could make a volume the project's own. Only the earlier state judges it.
 func isOfVolume(c *model.Change) bool { return c.VolumeRecord != nil || c.VolumeJob != nil }
 
 // isBookkeeping reports whether a change belongs to no project, and only accompanies others.
@@ -37,6 +37,8 @@ func (r *review) isBookkeeping(after View, c *model.Change) bool {
 		return c.Key.Parent != "" && c.Key.Role == model.Deployer && c.Key.Scope.Project == r.Scope.Project
 	case c.Release != nil:
 		return c.Deleted && after.App(c.Release.AppID) == nil
+	case c.Kind == model.KindSetting: // the restrictions of removed hosts
+		return c.ObjectID == "setting:former-hosts/"+r.Scope.Project
 	case c.Kind == model.KindAlertSilence:
 		return c.Deleted && !r.Now.Before(state.Kind[model.AlertSilence](c.Kind).Changed(c).Until)
 	}
@@ -53,7 +55,7 @@ func (r *review) checkChange(after View, c *model.Change) {
 	case c.Deleted:
 	case c.App != nil:
 		r.checkApp(after, c.App)
-	case c.Release != nil && c.PreviousRevision == 0:
+	case c.Release != nil && !c.Release.SameReplicas(cmp.Or(r.before.ReleaseByID(c.Release.ID), &model.Release{})):
 		r.checkWorkload(after, ofRelease(after.App(c.Release.AppID), c.Release))
 	case c.Instance != nil && c.PreviousRevision == 0:
 		r.checkWorkload(after, ofInstance(after, c.Instance)...)
@@ -82,7 +84,7 @@ func (r *review) checkApp(after View, a *model.App) {
 	}
 	r.checkWorkload(after, ofApp(after, a))
 	current := after.Release(a.ID, a.CurrentRelease)
-	if current != nil && former != nil && !reflect.DeepEqual(former.Backup, a.Backup) { // its hooks run in those replicas
+	if current != nil && former != nil && !reflect.DeepEqual(former.Backup, a.Backup) { // its hooks run there
 		r.checkWorkload(after, ofRelease(a, current))
 	}
 }
@@ -113,12 +115,12 @@ func (r *review) hasApps(v View) bool {
 
 func (r *review) checkVolumeJob(after View, j *model.VolumeJob) {
 	for _, o := range j.Volumes {
-		isForeign := func(b model.VolumeBackup) bool {
-			return b.Foreign && o.Backup != "" && strings.HasPrefix(b.ID, o.Backup)
-		}
+		isOwn := func(b model.VolumeBackup) bool { return !b.Foreign && strings.HasPrefix(b.ID, o.Backup) }
 		record := cmp.Or(r.before.VolumeRecord(o.Name), &model.VolumeRecord{})
-		if o.Foreign || slices.ContainsFunc(record.Backups, isForeign) {
-			r.refuse("read the backups of another cluster: ask an OPERATOR")
+		reads := j.Kind == model.RestoreJob || j.Kind == model.VerifyJob
+		if reads && !slices.ContainsFunc(record.Backups, isOwn) { // the server would search the lines of other clusters
+			r.refuse("read a backup of %s that this cluster has not made: see muster volume list-backups %s",
+				o.Name, o.Name)
 		}
 		if o.As != "" {
 			r.checkUsers(after, state.Volume, o.As)

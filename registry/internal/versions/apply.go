@@ -62,6 +62,9 @@ func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, fi
 	if err := core.RequireWholeCluster(ctx); err != nil {
 		return nil, err
 	}
+	if err := core.CheckRestored(r.core.View()); err != nil {
+		return nil, err
+	}
 	t, err := newTarget(in)
 	if err != nil {
 		return nil, err
@@ -78,6 +81,9 @@ func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, fi
 	}
 	if err := r.compareCheckout(ctx, t); err != nil {
 		return nil, err
+	}
+	if t.Restart != nil {
+		return t, t.narrowToRestart(r.core.View())
 	}
 	return t, t.prepareHosts(r.core.View())
 }

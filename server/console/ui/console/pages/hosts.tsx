@@ -1,6 +1,6 @@
 import { CalendarClock, Globe, Plus, ShieldCheck, TriangleAlert, Upload } from 'lucide-react';
 import type { ReactNode } from 'react';
-import { useCluster } from '../context';
+import { useCluster, useMay } from '../context';
 import {
   CertificateDialog,
   ConsoleHostDialog,
@@ -13,6 +13,7 @@ import { counted, quoted, some } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Card, Empty } from '../parts/card';
+import { hostVerdict } from '../parts/host-state';
 import { ExternalLink } from '../parts/link';
 import { Page, Trouble } from '../parts/page';
 import { Buttons, Note, pollEvery, Subject, Totals, useFilter } from '../parts/resource';
@@ -25,7 +26,6 @@ type Certificate = NonNullable<api.CertificateListQuery['hostCertificates']>['ed
 type Entrance = NonNullable<api.HostIngressQuery['ingress']>['nodes'][number];
 
 const concerns = ofKinds('HOST', 'CERTIFICATE');
-const severities: Record<api.HostStatus, api.Severity> = { PENDING: 'BUSY', READY: 'OK', FAILING: 'CRITICAL' };
 const sources: Record<api.CertificateSource, string> = {
   ACME: 'Automatic',
   INTERNAL: 'Internal authority',
@@ -34,14 +34,15 @@ const sources: Record<api.CertificateSource, string> = {
 const expiresSoon = 14 * 86_400_000; // milliseconds
 
 export function HostsPage(): ReactNode {
+  const seesCertificates = useMay('VIEWER', false, api.CertificateList.text);
   const loaded = usePages(api.HostList, {}, { pick: (r) => r.hosts, concerns, every: pollEvery, pages: 100 });
   const issued = usePages(api.CertificateList, {}, { pick: (r) => r.hostCertificates, concerns, pages: 100 });
   const ingress = useQuery(api.HostIngress, {}, concerns, 2 * pollEvery).data?.ingress;
   const hosts = loaded.data?.map(({ node }) => node) ?? [];
-  const names = useFilter('hosts', hosts, (h) => `${h.url} ${h.appName} ${h.status}`);
+  const names = useFilter('hosts', hosts, (h) => `${h.url} ${h.appName} ${h.state}`);
   const certificates = useFilter('certificates', issued.data?.map(({ node }) => node) ?? [], (c) => c.names.join(' '));
   const machines = useFilter('machines', ingress?.nodes ?? [], (n) => `${n.node} ${n.addr} ${n.reason}`);
-  const failing = hosts.filter((h) => h.status === 'FAILING').length;
+  const failing = hosts.filter((h) => hostVerdict(h).severity === 'CRITICAL').length;
   const expiry = hosts.flatMap((h) => h.certificate?.notAfter ?? []).sort()[0];
   return (
     <Page
@@ -68,13 +69,15 @@ export function HostsPage(): ReactNode {
             {
               label: 'Ready',
               icon: Globe,
-              value: `${hosts.filter((h) => h.status === 'READY').length} of ${hosts.length}`,
+              value: `${hosts.filter((h) => h.state === 'READY').length} of ${hosts.length}`,
             },
             { label: 'Failing', icon: TriangleAlert, value: failing, severity: failing > 0 && 'CRITICAL' },
             {
               label: 'Certificates',
               icon: ShieldCheck,
-              value: issued.data?.filter(({ node }) => node.notAfter).length,
+              value: seesCertificates
+                ? issued.data?.filter(({ node }) => node.notAfter).length
+                : new Set(hosts.filter((h) => h.certificate?.notAfter).map((h) => h.name)).size,
             },
             { label: 'Next expiry', icon: CalendarClock, value: expiry ? <Ago at={expiry} /> : 'None' },
           ]}
@@ -94,24 +97,30 @@ export function HostsPage(): ReactNode {
           />
         </Card>
       )}
-      <Card
-        title="Certificates"
-        hint={ingress?.acmeDirectory === '' && 'This server orders no certificates for public names.'}
-        actions={
-          <>
-            {certificates.box}
-            {ingress?.internalRoot && (
-              <Opens label="Root certificate" role="VIEWER" dialog={() => <RootDialog root={ingress.internalRoot} />} />
-            )}
-            <Opens label="Upload certificate" icon={Upload} whole dialog={() => <CertificateDialog />} />
-          </>
-        }
-      >
-        <Trouble of={issued} />
-        {issued.data && (
-          <Table columns={certificateColumns} id={(c) => c.name} empty="No certificates." {...certificates.table} />
-        )}
-      </Card>
+      {seesCertificates && (
+        <Card
+          title="Certificates"
+          hint={ingress?.acmeDirectory === '' && 'This server orders no certificates for public names.'}
+          actions={
+            <>
+              {certificates.box}
+              {ingress?.internalRoot && (
+                <Opens
+                  label="Root certificate"
+                  role="VIEWER"
+                  dialog={() => <RootDialog root={ingress.internalRoot} />}
+                />
+              )}
+              <Opens label="Upload certificate" icon={Upload} whole dialog={() => <CertificateDialog />} />
+            </>
+          }
+        >
+          <Trouble of={issued} />
+          {issued.data && (
+            <Table columns={certificateColumns} id={(c) => c.name} empty="No certificates." {...certificates.table} />
+          )}
+        </Card>
+      )}
       {hosts.length > 0 && ingress && (
         <Card
           title="Addresses for DNS"
@@ -152,8 +161,8 @@ const columns: Column<Host>[] = [
     title: 'State',
     cell: (h) => (
       <>
-        <State of={{ state: h.status, severity: severities[h.status] }} />
-        <Note>{h.statusReason}</Note>
+        <State of={hostVerdict(h)} />
+        <Note>{h.stateReason}</Note>
       </>
     ),
   },

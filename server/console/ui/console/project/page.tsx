@@ -121,7 +121,11 @@ function Origin({
           <Clock /> Version {latest.number} · <Ago at={latest.createdAt} />
         </span>
       )}
-      {latest?.commit && (<span><GitCommitHorizontal /> <Commit of={latest.commit} /></span>)}
+      {latest?.commit && (
+        <span>
+          <GitCommitHorizontal /> <Commit of={latest.commit} />
+        </span>
+      )}
       {applied?.source && (
         <span>
           <FileCode2 /> From <bdi>{applied.source}</bdi>
@@ -141,7 +145,7 @@ function Reason({ app }: { app: App }): ReactNode {
   const reason =
     failed && app.state === 'ROLLED_BACK'
       ? `release ${failed.number} has failed: ${failed.statusReason}`
-      : app.statusReason;
+      : app.stateReason;
   const lastLine = failed?.output.trimEnd().split('\n').at(-1) ?? '';
   return (
     <>

@@ -138,6 +138,7 @@ bench-growth: ## measure each operation among 100, 1,000 and 10,000 nodes
 lint: ## formatting, vet, staticcheck and the rules of the house
 	@unformatted=$$(go tool gofumpt -l .); \
 	if [ -n "$$unformatted" ]; then echo "not formatted: run \`go tool gofumpt -w\` on:" $$unformatted; exit 1; fi
+	"$$(go -C internal/build/actionlint tool -n actionlint)" $(wildcard examples/workflows/*.yml .github/workflows/*.yml)
 	go vet ./...
 	go tool staticcheck ./...
 	go -C internal/test/bench/peers vet .

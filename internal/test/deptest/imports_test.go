@@ -77,6 +77,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/artifact", []string{"model", "internal/replace"}, "a cache of files, which must survive a power failure"},
 	{"agent/internal/restic", []string{"model", "internal/thread"}, "it runs a program, and knows neither jobs nor instances"},
 	{"agent/internal/netd", []string{"model", "internal/directory", "internal/nameserver", "internal/textfile", "internal/thread", "agent/internal/companion"}, "it outlives the agent, and knows instances only as network namespaces"},
+	{"agent/nspawn/internal/seedmark", []string{"internal/replace"}, "it knows a directory, and no instance"},
 	{"agent/nspawn/internal/systemdconn", []string{"model", "internal/distro"}, "it knows systemd, and no instance"},
 	{"agent/nspawn/internal/machine", []string{"model", "agent/driver", "agent/failpoint", "agent/network", "agent/nspawn/cgroup", "agent/nspawn/internal/systemdconn", "agent/internal/pid1", "agent/internal/shim", "internal/thread", "agent/internal/rawfile", "agent/internal/shim/program", "internal/replace"}, "driver and supervisor share it, and it knows neither"},
 	{"agent/nspawn/internal/supervisor", []string{"model", "agent/driver", "agent/failpoint", "agent/network", "agent/nspawn/cgroup", "agent/nspawn/internal/systemdconn", "agent/internal/pid1", "agent/internal/shim", "internal/thread", "agent/nspawn/internal/machine", "agent/internal/cgroupfs", "agent/internal/pid1/program", "agent/internal/smallheap", "archive", "internal/applog", "internal/distro", "internal/upload"}, "a supervisor knows the driver only by its records"},
@@ -196,7 +197,7 @@ func commandLayers() (rows []layer) {
 }
 
 // anywhere lists the packages of a few lines that every other may import.
-var anywhere = []string{"internal/fscall", "internal/diskreserve", "internal/takeover", "internal/delay", "internal/lazy", "internal/loopback", "internal/cors", "internal/tcplimit", "agent/internal/workers"}
+var anywhere = []string{"internal/placeholder", "internal/fscall", "internal/diskreserve", "internal/takeover", "internal/delay", "internal/lazy", "internal/loopback", "internal/cors", "internal/tcplimit", "agent/internal/workers"}
 
 // ban forbids what a package reaches, however many imports away.
 type ban struct {

@@ -30,6 +30,7 @@ func (j *journey) runSteps() {
 	}
 	j.step("alerts", j.receiveAlerts)
 	j.step("a Compose file", j.tryComposeFile)
+	j.step("a clone without .env", j.deployFromClone)
 	j.step("local paths, import and export", j.protectLocalPath)
 	j.step("the playground and curl", j.runPlaygroundTabs)
 	j.step("scheduled jobs", j.scheduleJobs)

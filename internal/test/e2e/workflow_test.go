@@ -56,7 +56,7 @@ func TestWorkflow_DeploysAFreshClone(t *testing.T) {
 	program, err := exec.LookPath("muster")
 	check(t, err)
 	settings := map[string]string{
-		"secrets.MUSTER_KEY":        strings.TrimSpace(c.muster("key", "create", "ci", "--role", "OPERATOR")),
+		"secrets.MUSTER_KEY":        strings.TrimSpace(c.muster("key", "create", "ci", "--project", "shop")),
 		"vars.MUSTER_SERVER":        "http://127.0.0.1:9000",
 		"vars.MUSTER_CLIENT_URL":    "file://" + program,
 		"vars.MUSTER_CLIENT_SHA256": strings.Repeat("0", 64),

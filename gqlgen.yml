@@ -275,3 +275,5 @@ models:
     model: github.com/muster-cloud/muster/model.ProjectAppsInput
   RestartProjectInput:
     model: github.com/muster-cloud/muster/model.ProjectAppsInput
+  GitCommitInput:
+    model: github.com/muster-cloud/muster/model.GitCommit

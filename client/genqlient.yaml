@@ -360,3 +360,9 @@ bindings:
   RestartProjectInput:
     type: github.com/muster-cloud/muster/model.ProjectAppsInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalProjectAppsInput
+  ProjectVariables:
+    type: github.com/muster-cloud/muster/model.ProjectVariables
+  SetProjectVariablesInput:
+    type: github.com/muster-cloud/muster/model.SetProjectVariablesInput
+  SetProjectVariablesPayload:
+    type: github.com/muster-cloud/muster/model.SetProjectVariablesPayload

@@ -1,2 +1,0 @@
-  GitCommitInput:
-    model: github.com/muster-cloud/muster/model.GitCommit

@@ -383,6 +383,8 @@ type App struct {
 	ReasonCode model.ReasonCode `json:"reasonCode"`
 	// The argument of `reasonCode`, such as the name of an image; empty if it has none.
 	ReasonSubject string `json:"reasonSubject"`
+	// Why it is in its `state`: its `statusReason`, or else why requests to its hosts fail. It may be empty.
+	StateReason string `json:"stateReason"`
 }
 
 // GetID returns App.ID, and is useful for accessing the field via an interface.
@@ -456,6 +458,9 @@ func (v *App) GetReasonCode() model.ReasonCode { return v.ReasonCode }
 
 // GetReasonSubject returns App.ReasonSubject, and is useful for accessing the field via an interface.
 func (v *App) GetReasonSubject() string { return v.ReasonSubject }
+
+// GetStateReason returns App.StateReason, and is useful for accessing the field via an interface.
+func (v *App) GetStateReason() string { return v.StateReason }
 
 // AppAlertSettingsApp includes the requested fields of the GraphQL type App.
 // The GraphQL type's documentation follows.
@@ -2583,6 +2588,32 @@ func (v *GetVolumeBackupTargetResponse) GetVolumeBackupTarget() *model.VolumeBac
 	return v.VolumeBackupTarget
 }
 
+// GrantAccessKeyGrantAccessKeyGrantAccessKeyPayload includes the requested fields of the GraphQL type GrantAccessKeyPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `grantAccessKey`.
+type GrantAccessKeyGrantAccessKeyGrantAccessKeyPayload struct {
+	// The access key.
+	AccessKey *AccessKey `json:"accessKey"`
+}
+
+// GetAccessKey returns GrantAccessKeyGrantAccessKeyGrantAccessKeyPayload.AccessKey, and is useful for accessing the field via an interface.
+func (v *GrantAccessKeyGrantAccessKeyGrantAccessKeyPayload) GetAccessKey() *AccessKey {
+	return v.AccessKey
+}
+
+// GrantAccessKeyResponse is returned by GrantAccessKey on success.
+type GrantAccessKeyResponse struct {
+	// Changes the grants of a DEPLOYER key and of its sessions. Removing one ends the key's open streams and commands, and
+	// changes no app. NOT_FOUND if the key does not exist, or lacks a grant that is to be removed.
+	GrantAccessKey *GrantAccessKeyGrantAccessKeyGrantAccessKeyPayload `json:"grantAccessKey"`
+}
+
+// GetGrantAccessKey returns GrantAccessKeyResponse.GrantAccessKey, and is useful for accessing the field via an interface.
+func (v *GrantAccessKeyResponse) GetGrantAccessKey() *GrantAccessKeyGrantAccessKeyGrantAccessKeyPayload {
+	return v.GrantAccessKey
+}
+
 // HeartbeatResponse is returned by Heartbeat on success.
 type HeartbeatResponse struct {
 	// For agents: reports that the node is alive. After the error UNKNOWN_NODE the agent has to register again.
@@ -3720,6 +3751,36 @@ func (v *LaunchOneOffResponse) GetLaunchOneOff() *LaunchOneOffLaunchOneOffLaunch
 	return v.LaunchOneOff
 }
 
+// LaunchOneOffWithLaunchOneOffLaunchOneOffPayload includes the requested fields of the GraphQL type LaunchOneOffPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `launchOneOff`.
+type LaunchOneOffWithLaunchOneOffLaunchOneOffPayload struct {
+	// The service, which is named APP-run.
+	Service *Service `json:"service"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// GetService returns LaunchOneOffWithLaunchOneOffLaunchOneOffPayload.Service, and is useful for accessing the field via an interface.
+func (v *LaunchOneOffWithLaunchOneOffLaunchOneOffPayload) GetService() *Service { return v.Service }
+
+// GetRevision returns LaunchOneOffWithLaunchOneOffLaunchOneOffPayload.Revision, and is useful for accessing the field via an interface.
+func (v *LaunchOneOffWithLaunchOneOffLaunchOneOffPayload) GetRevision() int64 { return v.Revision }
+
+// LaunchOneOffWithResponse is returned by LaunchOneOffWith on success.
+type LaunchOneOffWithResponse struct {
+	// Launches an instance for one-off commands, with the image, files, variables and volumes of an app's current release.
+	// Its service starts no process and gets no requests. When that is RUNNING, run commands with the WebSocket
+	// `GET /exec/services/ID`, and then call `removeService`. The server removes it after a minute without a command.
+	LaunchOneOff *LaunchOneOffWithLaunchOneOffLaunchOneOffPayload `json:"launchOneOff"`
+}
+
+// GetLaunchOneOff returns LaunchOneOffWithResponse.LaunchOneOff, and is useful for accessing the field via an interface.
+func (v *LaunchOneOffWithResponse) GetLaunchOneOff() *LaunchOneOffWithLaunchOneOffLaunchOneOffPayload {
+	return v.LaunchOneOff
+}
+
 // ListAccessKeysResponse is returned by ListAccessKeys on success.
 type ListAccessKeysResponse struct {
 	// Lists access keys, including revoked and expired ones, sorted by the number in their id.
@@ -4121,6 +4182,17 @@ type ListNodesResponse struct {
 
 // GetNodes returns ListNodesResponse.Nodes, and is useful for accessing the field via an interface.
 func (v *ListNodesResponse) GetNodes() *NodeConnection { return v.Nodes }
+
+// ListProjectVariablesResponse is returned by ListProjectVariables on success.
+type ListProjectVariablesResponse struct {
+	// Lists the variables that the server stores for a project, sorted by name. The project need not exist.
+	ProjectVariables *model.ProjectVariables `json:"projectVariables"`
+}
+
+// GetProjectVariables returns ListProjectVariablesResponse.ProjectVariables, and is useful for accessing the field via an interface.
+func (v *ListProjectVariablesResponse) GetProjectVariables() *model.ProjectVariables {
+	return v.ProjectVariables
+}
 
 // ListProjectsProjectsProjectConnection includes the requested fields of the GraphQL type ProjectConnection.
 // The GraphQL type's documentation follows.
@@ -6979,6 +7051,29 @@ func (v *RestartInstanceRestartInstanceRestartInstancePayload) GetInstance() *In
 	return v.Instance
 }
 
+// RestartProjectResponse is returned by RestartProject on success.
+type RestartProjectResponse struct {
+	// Stops apps of an applied project and starts them again. Unlike `restartApp`, it keeps their instances with all files.
+	RestartProject *RestartProjectRestartProjectRestartProjectPayload `json:"restartProject"`
+}
+
+// GetRestartProject returns RestartProjectResponse.RestartProject, and is useful for accessing the field via an interface.
+func (v *RestartProjectResponse) GetRestartProject() *RestartProjectRestartProjectRestartProjectPayload {
+	return v.RestartProject
+}
+
+// RestartProjectRestartProjectRestartProjectPayload includes the requested fields of the GraphQL type RestartProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `restartProject`.
+type RestartProjectRestartProjectRestartProjectPayload struct {
+	// The names of the selected apps, each after its dependencies.
+	Apps []string `json:"apps"`
+}
+
+// GetApps returns RestartProjectRestartProjectRestartProjectPayload.Apps, and is useful for accessing the field via an interface.
+func (v *RestartProjectRestartProjectRestartProjectPayload) GetApps() []string { return v.Apps }
+
 // RestartServiceResponse is returned by RestartService on success.
 type RestartServiceResponse struct {
 	// Stops a service and starts it again.
@@ -8786,6 +8881,18 @@ func (v *SetForwardingSetForwardingSetForwardingPayload) GetForwarding() *model.
 	return v.Forwarding
 }
 
+// SetProjectVariablesResponse is returned by SetProjectVariables on success.
+type SetProjectVariablesResponse struct {
+	// Sets and removes variables of a project, which need not exist yet. Apps get them with the next `applyProject` or
+	// `applyCompose`. NOT_FOUND: a variable to remove is not set.
+	SetProjectVariables *model.SetProjectVariablesPayload `json:"setProjectVariables"`
+}
+
+// GetSetProjectVariables returns SetProjectVariablesResponse.SetProjectVariables, and is useful for accessing the field via an interface.
+func (v *SetProjectVariablesResponse) GetSetProjectVariables() *model.SetProjectVariablesPayload {
+	return v.SetProjectVariables
+}
+
 // SetSecretResponse is returned by SetSecret on success.
 type SetSecretResponse struct {
 	// Creates a secret or replaces its value, and rolls the value out to the apps that have another.
@@ -8962,6 +9069,29 @@ type StartInstanceStartInstanceStartInstancePayload struct {
 // GetInstance returns StartInstanceStartInstanceStartInstancePayload.Instance, and is useful for accessing the field via an interface.
 func (v *StartInstanceStartInstanceStartInstancePayload) GetInstance() *Instance { return v.Instance }
 
+// StartProjectResponse is returned by StartProject on success.
+type StartProjectResponse struct {
+	// Starts the apps of an applied project that are stopped or have ended, after their dependencies.
+	StartProject *StartProjectStartProjectStartProjectPayload `json:"startProject"`
+}
+
+// GetStartProject returns StartProjectResponse.StartProject, and is useful for accessing the field via an interface.
+func (v *StartProjectResponse) GetStartProject() *StartProjectStartProjectStartProjectPayload {
+	return v.StartProject
+}
+
+// StartProjectStartProjectStartProjectPayload includes the requested fields of the GraphQL type StartProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `startProject`.
+type StartProjectStartProjectStartProjectPayload struct {
+	// The names of the selected apps, each after its dependencies.
+	Apps []string `json:"apps"`
+}
+
+// GetApps returns StartProjectStartProjectStartProjectPayload.Apps, and is useful for accessing the field via an interface.
+func (v *StartProjectStartProjectStartProjectPayload) GetApps() []string { return v.Apps }
+
 // StartServiceResponse is returned by StartService on success.
 type StartServiceResponse struct {
 	// Starts a service that was stopped or has ended.
@@ -9051,6 +9181,29 @@ type StopInstanceStopInstanceStopInstancePayload struct {
 
 // GetInstance returns StopInstanceStopInstanceStopInstancePayload.Instance, and is useful for accessing the field via an interface.
 func (v *StopInstanceStopInstanceStopInstancePayload) GetInstance() *Instance { return v.Instance }
+
+// StopProjectResponse is returned by StopProject on success.
+type StopProjectResponse struct {
+	// Stops apps of an applied project, dependents first. Unlike `stopApp`, it keeps their instances with all files.
+	StopProject *StopProjectStopProjectStopProjectPayload `json:"stopProject"`
+}
+
+// GetStopProject returns StopProjectResponse.StopProject, and is useful for accessing the field via an interface.
+func (v *StopProjectResponse) GetStopProject() *StopProjectStopProjectStopProjectPayload {
+	return v.StopProject
+}
+
+// StopProjectStopProjectStopProjectPayload includes the requested fields of the GraphQL type StopProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `stopProject`.
+type StopProjectStopProjectStopProjectPayload struct {
+	// The names of the selected apps, each after its dependencies.
+	Apps []string `json:"apps"`
+}
+
+// GetApps returns StopProjectStopProjectStopProjectPayload.Apps, and is useful for accessing the field via an interface.
+func (v *StopProjectStopProjectStopProjectPayload) GetApps() []string { return v.Apps }
 
 // StopServiceResponse is returned by StopService on success.
 type StopServiceResponse struct {
@@ -11326,6 +11479,22 @@ type __GetProjectInput struct {
 // GetName returns __GetProjectInput.Name, and is useful for accessing the field via an interface.
 func (v *__GetProjectInput) GetName() string { return v.Name }
 
+// __GrantAccessKeyInput is used internally by genqlient
+type __GrantAccessKeyInput struct {
+	Id     string   `json:"id"`
+	Add    []string `json:"add"`
+	Remove []string `json:"remove"`
+}
+
+// GetId returns __GrantAccessKeyInput.Id, and is useful for accessing the field via an interface.
+func (v *__GrantAccessKeyInput) GetId() string { return v.Id }
+
+// GetAdd returns __GrantAccessKeyInput.Add, and is useful for accessing the field via an interface.
+func (v *__GrantAccessKeyInput) GetAdd() []string { return v.Add }
+
+// GetRemove returns __GrantAccessKeyInput.Remove, and is useful for accessing the field via an interface.
+func (v *__GrantAccessKeyInput) GetRemove() []string { return v.Remove }
+
 // __HeartbeatInput is used internally by genqlient
 type __HeartbeatInput struct {
 	Input model.HeartbeatInput `json:"input"`
@@ -11540,6 +11709,83 @@ type __LaunchOneOffInput struct {
 // GetId returns __LaunchOneOffInput.Id, and is useful for accessing the field via an interface.
 func (v *__LaunchOneOffInput) GetId() string { return v.Id }
 
+// __LaunchOneOffWithInput is used internally by genqlient
+type __LaunchOneOffWithInput struct {
+	Id       string               `json:"id"`
+	Settings model.DeployAppInput `json:"-"`
+}
+
+// GetId returns __LaunchOneOffWithInput.Id, and is useful for accessing the field via an interface.
+func (v *__LaunchOneOffWithInput) GetId() string { return v.Id }
+
+// GetSettings returns __LaunchOneOffWithInput.Settings, and is useful for accessing the field via an interface.
+func (v *__LaunchOneOffWithInput) GetSettings() model.DeployAppInput { return v.Settings }
+
+func (v *__LaunchOneOffWithInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__LaunchOneOffWithInput
+		Settings json.RawMessage `json:"settings"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__LaunchOneOffWithInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Settings
+		src := firstPass.Settings
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __LaunchOneOffWithInput.Settings: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__LaunchOneOffWithInput struct {
+	Id string `json:"id"`
+
+	Settings json.RawMessage `json:"settings"`
+}
+
+func (v *__LaunchOneOffWithInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__LaunchOneOffWithInput) __premarshalJSON() (*__premarshal__LaunchOneOffWithInput, error) {
+	var retval __premarshal__LaunchOneOffWithInput
+
+	retval.Id = v.Id
+	{
+
+		dst := &retval.Settings
+		src := v.Settings
+		var err error
+		*dst, err = MarshalDeployAppInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __LaunchOneOffWithInput.Settings: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
 // __ListAccessKeysInput is used internally by genqlient
 type __ListAccessKeysInput struct {
 	First *int    `json:"first"`
@@ -11711,6 +11957,14 @@ func (v *__ListNodesInput) GetFirst() *int { return v.First }
 
 // GetAfter returns __ListNodesInput.After, and is useful for accessing the field via an interface.
 func (v *__ListNodesInput) GetAfter() *string { return v.After }
+
+// __ListProjectVariablesInput is used internally by genqlient
+type __ListProjectVariablesInput struct {
+	Project string `json:"project"`
+}
+
+// GetProject returns __ListProjectVariablesInput.Project, and is useful for accessing the field via an interface.
+func (v *__ListProjectVariablesInput) GetProject() string { return v.Project }
 
 // __ListProjectsInput is used internally by genqlient
 type __ListProjectsInput struct {
@@ -12802,6 +13056,76 @@ type __RestartInstanceInput struct {
 // GetId returns __RestartInstanceInput.Id, and is useful for accessing the field via an interface.
 func (v *__RestartInstanceInput) GetId() string { return v.Id }
 
+// __RestartProjectInput is used internally by genqlient
+type __RestartProjectInput struct {
+	Input model.ProjectAppsInput `json:"-"`
+}
+
+// GetInput returns __RestartProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__RestartProjectInput) GetInput() model.ProjectAppsInput { return v.Input }
+
+func (v *__RestartProjectInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__RestartProjectInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__RestartProjectInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __RestartProjectInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__RestartProjectInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__RestartProjectInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__RestartProjectInput) __premarshalJSON() (*__premarshal__RestartProjectInput, error) {
+	var retval __premarshal__RestartProjectInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalProjectAppsInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __RestartProjectInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
 // __RestartServiceInput is used internally by genqlient
 type __RestartServiceInput struct {
 	Id string `json:"id"`
@@ -13155,6 +13479,14 @@ type __SetForwardingInput struct {
 // GetInput returns __SetForwardingInput.Input, and is useful for accessing the field via an interface.
 func (v *__SetForwardingInput) GetInput() model.SetForwardingInput { return v.Input }
 
+// __SetProjectVariablesInput is used internally by genqlient
+type __SetProjectVariablesInput struct {
+	Input model.SetProjectVariablesInput `json:"input"`
+}
+
+// GetInput returns __SetProjectVariablesInput.Input, and is useful for accessing the field via an interface.
+func (v *__SetProjectVariablesInput) GetInput() model.SetProjectVariablesInput { return v.Input }
+
 // __SetSecretInput is used internally by genqlient
 type __SetSecretInput struct {
 	Input model.SetSecretInput `json:"input"`
@@ -13293,6 +13625,76 @@ type __StartInstanceInput struct {
 // GetId returns __StartInstanceInput.Id, and is useful for accessing the field via an interface.
 func (v *__StartInstanceInput) GetId() string { return v.Id }
 
+// __StartProjectInput is used internally by genqlient
+type __StartProjectInput struct {
+	Input model.ProjectAppsInput `json:"-"`
+}
+
+// GetInput returns __StartProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__StartProjectInput) GetInput() model.ProjectAppsInput { return v.Input }
+
+func (v *__StartProjectInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__StartProjectInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__StartProjectInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __StartProjectInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__StartProjectInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__StartProjectInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__StartProjectInput) __premarshalJSON() (*__premarshal__StartProjectInput, error) {
+	var retval __premarshal__StartProjectInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalProjectAppsInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __StartProjectInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
 // __StartServiceInput is used internally by genqlient
 type __StartServiceInput struct {
 	Id string `json:"id"`
@@ -13316,6 +13718,76 @@ type __StopInstanceInput struct {
 
 // GetId returns __StopInstanceInput.Id, and is useful for accessing the field via an interface.
 func (v *__StopInstanceInput) GetId() string { return v.Id }
+
+// __StopProjectInput is used internally by genqlient
+type __StopProjectInput struct {
+	Input model.ProjectAppsInput `json:"-"`
+}
+
+// GetInput returns __StopProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__StopProjectInput) GetInput() model.ProjectAppsInput { return v.Input }
+
+func (v *__StopProjectInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__StopProjectInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__StopProjectInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __StopProjectInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__StopProjectInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__StopProjectInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__StopProjectInput) __premarshalJSON() (*__premarshal__StopProjectInput, error) {
+	var retval __premarshal__StopProjectInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalProjectAppsInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __StopProjectInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
 
 // __StopServiceInput is used internally by genqlient
 type __StopServiceInput struct {
@@ -14085,6 +14557,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 `
 
@@ -14160,6 +14633,8 @@ fragment HostFields on Host {
 	certificate {
 		... CertificateFields
 	}
+	state
+	stateReason
 }
 fragment CertificateFields on HostCertificate {
 	name
@@ -14442,6 +14917,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 `
 
@@ -14649,6 +15138,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 fragment Evidence on Evidence {
 	reason
@@ -15290,6 +15793,8 @@ fragment AccessKey on AccessKey {
 		nodes
 		clusters
 		services
+		project
+		grants
 	}
 	nodeUid
 	status
@@ -15659,6 +16164,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 fragment Release on Release {
 	number
@@ -15821,6 +16327,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 `
 
@@ -16035,6 +16555,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 fragment Evidence on Evidence {
 	reason
@@ -17024,6 +17558,67 @@ func GetVolumeBackupTarget(
 	}
 
 	data_ = &GetVolumeBackupTargetResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by GrantAccessKey.
+const GrantAccessKey_Operation = `
+mutation GrantAccessKey ($id: ID!, $add: [String!], $remove: [String!]) {
+	grantAccessKey(input: {id:$id,add:$add,remove:$remove}) {
+		accessKey {
+			... AccessKey
+		}
+	}
+}
+fragment AccessKey on AccessKey {
+	id
+	name
+	role
+	scope {
+		nodes
+		clusters
+		services
+		project
+		grants
+	}
+	nodeUid
+	status
+	createdAt
+	createdBy
+	expiresAt
+	revokedAt
+	lastUsedAt
+	formerUntil
+	revision
+}
+`
+
+func GrantAccessKey(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+	add []string,
+	remove []string,
+) (data_ *GrantAccessKeyResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "GrantAccessKey",
+		Query:  GrantAccessKey_Operation,
+		Variables: &__GrantAccessKeyInput{
+			Id:     id,
+			Add:    add,
+			Remove: remove,
+		},
+	}
+
+	data_ = &GrantAccessKeyResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -18186,6 +18781,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 fragment Evidence on Evidence {
 	reason
@@ -18211,6 +18820,238 @@ func LaunchOneOff(
 	}
 
 	data_ = &LaunchOneOffResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by LaunchOneOffWith.
+const LaunchOneOffWith_Operation = `
+mutation LaunchOneOffWith ($id: ID!, $settings: DeployAppInput!) {
+	launchOneOff(input: {id:$id,settings:$settings}) {
+		service {
+			... Service
+		}
+		revision
+	}
+}
+fragment Service on Service {
+	id
+	name
+	instanceId
+	node {
+		id
+		uid
+		addr
+		publishAddress
+	}
+	ownsInstance
+	announced
+	deployUrl
+	sha256
+	command
+	envNames
+	user
+	dir
+	stopSignal
+	runtime {
+		... RuntimeFields
+	}
+	port
+	publish {
+		port
+		protocol
+		address
+	}
+	checks {
+		name
+		kind
+		command
+		port
+		path
+		host
+		tls
+		skipVerify
+		status
+		body
+		interval
+		timeout
+		tries
+		pause
+		initialDelay
+		startPeriod
+		failAfter
+		passAfter
+	}
+	checkResults {
+		name
+		status
+		since
+		output
+		at
+	}
+	restart {
+		when
+		backoff
+		longest
+		attempts
+		window
+		onCheck
+	}
+	registerWhenStable {
+		cluster
+		protocol
+		service
+		address
+		port
+		priority
+		annotations
+		ttl
+	}
+	stableFor
+	requireReachable
+	drainFor
+	drainUntil
+	notRegisteredBecause
+	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
+	status
+	statusReason
+	health
+	reportedHealth
+	healthReason
+	unhealthyBecause {
+		... Evidence
+	}
+	desired
+	generation
+	restarts
+	pid
+	exitCode
+	createdAt
+	startedAt
+	endedAt
+	removedAt
+	revision
+	reasonCode
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
+	volumeFills {
+		volume
+		ids
+		transient
+		dataId
+		afterFailure
+	}
+	internal
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
+	aliases
+	networks
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
+}
+fragment Evidence on Evidence {
+	reason
+	lastBeat
+	silence
+	missedBeats
+	clockSkew
+	exitCode
+}
+`
+
+func LaunchOneOffWith(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+	settings model.DeployAppInput,
+) (data_ *LaunchOneOffWithResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "LaunchOneOffWith",
+		Query:  LaunchOneOffWith_Operation,
+		Variables: &__LaunchOneOffWithInput{
+			Id:       id,
+			Settings: settings,
+		},
+	}
+
+	data_ = &LaunchOneOffWithResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -18249,6 +19090,8 @@ fragment AccessKey on AccessKey {
 		nodes
 		clusters
 		services
+		project
+		grants
 	}
 	nodeUid
 	status
@@ -18338,6 +19181,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -18646,6 +19490,8 @@ fragment HostFields on Host {
 	certificate {
 		... CertificateFields
 	}
+	state
+	stateReason
 }
 fragment CertificateFields on HostCertificate {
 	name
@@ -19406,6 +20252,47 @@ func ListNodes(
 	return data_, err_
 }
 
+// The query executed by ListProjectVariables.
+const ListProjectVariables_Operation = `
+query ListProjectVariables ($project: String!) {
+	projectVariables(project: $project) {
+		variables {
+			name
+			empty
+			status
+			updatedAt
+			updatedBy
+		}
+		pasted
+	}
+}
+`
+
+func ListProjectVariables(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	project string,
+) (data_ *ListProjectVariablesResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListProjectVariables",
+		Query:  ListProjectVariables_Operation,
+		Variables: &__ListProjectVariablesInput{
+			Project: project,
+		},
+	}
+
+	data_ = &ListProjectVariablesResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ListProjects.
 const ListProjects_Operation = `
 query ListProjects ($after: String) {
@@ -19866,6 +20753,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 fragment Evidence on Evidence {
 	reason
@@ -20683,6 +21584,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 `
 
@@ -21228,6 +22130,11 @@ query ProjectVersions ($name: String!) {
 				name
 				release
 				replicas
+			}
+			commit {
+				hash
+				subject
+				clean
 			}
 		}
 	}
@@ -21844,6 +22751,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 `
 
@@ -22393,6 +23314,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 fragment VolumeJobFields on VolumeJob {
 	id
@@ -22489,6 +23411,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 fragment VolumeJobFields on VolumeJob {
 	id
@@ -22879,6 +23802,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 fragment Evidence on Evidence {
 	reason
@@ -23029,6 +23966,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 `
 
@@ -23728,6 +24666,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 fragment Evidence on Evidence {
 	reason
@@ -24087,6 +25039,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 fragment Evidence on Evidence {
 	reason
@@ -24310,6 +25276,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 fragment Release on Release {
 	number
@@ -24472,6 +25439,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 `
 
@@ -24587,6 +25568,40 @@ func RestartInstance(
 	}
 
 	data_ = &RestartInstanceResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by RestartProject.
+const RestartProject_Operation = `
+mutation RestartProject ($input: RestartProjectInput!) {
+	restartProject(input: $input) {
+		apps
+	}
+}
+`
+
+func RestartProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.ProjectAppsInput,
+) (data_ *RestartProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RestartProject",
+		Query:  RestartProject_Operation,
+		Variables: &__RestartProjectInput{
+			Input: input,
+		},
+	}
+
+	data_ = &RestartProjectResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -24778,6 +25793,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 fragment Evidence on Evidence {
 	reason
@@ -24909,6 +25938,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 `
 
@@ -25126,6 +26156,8 @@ fragment AccessKey on AccessKey {
 		nodes
 		clusters
 		services
+		project
+		grants
 	}
 	nodeUid
 	status
@@ -25275,6 +26307,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 fragment Release on Release {
 	number
@@ -25437,6 +26470,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 `
 
@@ -25577,6 +26624,8 @@ fragment AccessKey on AccessKey {
 		nodes
 		clusters
 		services
+		project
+		grants
 	}
 	nodeUid
 	status
@@ -25809,6 +26858,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 `
 
@@ -25888,6 +26938,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 `
 
@@ -26280,6 +27331,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 fragment Evidence on Evidence {
 	reason
@@ -26421,6 +27486,8 @@ fragment HostFields on Host {
 	certificate {
 		... CertificateFields
 	}
+	state
+	stateReason
 }
 fragment CertificateFields on HostCertificate {
 	name
@@ -26489,6 +27556,41 @@ func SetForwarding(
 	}
 
 	data_ = &SetForwardingResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by SetProjectVariables.
+const SetProjectVariables_Operation = `
+mutation SetProjectVariables ($input: SetProjectVariablesInput!) {
+	setProjectVariables(input: $input) {
+		changed
+		revision
+	}
+}
+`
+
+func SetProjectVariables(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.SetProjectVariablesInput,
+) (data_ *SetProjectVariablesResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "SetProjectVariables",
+		Query:  SetProjectVariables_Operation,
+		Variables: &__SetProjectVariablesInput{
+			Input: input,
+		},
+	}
+
+	data_ = &SetProjectVariablesResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -26741,6 +27843,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 `
 
@@ -26856,6 +27959,40 @@ func StartInstance(
 	}
 
 	data_ = &StartInstanceResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by StartProject.
+const StartProject_Operation = `
+mutation StartProject ($input: StartProjectInput!) {
+	startProject(input: $input) {
+		apps
+	}
+}
+`
+
+func StartProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.ProjectAppsInput,
+) (data_ *StartProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "StartProject",
+		Query:  StartProject_Operation,
+		Variables: &__StartProjectInput{
+			Input: input,
+		},
+	}
+
+	data_ = &StartProjectResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -27047,6 +28184,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 fragment Evidence on Evidence {
 	reason
@@ -27121,6 +28272,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 `
 
@@ -27236,6 +28388,40 @@ func StopInstance(
 	}
 
 	data_ = &StopInstanceResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by StopProject.
+const StopProject_Operation = `
+mutation StopProject ($input: StopProjectInput!) {
+	stopProject(input: $input) {
+		apps
+	}
+}
+`
+
+func StopProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.ProjectAppsInput,
+) (data_ *StopProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "StopProject",
+		Query:  StopProject_Operation,
+		Variables: &__StopProjectInput{
+			Input: input,
+		},
+	}
+
+	data_ = &StopProjectResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -27427,6 +28613,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 fragment Evidence on Evidence {
 	reason
@@ -28251,6 +29451,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 fragment Condition on Condition {
 	name
@@ -28332,6 +29533,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 `
 
@@ -28432,6 +29647,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 `
 
@@ -28764,6 +29980,7 @@ fragment App on App {
 	revision
 	reasonCode
 	reasonSubject
+	stateReason
 }
 fragment Condition on Condition {
 	name
@@ -28845,6 +30062,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 `
 
@@ -29539,6 +30770,20 @@ fragment RuntimeFields on Runtime {
 		address
 		assigned
 	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
 }
 fragment Evidence on Evidence {
 	reason
@@ -29614,6 +30859,8 @@ fragment AccessKey on AccessKey {
 		nodes
 		clusters
 		services
+		project
+		grants
 	}
 	nodeUid
 	status

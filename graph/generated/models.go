@@ -309,6 +309,14 @@ type ForgetNodePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `grantAccessKey`.
+type GrantAccessKeyPayload struct {
+	// The access key.
+	AccessKey *model.AccessKey `json:"accessKey,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The result of `importVolume`.
 type ImportVolumePayload struct {
 	// The job.
@@ -363,6 +371,9 @@ type LaunchOneOffInput struct {
 	ID string `json:"id"`
 	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect.
 	RequestID *string `json:"requestId,omitempty"`
+	// All settings for this instance, as with `replace`, in place of those of the current release. The app does not change.
+	// `name` and `project` are ignored, and a size that is not given is that of an applied project.
+	Settings *model.DeployAppInput `json:"settings,omitempty"`
 }
 
 // The result of `launchOneOff`.
@@ -756,6 +767,14 @@ type RestartInstancePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `restartProject`.
+type RestartProjectPayload struct {
+	// The names of the selected apps, each after its dependencies.
+	Apps []string `json:"apps,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The service to restart.
 type RestartServiceInput struct {
 	// The id or name of the service.
@@ -1064,6 +1083,14 @@ type StartInstancePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `startProject`.
+type StartProjectPayload struct {
+	// The names of the selected apps, each after its dependencies.
+	Apps []string `json:"apps,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The service to start.
 type StartServiceInput struct {
 	// The id or name of the service.
@@ -1102,6 +1129,14 @@ type StopInstanceInput struct {
 type StopInstancePayload struct {
 	// The instance.
 	Instance *model.Instance `json:"instance,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `stopProject`.
+type StopProjectPayload struct {
+	// The names of the selected apps, each after its dependencies.
+	Apps []string `json:"apps,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }

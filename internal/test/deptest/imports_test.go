@@ -333,7 +333,7 @@ func reach(p *packages.Package) map[string][]string {
 
 func TestImports_RootIsStandardLibraryOnly(t *testing.T) {
 	ours := load(t)
-	vocabulary := []string{"model", "internal/units", "internal/imageref", "internal/lazy"}
+	vocabulary := []string{"model", "internal/grant", "internal/units", "internal/imageref", "internal/lazy"}
 	for _, name := range vocabulary {
 		for path, imported := range ours[name].Imports {
 			if imported.Module != nil && !slices.Contains(vocabulary, relative(path)) {

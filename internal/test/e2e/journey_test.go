@@ -18,7 +18,7 @@ func TestJourney(t *testing.T) { newJourney(t).runSteps() }
 func (j *journey) runSteps() {
 	j.step("deploy", j.deployProjects)
 	j.step("close a project", j.closeShop)
-	j.step("update", j.updateShop)
+	j.step("update, with a project's key", j.deployWithProjectKey)
 	j.step("a bad release", j.breakBlog)
 	j.step("slips with volumes", j.misuseVolumes)
 	j.step("logs", j.readLogs)
@@ -32,6 +32,7 @@ func (j *journey) runSteps() {
 	j.step("a Compose file", j.tryComposeFile)
 	j.step("a clone without .env", j.deployFromClone)
 	j.step("local paths, import and export", j.protectLocalPath)
+	j.step("the commands of docker compose", j.followInstructions)
 	j.step("the playground and curl", j.runPlaygroundTabs)
 	j.step("scheduled jobs", j.scheduleJobs)
 	j.step("more ports", j.addPorts)
@@ -75,11 +76,6 @@ func (j *journey) deployProjects() {
 		j.awaitApp(p.web, model.AppRunning)
 		j.startVisitors(p)
 	}
-}
-
-func (j *journey) updateShop() {
-	j.shop.version = "2"
-	j.muster("deploy", j.shop.web, "--env", "VERSION=2", "--wait")
 }
 
 func (j *journey) breakBlog() {

@@ -41,6 +41,7 @@ func rules() []rule {
 		newRule(ci, "an installed package", e2e+`\.TestPackages_Native`, root),
 		newRule(all, "upgrades from older releases and of three servers", e2e+`\.TestUpgrade_.*`, root),
 		newRule(all, "a change among 10,000 replicas", e2e+`\.TestDirectory_AmongManyReplicas`, root),
+		newRule(all, "the commands of docker compose", e2e+`\.TestComposeCommands`, root),
 		newRule(all, "the larger Compose stacks", e2e+`\.TestStack_(WordPress|APIWithWorker)`, root),
 		newRule(all, "labels in a real Traefik", `agent/internal/traefiktest\..*`, "traefik"),
 		newRule(all, "spellings of paths in Express", `agent/internal/proxy\.TestSpellings_Express`, "node"),
@@ -51,6 +52,7 @@ func rules() []rule {
 		newRule(all, "moves with kills, and recovery of projects", e2e+`\.TestProjectData_.*`, root),
 		newRule(all, "an isolated project on two nodes", e2e+`\.TestIsolation_.*`, root),
 		newRule(all, "former volumes, and tests without room", e2e+`\.TestBackups_(OfAFormer|AreRead).*`, root),
+		newRule(all, "the key of a project in the console", e2e+`\.TestConsole_Deployer`, root),
 		newRule(all, "the memory of 50 apps", e2e+`\.TestFootprint`, root),
 		newRule(all, "the remedy for Docker's firewall", e2e+`\.TestSystemd_DockerRemedy`, root, "ufw"), // has iptables
 		newRule(all, "from a laptop to HTTPS", e2e+`\.TestLaptop`, root, "mmdebstrap", "ssh", "skopeo"),

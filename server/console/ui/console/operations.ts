@@ -297,6 +297,10 @@ export type RuntimeInput = {
   networks?: InputMaybe<Array<Scalars['String']['input']>>;
   internal?: InputMaybe<Scalars['Boolean']['input']>;
   ports?: InputMaybe<Array<PortMappingInput>>;
+  postStart?: InputMaybe<Array<HookInput>>;
+  preStop?: InputMaybe<Array<HookInput>>;
+  unsetEnv?: InputMaybe<Array<Scalars['String']['input']>>;
+  refreshVolumes?: InputMaybe<Array<Scalars['String']['input']>>;
 };
 
 export type FileMountInput = {
@@ -428,7 +432,8 @@ export type ChangeKind =
   | 'ALERT_MESSAGE'
   | 'ALERT_SILENCE'
   | 'SETTING'
-  | 'PROBLEM';
+  | 'PROBLEM'
+  | 'PROJECT_VARIABLE';
 
 export type EventType = 'PRESENT' | 'SYNCED' | 'CHANGE' | 'PROGRESS';
 
@@ -544,6 +549,7 @@ export type RollbackAppInput = {
 export type LaunchOneOffInput = {
   id: Scalars['ID']['input'];
   requestId?: InputMaybe<Scalars['String']['input']>;
+  settings?: InputMaybe<DeployAppInput>;
 };
 
 export type RestartAppInput = {
@@ -607,12 +613,16 @@ export type ApplyProjectInput = {
   close?: InputMaybe<Scalars['Boolean']['input']>;
   requestId?: InputMaybe<Scalars['String']['input']>;
   checkout?: InputMaybe<CheckoutInput>;
+  restart?: InputMaybe<RestartProjectInput>;
 };
 
 export type ProjectAppInput = {
   app: DeployAppInput;
   dependsOn?: InputMaybe<Array<DependencyInput>>;
   imagePending?: InputMaybe<Scalars['Boolean']['input']>;
+  skip?: InputMaybe<Scalars['Boolean']['input']>;
+  recreate?: InputMaybe<Scalars['Boolean']['input']>;
+  renewVolumes?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type RollbackProjectInput = {
@@ -881,7 +891,7 @@ export type TimelineFilter = {
   until?: InputMaybe<Scalars['Time']['input']>;
 };
 
-export type Role = 'VIEWER' | 'OPERATOR' | 'ADMIN' | 'NODE' | 'REGISTRAR';
+export type Role = 'VIEWER' | 'OPERATOR' | 'ADMIN' | 'NODE' | 'REGISTRAR' | 'DEPLOYER';
 
 export type Access =
   'ANY_KEY' | 'VIEWER' | 'OPERATOR' | 'ADMIN' | 'NODE' | 'REGISTRAR' | 'REGISTRAR_OR_VIEWER' | 'JOIN_TOKEN';
@@ -892,6 +902,8 @@ export type KeyScopeInput = {
   nodes?: InputMaybe<Array<Scalars['String']['input']>>;
   clusters?: InputMaybe<Array<Scalars['String']['input']>>;
   services?: InputMaybe<Array<Scalars['String']['input']>>;
+  project?: InputMaybe<Scalars['String']['input']>;
+  grants?: InputMaybe<Array<Scalars['String']['input']>>;
 };
 
 export type CreateAccessKeyInput = {
@@ -1226,6 +1238,7 @@ export type CheckoutInput = {
   envFiles?: InputMaybe<Array<Scalars['String']['input']>>;
   paths?: InputMaybe<Array<CheckoutPathInput>>;
   files?: InputMaybe<Array<CheckoutFileInput>>;
+  commit?: InputMaybe<GitCommitInput>;
 };
 
 export type CheckoutVariableInput = {
@@ -1393,6 +1406,56 @@ export type RecoveryPhase = 'STARTING' | 'NODE' | 'VOLUMES' | 'APPS' | 'DONE';
 
 export type RetryRecoveryInput = {
   reason?: Scalars['String']['input'];
+};
+
+export type HookInput = {
+  command: Array<Scalars['String']['input']>;
+  user?: InputMaybe<Scalars['String']['input']>;
+  dir?: InputMaybe<Scalars['String']['input']>;
+  envPrefix?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type StopProjectInput = {
+  name: Scalars['String']['input'];
+  apps?: InputMaybe<Array<Scalars['String']['input']>>;
+  grace?: InputMaybe<Scalars['Duration']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type StartProjectInput = {
+  name: Scalars['String']['input'];
+  apps?: InputMaybe<Array<Scalars['String']['input']>>;
+  noDeps?: InputMaybe<Scalars['Boolean']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type RestartProjectInput = {
+  name: Scalars['String']['input'];
+  apps?: InputMaybe<Array<Scalars['String']['input']>>;
+  noDeps?: InputMaybe<Scalars['Boolean']['input']>;
+  grace?: InputMaybe<Scalars['Duration']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type GitCommitInput = {
+  hash: Scalars['String']['input'];
+  subject?: Scalars['String']['input'];
+  clean?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type ProjectVariableStatus = 'DEPLOYED' | 'PENDING' | 'UNUSED' | 'LOST';
+
+export type SetProjectVariablesInput = {
+  project: Scalars['String']['input'];
+  variables?: InputMaybe<Scalars['Map']['input']>;
+  file?: InputMaybe<Scalars['String']['input']>;
+  remove?: InputMaybe<Array<Scalars['String']['input']>>;
+};
+
+export type GrantAccessKeyInput = {
+  id: Scalars['ID']['input'];
+  add?: InputMaybe<Array<Scalars['String']['input']>>;
+  remove?: InputMaybe<Array<Scalars['String']['input']>>;
 };
 
 export type BackupReportQueryVariables = Exact<{ [key: string]: never }>;
@@ -2111,7 +2174,7 @@ export type KeysQuery = {
         createdAt: string;
         expiresAt?: string | null;
         lastUsedAt?: string | null;
-        scope: { nodes: Array<string> };
+        scope: { nodes: Array<string>; project: string; grants: Array<string> };
       };
     }>;
     pageInfo: { hasNextPage: boolean; endCursor?: string | null };
@@ -2248,7 +2311,17 @@ export type CreateAccessKeyMutationVariables = Exact<{
   input: CreateAccessKeyInput;
 }>;
 
-export type CreateAccessKeyMutation = { createAccessKey?: { text?: string | null } | null };
+export type CreateAccessKeyMutation = {
+  createAccessKey?: { text?: string | null; accessKey?: { scope: { warnings: Array<string> } } | null } | null;
+};
+
+export type GrantAccessKeyMutationVariables = Exact<{
+  input: GrantAccessKeyInput;
+}>;
+
+export type GrantAccessKeyMutation = {
+  grantAccessKey?: { accessKey?: { scope: { warnings: Array<string> } } | null } | null;
+};
 
 export type RotateAccessKeyMutationVariables = Exact<{
   id: Scalars['ID']['input'];
@@ -2524,7 +2597,7 @@ export type AppTrafficQueryVariables = Exact<{
 
 export type AppTrafficQuery = {
   app?: {
-    hosts: Array<{ name: string; path: string; url: string; status: HostStatus; statusReason: string }>;
+    hosts: Array<{ name: string; path: string; url: string; state: string; stateReason: string }>;
     requests: { count: number; serverErrors: number };
   } | null;
 };
@@ -2731,11 +2804,12 @@ export type ProjectPageQuery = {
       completed: boolean;
       actor: string;
       createdAt: string;
+      commit?: { hash: string; subject: string; clean?: boolean | null } | null;
       apps: Array<{ name: string; release: number; replicas: number }>;
     }>;
     apps: Array<{
       desired: DesiredStatus;
-      statusReason: string;
+      stateReason: string;
       reasonCode: string;
       targetRelease: number;
       latestRelease: number;
@@ -2746,7 +2820,7 @@ export type ProjectPageQuery = {
       replicas: number;
       readyReplicas: number;
       member?: { dependsOn: Array<{ app: string }> } | null;
-      hosts: Array<{ url: string; status: HostStatus; statusReason: string; redirectTo: string }>;
+      hosts: Array<{ url: string; status: HostStatus; state: string; stateReason: string; redirectTo: string }>;
       releases: Array<{
         number: number;
         status: ReleaseStatus;
@@ -2815,6 +2889,7 @@ export type PlanComposeQuery = {
     risks: Array<string>;
     missingImages: Array<string>;
     staleImages: Array<string>;
+    serverVariables: Array<string>;
     findings: Array<{ file: string; line: number; key: string; refused: boolean; message: string }>;
     services: Array<{
       app: string;
@@ -2958,6 +3033,23 @@ export type RecoverProjectMutation = {
   recoverProject?: { warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }> } | null;
 };
 
+export type ProjectVariableListQueryVariables = Exact<{
+  project: Scalars['String']['input'];
+}>;
+
+export type ProjectVariableListQuery = {
+  projectVariables?: {
+    pasted: Array<string>;
+    variables: Array<{ name: string; status: ProjectVariableStatus; updatedAt: string; updatedBy: string }>;
+  } | null;
+};
+
+export type SetProjectVariablesMutationVariables = Exact<{
+  input: SetProjectVariablesInput;
+}>;
+
+export type SetProjectVariablesMutation = { setProjectVariables?: { changed: Array<string> } | null };
+
 export type ImageListQueryVariables = Exact<{
   after?: InputMaybe<Scalars['String']['input']>;
 }>;
@@ -3083,8 +3175,8 @@ export type HostListQuery = {
         withheld: Array<string>;
         waived: Array<string>;
         url: string;
-        status: HostStatus;
-        statusReason: string;
+        state: string;
+        stateReason: string;
         certificate?: { notAfter?: string | null } | null;
       };
     }>;
@@ -3422,6 +3514,10 @@ export type DataRestoreMutationVariables = Exact<{
 
 export type DataRestoreMutation = { restoreVolume?: { job?: { id: string } | null } | null };
 
+export type DataPlaceQueryVariables = Exact<{ [key: string]: never }>;
+
+export type DataPlaceQuery = { volumeBackupPlace?: { lines: Array<{ volumes: Array<string> }> } | null };
+
 export type DataScanMutationVariables = Exact<{
   name: Scalars['String']['input'];
 }>;
@@ -3535,7 +3631,7 @@ export const Differences: Operation<DifferencesQuery, DifferencesQueryVariables>
   role: 'VIEWER',
 };
 export const Keys: Operation<KeysQuery, KeysQueryVariables> = {
-  text: 'query Keys($after: String) {\n  accessKeys(first: 100, after: $after) {\n    edges {\n      node {\n        id\n        name\n        role\n        status\n        parent\n        createdBy\n        createdAt\n        expiresAt\n        lastUsedAt\n        scope {\n          nodes\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  text: 'query Keys($after: String) {\n  accessKeys(first: 100, after: $after) {\n    edges {\n      node {\n        id\n        name\n        role\n        status\n        parent\n        createdBy\n        createdAt\n        expiresAt\n        lastUsedAt\n        scope {\n          nodes\n          project\n          grants\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
   past: null,
   role: 'ADMIN',
 };
@@ -3620,7 +3716,12 @@ export const CreateJoinToken: Operation<CreateJoinTokenMutation, CreateJoinToken
   role: 'ADMIN',
 };
 export const CreateAccessKey: Operation<CreateAccessKeyMutation, CreateAccessKeyMutationVariables> = {
-  text: 'mutation CreateAccessKey($input: CreateAccessKeyInput!) {\n  createAccessKey(input: $input) {\n    text\n  }\n}',
+  text: 'mutation CreateAccessKey($input: CreateAccessKeyInput!) {\n  createAccessKey(input: $input) {\n    text\n    accessKey {\n      scope {\n        warnings\n      }\n    }\n  }\n}',
+  past: null,
+  role: 'ADMIN',
+};
+export const GrantAccessKey: Operation<GrantAccessKeyMutation, GrantAccessKeyMutationVariables> = {
+  text: 'mutation GrantAccessKey($input: GrantAccessKeyInput!) {\n  grantAccessKey(input: $input) {\n    accessKey {\n      scope {\n        warnings\n      }\n    }\n  }\n}',
   past: null,
   role: 'ADMIN',
 };
@@ -3740,8 +3841,8 @@ export const AppPage: Operation<AppPageQuery, AppPageQueryVariables> = {
   role: 'VIEWER',
 };
 export const AppTraffic: Operation<AppTrafficQuery, AppTrafficQueryVariables> = {
-  text: 'query AppTraffic($id: ID!) {\n  app(id: $id) {\n    hosts {\n      name\n      path\n      url\n      status\n      statusReason\n    }\n    requests {\n      count\n      serverErrors\n    }\n  }\n}',
-  past: 'query AppTraffic($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      hosts {\n        name\n        path\n        url\n        status\n        statusReason\n      }\n      requests {\n        count\n        serverErrors\n      }\n    }\n  }\n}',
+  text: 'query AppTraffic($id: ID!) {\n  app(id: $id) {\n    hosts {\n      name\n      path\n      url\n      state\n      stateReason\n    }\n    requests {\n      count\n      serverErrors\n    }\n  }\n}',
+  past: 'query AppTraffic($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    app(id: $id) {\n      hosts {\n        name\n        path\n        url\n        state\n        stateReason\n      }\n      requests {\n        count\n        serverErrors\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const AppSettings: Operation<AppSettingsQuery, AppSettingsQueryVariables> = {
@@ -3800,7 +3901,7 @@ export const ProjectList: Operation<ProjectListQuery, ProjectListQueryVariables>
   role: 'VIEWER',
 };
 export const ProjectPage: Operation<ProjectPageQuery, ProjectPageQueryVariables> = {
-  text: 'fragment ProjectSummary on Project {\n  name\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectPage($name: String!) {\n  project(name: $name) {\n    ...ProjectSummary\n    closed\n    allowed\n    applied {\n      source\n      formerVersion\n      volumes\n      binds {\n        volume\n      }\n    }\n    versions {\n      number\n      rollbackOf\n      completed\n      actor\n      apps {\n        name\n        release\n        replicas\n      }\n    }\n    apps {\n      desired\n      statusReason\n      reasonCode\n      targetRelease\n      latestRelease\n      member {\n        dependsOn {\n          app\n        }\n      }\n      hosts {\n        url\n        status\n        statusReason\n        redirectTo\n      }\n      releases {\n        number\n        status\n        statusReason\n        output\n        spec {\n          image\n          volumes {\n            name\n            hostPath\n            path\n            readOnly\n          }\n        }\n      }\n      services {\n        id\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n      }\n    }\n  }\n}',
+  text: 'fragment ProjectSummary on Project {\n  name\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectPage($name: String!) {\n  project(name: $name) {\n    ...ProjectSummary\n    closed\n    allowed\n    applied {\n      source\n      formerVersion\n      volumes\n      binds {\n        volume\n      }\n    }\n    versions {\n      number\n      rollbackOf\n      completed\n      actor\n      commit {\n        hash\n        subject\n        clean\n      }\n      apps {\n        name\n        release\n        replicas\n      }\n    }\n    apps {\n      desired\n      stateReason\n      reasonCode\n      targetRelease\n      latestRelease\n      member {\n        dependsOn {\n          app\n        }\n      }\n      hosts {\n        url\n        status\n        state\n        stateReason\n        redirectTo\n      }\n      releases {\n        number\n        status\n        statusReason\n        output\n        spec {\n          image\n          volumes {\n            name\n            hostPath\n            path\n            readOnly\n          }\n        }\n      }\n      services {\n        id\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n      }\n    }\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -3810,7 +3911,7 @@ export const ProjectVolumes: Operation<ProjectVolumesQuery, ProjectVolumesQueryV
   role: 'VIEWER',
 };
 export const PlanCompose: Operation<PlanComposeQuery, PlanComposeQueryVariables> = {
-  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanCompose($input: ApplyComposeInput!) {\n  planCompose(input: $input) {\n    name\n    risks\n    missingImages\n    staleImages\n    findings {\n      file\n      line\n      key\n      refused\n      message\n    }\n    services {\n      app\n      image\n      ports\n      hosts\n      dependsOn\n    }\n    plan {\n      ...ProjectEffect\n    }\n  }\n}',
+  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanCompose($input: ApplyComposeInput!) {\n  planCompose(input: $input) {\n    name\n    risks\n    missingImages\n    staleImages\n    serverVariables\n    findings {\n      file\n      line\n      key\n      refused\n      message\n    }\n    services {\n      app\n      image\n      ports\n      hosts\n      dependsOn\n    }\n    plan {\n      ...ProjectEffect\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -3856,6 +3957,16 @@ export const BackUpProject: Operation<BackUpProjectMutation, BackUpProjectMutati
 };
 export const RecoverProject: Operation<RecoverProjectMutation, RecoverProjectMutationVariables> = {
   text: 'mutation RecoverProject($name: String!) {\n  recoverProject(input: {name: $name}) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const ProjectVariableList: Operation<ProjectVariableListQuery, ProjectVariableListQueryVariables> = {
+  text: 'query ProjectVariableList($project: String!) {\n  projectVariables(project: $project) {\n    variables {\n      name\n      status\n      updatedAt\n      updatedBy\n    }\n    pasted\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const SetProjectVariables: Operation<SetProjectVariablesMutation, SetProjectVariablesMutationVariables> = {
+  text: 'mutation SetProjectVariables($input: SetProjectVariablesInput!) {\n  setProjectVariables(input: $input) {\n    changed\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -3905,8 +4016,8 @@ export const RegistryRemove: Operation<RegistryRemoveMutation, RegistryRemoveMut
   role: 'OPERATOR',
 };
 export const HostList: Operation<HostListQuery, HostListQueryVariables> = {
-  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        headers\n        redirects\n        rateLimit\n        rateBurst\n        sticky\n        noCompression\n        requestGrace\n        forwardAuth\n        authHeaders\n        withheld\n        waived\n        url\n        certificate {\n          notAfter\n        }\n        status\n        statusReason\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          path\n          appId\n          appName\n          port\n          protocol\n          stripPath\n          redirectTo\n          allowHttp\n          users\n          allowFrom\n          headers\n          redirects\n          rateLimit\n          rateBurst\n          sticky\n          noCompression\n          requestGrace\n          forwardAuth\n          authHeaders\n          withheld\n          waived\n          url\n          certificate {\n            notAfter\n          }\n          status\n          statusReason\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query HostList($after: String) {\n  hosts(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        path\n        appId\n        appName\n        port\n        protocol\n        stripPath\n        redirectTo\n        allowHttp\n        users\n        allowFrom\n        headers\n        redirects\n        rateLimit\n        rateBurst\n        sticky\n        noCompression\n        requestGrace\n        forwardAuth\n        authHeaders\n        withheld\n        waived\n        url\n        certificate {\n          notAfter\n        }\n        state\n        stateReason\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query HostList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    hosts(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          path\n          appId\n          appName\n          port\n          protocol\n          stripPath\n          redirectTo\n          allowHttp\n          users\n          allowFrom\n          headers\n          redirects\n          rateLimit\n          rateBurst\n          sticky\n          noCompression\n          requestGrace\n          forwardAuth\n          authHeaders\n          withheld\n          waived\n          url\n          certificate {\n            notAfter\n          }\n          state\n          stateReason\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const HostIngress: Operation<HostIngressQuery, HostIngressQueryVariables> = {
@@ -4058,6 +4169,11 @@ export const DataRestore: Operation<DataRestoreMutation, DataRestoreMutationVari
   text: 'mutation DataRestore($input: RestoreVolumeInput!) {\n  restoreVolume(input: $input) {\n    job {\n      id\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
+};
+export const DataPlace: Operation<DataPlaceQuery, DataPlaceQueryVariables> = {
+  text: 'query DataPlace {\n  volumeBackupPlace {\n    lines {\n      volumes\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
 };
 export const DataScan: Operation<DataScanMutation, DataScanMutationVariables> = {
   text: 'mutation DataScan($name: String!) {\n  scanVolumeBackups(input: {name: $name}) {\n    revision\n  }\n}',

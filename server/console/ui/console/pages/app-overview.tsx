@@ -70,8 +70,7 @@ function Addresses({ app, release: { spec }, traffic }: Props): ReactNode {
   const range = (first: number, count: number): string => (count > 1 ? `${first}–${first + count - 1}` : `${first}`);
   const hosts = traffic?.hosts.map((h) => (
     <div key={h.name + h.path}>
-      <ExternalLink url={h.url} />{' '}
-      {h.state !== 'READY' && <State of={hostVerdict(h)} />}
+      <ExternalLink url={h.url} /> {h.state !== 'READY' && <State of={hostVerdict(h)} />}
       {h.stateReason && <bdi className="muted clamp">{sentence(h.stateReason)}</bdi>}
     </div>
   ));

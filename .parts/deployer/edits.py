@@ -1,2 +1,0 @@
-from ed import *
-sub('client/operations.graphql','scope { nodes clusters services }','scope { nodes clusters services project grants }')

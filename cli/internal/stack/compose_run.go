@@ -157,6 +157,7 @@ func (r *composeRun) settings(s *compose.Service, f *pflag.FlagSet, command []st
 	in := model.DeployAppInput{Name: s.App.Name, AppSettings: s.App.AppSettings, Env: model.Map{}}
 	maps.Copy(in.Env, s.App.Env)
 	maps.Copy(in.Env, r.given)
+	in.Runtime.UnsetEnv = without(in.Runtime.UnsetEnv, slices.Collect(maps.Keys(r.given)))
 	if f.Changed("entrypoint") {
 		var words types.ShellCommand
 		if err := words.DecodeMapstructure(r.entrypoint); err != nil {

@@ -73,6 +73,9 @@ func (s *startup) step(ctx context.Context) (bool, error) {
 		}
 		need, isNeeded := s.needOf(a)
 		event, problem := s.judge(a, need.Condition)
+		if problem != "" {
+			problem = cmp.Or(s.releaseFailure(ctx, a), problem)
+		}
 		switch {
 		case event == "" && problem == "":
 			s.explainWait(a)
@@ -91,6 +94,18 @@ func (s *startup) step(ctx context.Context) (bool, error) {
 		s.pending = slices.DeleteFunc(s.pending, func(other string) bool { return other == name })
 	}
 	return len(s.pending) == 0, nil
+}
+
+// releaseFailure says why the awaited release of an app has failed, or returns "".
+func (s *startup) releaseFailure(ctx context.Context, a *liveApp) string {
+	number := cmp.Or(plannedRelease(s.plan, a.Name), a.TargetRelease, a.LatestRelease)
+	releases, _ := s.api.AppReleases(ctx, a.ID) // the app's status says enough
+	for _, r := range releases {
+		if r.Number == number && r.Status == model.ReleaseFailed {
+			return fmt.Sprintf("release %d of %s has failed: %s", number, a.service, s.hide(r.StatusReason))
+		}
+	}
+	return ""
 }
 
 // needOf returns the strictest dependency on an app among those that have not started.

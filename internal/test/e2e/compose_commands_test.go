@@ -15,7 +15,7 @@ services:
     <<: *base
     entrypoint: [env, VIA=entrypoint]
     command: sleep 1d
-    environment: {V: "${V:-old}"}
+    environment: {V: "${V:-old}", UNSET: null}
     depends_on: [db]
     volumes: ["data:/data", "./conf:/conf:ro", "only:/only", "./both:/both"]
   cache: {<<: *base, image: redis, command: sleep 1d, volumes: [/own]}
@@ -37,6 +37,7 @@ func TestComposeCommands(t *testing.T) {
 	}{
 		{`echo first | tee both >conf; c run --rm web sh -c 'echo $VIA >/data/a; exit 4'`, 4, "shop-db-1 Started"},
 		{`echo dump | c exec -T db cat /data/a -`, 0, "entrypoint\ndump"},
+		{`c run --rm -e UNSET=given web env`, 0, "UNSET=given"},
 		{`c exec web true`, 1, "not running"},
 		{`c up -d && V=new c run --rm web sh -c 'echo $V' && c exec web sh -c 'echo $V'`, 0, "new\nold"},
 		{`c cp conf web:kept && echo second >conf && c restart web && c exec web cat /kept /conf`, 0, "first\nsecond"},

@@ -278,7 +278,10 @@ func (u *unit) halt(ctx context.Context, w wanted) time.Duration {
 		r.Status = model.ServiceStopped
 	}
 	if status.Overdue {
-		r.Reason, r.ReasonCode = status.Reason, status.ReasonCode
+		if r.Reason != "" {
+			r.Reason += "; "
+		}
+		r.Reason, r.ReasonCode = model.Printable(r.Reason+status.Reason, model.MaxReasonBytes), status.ReasonCode
 	}
 	u.tell(w, r)
 	return 0

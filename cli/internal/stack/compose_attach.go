@@ -141,6 +141,9 @@ func (t *attachment) announceLogs() []*followedLog {
 		a := t.live.app(l.service)
 		l.app = a.ID
 		t.attach.makeRoom(a)
+		if r := t.project.Service(l.service).App.Runtime; len(r.PostStart)+len(r.PreStop) > 0 {
+			t.Notify("note: the output of the hooks of %s is shown only if they fail", l.service)
+		}
 		for number := range a.Replicas {
 			names = append(names, fmt.Sprint(a.Name, "-", number+1))
 		}

@@ -3,8 +3,10 @@ package stack
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -56,7 +58,7 @@ func (p *liveProject) listContainers(ctx context.Context, apps []*liveApp) (all 
 		for _, s := range a.replicas {
 			present[s.Replica.Number] = true
 			c := describe(s.Replica.Number, s.Replica.Release, s.CreatedAt)
-			c.describeReplica(s)
+			c.describeReplica(s, p.exposedPorts(a))
 			all = append(all, c)
 		}
 		for number := 1; number <= a.Replicas; number++ {
@@ -88,6 +90,13 @@ func (p *liveProject) newContainer(a *liveApp, number int, r *client.Release, cr
 	}
 }
 
+func (p *liveProject) exposedPorts(a *liveApp) []string {
+	if p.files == nil {
+		return nil
+	}
+	return p.files.Project.AllServices()[a.service].Expose
+}
+
 func (c *container) describeAbsence(a *liveApp) {
 	switch {
 	case a.Status == model.AppFailed:
@@ -99,7 +108,7 @@ func (c *container) describeAbsence(a *liveApp) {
 	}
 }
 
-func (c *container) describeReplica(s *client.Service) {
+func (c *container) describeReplica(s *client.Service, exposed []string) {
 	c.ID = string(s.ID)
 	c.State = stateOf(s)
 	if s.Node != nil {
@@ -121,6 +130,14 @@ func (c *container) describeReplica(s *client.Service) {
 		var ports []string
 		for _, p := range c.Publishers {
 			ports = append(ports, fmt.Sprintf("%s->%d/%s", p.address(), p.TargetPort, p.Protocol))
+		}
+		for _, text := range append([]string{strconv.Itoa(s.Port)}, exposed...) {
+			number, protocol, _ := strings.Cut(text, "/")
+			port, _ := strconv.Atoi(number) // ranges are left out
+			if port > 0 && !slices.ContainsFunc(c.Publishers, func(p publisher) bool { return p.TargetPort == port }) {
+				c.Publishers = append(c.Publishers, publisher{TargetPort: port, Protocol: cmp.Or(protocol, "tcp")})
+				ports = append(ports, number+"/"+cmp.Or(protocol, "tcp"))
+			}
 		}
 		c.Ports = strings.Join(ports, ", ")
 	}
@@ -209,7 +226,12 @@ func psCommand(cc *composeCLI) *cobra.Command {
 		Use:         "ps [SERVICE...]",
 		Short:       "List the replicas of services",
 		Annotations: kit.Ignores("no-color"),
-		RunE:        func(c *cobra.Command, args []string) error { return ps.run(c.Context(), cc, args) },
+		RunE: func(c *cobra.Command, args []string) error {
+			if !c.Flags().Changed("format") {
+				ps.format = cmp.Or(dockerPsFormat(cc.CLI), ps.format)
+			}
+			return ps.run(c.Context(), cc, args)
+		},
 	}
 	f := c.Flags()
 	ps.declare(f, "print only the ids, which muster exec, logs and cp accept")
@@ -220,6 +242,20 @@ func psCommand(cc *composeCLI) *cobra.Command {
 	f.StringArrayVar(&ps.states, "status", nil, "list only this `STATE`, such as running or exited; may be repeated")
 	f.StringVar(&ps.filter, "filter", "", "`status=STATE`, the same as --status")
 	return c
+}
+
+// dockerPsFormat returns the user's psFormat from Docker's settings, or "".
+func dockerPsFormat(cli *kit.CLI) string {
+	dir, _ := cli.Std.LookupEnv("DOCKER_CONFIG")
+	home, _ := cli.Std.LookupEnv("HOME")
+	text, _ := os.ReadFile(cmp.Or(dir, home+"/.docker") + "/config.json")
+	var settings struct{ PsFormat string }
+	_ = json.Unmarshal(text, &settings) // most users have no such file
+	if _, err := formatRows(settings.PsFormat, []container{{}}); err != nil {
+		cli.Notify("note: Docker's psFormat needs what muster lacks, and is not used")
+		return ""
+	}
+	return settings.PsFormat
 }
 
 func (ps *composePs) run(ctx context.Context, cc *composeCLI, services []string) error {

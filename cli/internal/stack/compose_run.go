@@ -26,6 +26,9 @@ it, and the deployed replicas of the service stay as they are.
 
 The instance is always removed afterwards, as with --rm. The exit code is that of the command.`
 
+// runOnlyLabel tells the server that a rollback need not return to the version that a command has made.
+const runOnlyLabel = "muster.run-only"
+
 type composeRun struct {
 	deployment
 	commandFlags
@@ -111,6 +114,9 @@ func (r *composeRun) prepareProject(ctx context.Context, s *compose.Service) err
 	a := r.live.app(s.Name)
 	s.Skip = a.exists()
 	s.App.Replicas = new(0)
+	if !r.isScaledToZero(s) {
+		s.App.Labels[runOnlyLabel] = "true"
+	}
 	if a == nil || a.CurrentRelease == 0 && !r.isScaledToZero(s) {
 		s.App.Hosts = nil
 		r.amend = func(in *model.ApplyProjectInput) {

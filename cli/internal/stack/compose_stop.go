@@ -40,7 +40,7 @@ func (p *liveProject) stopApps(ctx context.Context, apps []*liveApp, grace grace
 	}
 	return p.awaitEach(ctx, apps, "Stopped", func(a *liveApp) bool {
 		for _, s := range a.replicas {
-			if a.Status == model.AppStopped && hasStopHook(s) && s.StatusReason != "" {
+			if a.Status == model.AppStopped && hasStopHook(s) && s.StartedAt != nil && s.StatusReason != "" {
 				p.Notify("%s: %s", s.Name, output.OneLine(s.StatusReason)) // it names a hook that has failed
 			}
 		}
@@ -50,38 +50,85 @@ func (p *liveProject) stopApps(ctx context.Context, apps []*liveApp, grace grace
 
 func hasStopHook(s *client.Service) bool { return len(s.Runtime.PreStop) > 0 }
 
+type composeStart struct {
+	composeRestart
+	wait    bool
+	seconds int
+}
+
 func startCommand(cc *composeCLI) *cobra.Command {
-	var wait bool
-	var seconds int
+	s := &composeStart{}
 	c := &cobra.Command{
 		Use:         "start [SERVICE...]",
-		Short:       "Start stopped services, with their dependencies",
-		Annotations: kit.Ignores("output", "no-color"),
-		RunE: func(c *cobra.Command, args []string) error {
-			p, apps, err := cc.openStartable(c.Context(), args)
-			if err != nil {
-				return err
-			}
-			if len(apps) == 0 {
-				return model.Errorf(model.NotFound, "%s has no container to start: run muster compose up -d", p.name)
-			}
-			names, err := p.api.StartProject(c.Context(), model.ProjectAppsInput{Name: p.name, Apps: namesOf(apps)})
-			if err != nil {
-				return explainOlderServer(err)
-			}
-			for _, a := range apps {
-				if wait && !slices.Contains(names, a.Name) {
-					names = append(names, a.Name)
-				}
-			}
-			s := p.newStartup(names)
-			s.healthy = wait
-			return s.await(c.Context(), seconds)
-		},
+		Short:       "Start stopped services and their dependencies, with their edited local files",
+		Annotations: kit.Ignores("no-color"),
+		RunE:        func(c *cobra.Command, args []string) error { return s.start(c.Context(), cc, args) },
 	}
-	c.Flags().BoolVar(&wait, "wait", false, "wait until the services are healthy")
-	c.Flags().IntVar(&seconds, "wait-timeout", 0, "maximum `SECONDS` to wait")
+	s.flags.declareQuestions(c.Flags())
+	c.Flags().BoolVar(&s.wait, "wait", false, "wait until the services are healthy")
+	c.Flags().IntVar(&s.seconds, "wait-timeout", 0, "maximum `SECONDS` to wait")
 	return c
+}
+
+func (r *composeStart) start(ctx context.Context, cc *composeCLI, services []string) error {
+	p, apps, err := cc.openStartable(ctx, services)
+	if err != nil {
+		return err
+	}
+	if len(apps) == 0 {
+		return model.Errorf(model.NotFound, "%s has no container to start: run muster compose up -d", p.name)
+	}
+	apps = p.withRelated(apps, func(chosen, other *liveApp) bool { return chosen.dependencyOn(other) != nil })
+	p.noteEnded(apps)
+	s := p.newStartup(namesOf(apps))
+	s.healthy = r.wait
+	stopped := slices.DeleteFunc(slices.Clone(apps), (*liveApp).mayWrite)
+	in := model.ProjectAppsInput{Name: p.name, Apps: namesOf(apps), NoDeps: true}
+	if mounting := p.withLocalFiles(stopped); len(mounting) > 0 { // only a restart takes files
+		restart := model.ProjectAppsInput{Name: p.name, Apps: namesOf(stopped), NoDeps: true}
+		err = r.restartWithFiles(ctx, s, mounting, restart)
+		in.Apps = without(in.Apps, restart.Apps)
+	}
+	if err == nil && len(in.Apps) > 0 {
+		_, err = p.api.StartProject(ctx, in)
+	}
+	if err != nil {
+		return explainOlderServer(err)
+	}
+	if err := s.await(ctx, r.seconds); err != nil {
+		return err
+	}
+	return r.checkFills(ctx)
+}
+
+// withRelated adds the apps that are related to a chosen one, and those that are related to these.
+func (p *liveProject) withRelated(apps []*liveApp, related func(chosen, other *liveApp) bool) []*liveApp {
+	for k := 0; k < len(apps); k++ {
+		for _, other := range p.apps {
+			if other.exists() && related(apps[k], other) && !slices.Contains(apps, other) {
+				apps = append(apps, other)
+			}
+		}
+	}
+	return apps
+}
+
+// dependencyOn returns nil if an app does not depend on the other.
+func (a *liveApp) dependencyOn(other *liveApp) *model.Dependency {
+	for _, d := range a.member.DependsOn {
+		if d.App == other.Name {
+			return &d
+		}
+	}
+	return nil
+}
+
+func (p *liveProject) noteEnded(apps []*liveApp) {
+	for _, a := range apps {
+		if a.Status == model.AppCompleted {
+			p.Notify("note: %s had ended, and runs in a new instance: only the files in its volumes are left", a.service)
+		}
+	}
 }
 
 // openStartable is openApps that fails for a named service without a container.
@@ -124,8 +171,13 @@ func (r *composeRestart) restart(ctx context.Context, cc *composeCLI, services [
 	if err != nil || len(apps) == 0 {
 		return err
 	}
-	in := model.ProjectAppsInput{Name: p.name, Apps: namesOf(apps), NoDeps: r.alone, Grace: r.grace.duration()}
-	s := p.newStartup(nil)
+	apps = p.withRelated(apps, func(chosen, other *liveApp) bool {
+		d := other.dependencyOn(chosen)
+		return !r.alone && d != nil && d.Restart
+	})
+	p.noteEnded(apps)
+	in := model.ProjectAppsInput{Name: p.name, Apps: namesOf(apps), NoDeps: true, Grace: r.grace.duration()}
+	s := p.newStartup(in.Apps)
 	clear(s.running)
 	s.outdated = map[model.ServiceID]int64{}
 	for _, a := range p.apps {
@@ -136,15 +188,13 @@ func (r *composeRestart) restart(ctx context.Context, cc *composeCLI, services [
 	if mounting := p.withLocalFiles(apps); len(mounting) > 0 {
 		err = r.restartWithFiles(ctx, s, mounting, in)
 	} else {
-		s.pending, err = p.api.RestartProject(ctx, in)
+		_, err = p.api.RestartProject(ctx, in)
 	}
 	if err != nil {
 		return explainOlderServer(err)
 	}
-	for _, a := range p.apps {
-		if slices.Contains(s.pending, a.Name) {
-			p.report(a, "Restarting")
-		}
+	for _, a := range apps {
+		p.report(a, "Restarting")
 	}
 	if err := s.await(ctx, 0); err != nil {
 		return err
@@ -191,10 +241,5 @@ func (r *composeRestart) restartWithFiles(
 	}
 	s.plan = r.result.Plan
 	s.hide = r.project.HideSecrets
-	for _, a := range s.plan.Apps {
-		if a.Action != model.ActionKeep && a.Action != model.ActionOrphan {
-			s.pending = append(s.pending, a.Name)
-		}
-	}
 	return nil
 }

@@ -142,7 +142,7 @@ func (s *startup) judge(a *liveApp, condition model.DependencyCondition) (event,
 		return "Running", ""
 	case a.Status == model.AppRunning:
 		return "Started", ""
-	case s.running[a.Name] && a.CurrentRelease != a.TargetRelease:
+	case a.CurrentRelease > 0 && a.CurrentRelease != a.TargetRelease:
 		return "", ""
 	}
 	started := 0

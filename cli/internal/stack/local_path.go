@@ -191,7 +191,19 @@ func (u *up) warnOfReplacedPaths(plan *model.ProjectPlan) {
 		return
 	}
 	for _, b := range u.project.Binds {
-		if fill := u.fills[b]; fill != nil && fill.WasReplaced(u.rememberedPath(b)) {
+		fill := u.fills[b]
+		// Instructions start afresh by down -v and rm -r.
+		wiped := u.flags.AsCompose && u.base.Status == model.ProjectRemoved && len(u.base.Volumes) == 0
+		if entries, _ := os.ReadDir(b.Local); wiped && fill != nil && !fill.First && !fill.Replaces &&
+			b.Kind == model.BindVolume && len(entries) == 0 {
+			plan.Warnings = append(plan.Warnings, model.Warning{
+				Code: model.WarnDirectoryReplaced,
+				Message: fmt.Sprintf("%s is missing or empty here, but the services continue with the data in the "+
+					"volume %s", b.Source, b.Volume),
+				Avoid:       "run muster compose down and muster volume remove " + b.Volume,
+				Acknowledge: "do nothing",
+			})
+		} else if fill != nil && fill.WasReplaced(u.rememberedPath(b)) {
 			plan.Warnings = append(plan.Warnings, model.Warning{
 				Code: model.WarnDirectoryReplaced,
 				Message: fmt.Sprintf("%s was replaced since the last muster up, but the services continue with what "+

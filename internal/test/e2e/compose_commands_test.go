@@ -10,11 +10,13 @@ const commandsProject = `
 name: shop
 x-base: &base {image: toolbox, stop_grace_period: 1s, x-muster: {stable_for: 0s}}
 services:
-  db: {<<: *base, command: sleep 1d, volumes: ["data:/data", "./both:/both"]}
+  db: {<<: *base, command: sleep 1d, volumes: ["data:/data", "./both:/both", "./rows:/rows"]}
   web:
     <<: *base
     entrypoint: [env, VIA=entrypoint]
-    command: sleep 1d
+    command: sh -c "grep -qv broken /conf && exec sleep 1d"
+    restart: "no"
+    x-muster: {stable_for: 2s}
     environment: {V: "${V:-old}", UNSET: null}
     depends_on: [db]
     volumes: ["data:/data", "./conf:/conf:ro", "only:/only", "./both:/both"]
@@ -40,13 +42,17 @@ func TestComposeCommands(t *testing.T) {
 		{`c run --rm -e UNSET=given web env`, 0, "UNSET=given"},
 		{`c exec web true`, 1, "not running"},
 		{`c up -d && V=new c run --rm web sh -c 'echo $V' && c exec web sh -c 'echo $V'`, 0, "new\nold"},
+		{`muster project rollback shop --plan || echo none`, 0, "none"},
 		{`c cp conf web:kept && echo second >conf && c restart web && c exec web cat /kept /conf`, 0, "first\nsecond"},
+		{`echo broken >conf; c restart web`, 1, "of web has failed"},
+		{`c stop web && echo third >conf && c start && c exec web cat /conf`, 0, "third"},
 		{`c exec cache touch /data/live /own/live && c run --rm cache sh -c '! ls /*/live'`, 0, "No such file"},
 		{`c run --rm setup touch /only/a && V=next c up -d web && echo V=next >.env`, 0, "shop-web-1 Started"},
 		{`echo edited >both; c restart web`, 1, "db can write to it too"},
 		{`c up --exit-code-from tests tests`, 3, "tests-1  | tested"},
 		{`c up -d after`, 1, "dependency failed to start"},
 		{`c --profile tools down -v`, 0, "muster volume remove shop.bind-both"},
+		{`c up --dry-run`, 0, "./rows is missing or empty here"},
 	} {
 		shell := site.beside("sh", "-c", `cd "$0"; c() { muster compose "$@"; }; `+step.line, dir)
 		out, _ := shell.CombinedOutput()

@@ -109,7 +109,7 @@ func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) er
 		bytes.Equal(sealedOf(v, earlier[0]), sealed) && maps.Equal(earlier[0].ValueIDs, version.ValueIDs) {
 		return nil
 	}
-	if k := slices.IndexFunc(earlier, func(o *model.ProjectVersion) bool { return o.Completed }); k >= 0 {
+	if k := slices.IndexFunc(earlier, func(o *model.ProjectVersion) bool { return isWayBack(v, o, version) }); k >= 0 {
 		applied.FormerVersion = earlier[k].Number
 	}
 	if applied.Status == model.ProjectDeploying && !earlier[0].Completed && c.rollbackOf == 0 {

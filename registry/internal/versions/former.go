@@ -1,0 +1,31 @@
+package versions
+
+import (
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// runOnlyLabel marks an app without replicas that muster compose run has made for its command.
+const runOnlyLabel = "muster.run-only"
+
+func isRunOnly(v View, a model.VersionApp) bool {
+	release := v.Release(a.AppID, a.Release)
+	return a.Replicas == 0 && release != nil && release.Spec.Labels[runOnlyLabel] != ""
+}
+
+// isWayBack reports whether a rollback from next may choose an earlier version by default. Because of a one-off
+// command, it must neither take all replicas from an app, nor leave everything as it is.
+func isWayBack(v View, earlier, next *model.ProjectVersion) bool {
+	runOnly := func(a model.VersionApp) bool { return isRunOnly(v, a) }
+	for _, a := range earlier.Apps {
+		runsNow := func(now model.VersionApp) bool { return now.Name == a.Name && now.Replicas > 0 }
+		if runOnly(a) && slices.ContainsFunc(next.Apps, runsNow) {
+			return false
+		}
+	}
+	before := slices.DeleteFunc(slices.Clone(earlier.Apps), runOnly)
+	after := slices.DeleteFunc(slices.Clone(next.Apps), runOnly)
+	onlyCommands := slices.EqualFunc(before, after, isSameApp) && !slices.EqualFunc(earlier.Apps, next.Apps, isSameApp)
+	return earlier.Completed && !onlyCommands
+}

@@ -24,6 +24,7 @@ func TestInit_RefusesBeforeItSendsAnything(t *testing.T) {
 		"fact machine armv7l":                 "runs on amd64 and arm64",
 		"fact machine " + other:               "has no server and agent for linux/" + other,
 		"fact node 0195":                      "use muster machine add",
+		"site cluster complete":               "a server without an agent",
 		"site listen 10.0.0.1:9000":           "MUSTER_LISTEN=0.0.0.0:9000",
 		"site taken port 80 is used by nginx": "nginx; stop that first",
 		"site sshd disableforwarding yes":     "allow local TCP forwarding",

@@ -41,9 +41,9 @@ func declareAppWait(f *pflag.FlagSet, w *kit.WaitFlags) {
 // outcome is the result that a deployment prints.
 type outcome struct {
 	*client.Deployment
-	Unchanged bool         `json:"unchanged,omitempty"`
-	Addresses []string     `json:"addresses"`
-	Hosts     host.List    `json:"hosts,omitempty"`
+	Unchanged bool      `json:"unchanged,omitempty"`
+	Addresses []string  `json:"addresses"`
+	Hosts     host.List `json:"hosts,omitempty"`
 
 	described []string // Addresses, each with who reaches it
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -114,16 +115,18 @@ func (m *firstMachine) chooseContext(host string) error {
 		}
 		m.saved = *before
 	}
-	options := m.flags.options
+	if len(m.flags.options) > 0 {
+		m.saved.SSH = m.flags.options
+	}
 	if m.flags.identity != "" {
 		identity, err := filepath.Abs(m.flags.identity) // later commands run in other directories
 		if err != nil {
 			return err
 		}
-		options = append(options, "-i", identity)
-	}
-	if len(options) > 0 {
-		m.saved.SSH = options
+		if at := slices.Index(m.saved.SSH, "-i"); at >= 0 && at+1 < len(m.saved.SSH) {
+			m.saved.SSH = slices.Delete(m.saved.SSH, at, at+2)
+		}
+		m.saved.SSH = append(m.saved.SSH, "-i", identity)
 	}
 	m.tunnel = remote.NewTunnel(address, m.saved.SSH)
 	return nil

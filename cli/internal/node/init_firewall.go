@@ -36,10 +36,10 @@ func checkFirewall(ctx context.Context, tunnel *remote.Tunnel, site remote.Site)
 	remedy := "check the firewalls of the machine and of its provider"
 	switch site.Firewall {
 	case "ufw":
-		remedy = "there, as root: ufw allow " + strings.Join(blocked, ",") + "/tcp"
+		remedy = "check the provider's firewall, and run there as root: ufw allow " + strings.Join(blocked, ",") + "/tcp"
 	case "firewalld":
-		remedy = "there, as root: firewall-cmd --permanent --add-port=" + strings.Join(blocked, "/tcp --add-port=") +
-			"/tcp && firewall-cmd --reload"
+		remedy = "check the provider's firewall, and run there as root: firewall-cmd --permanent --add-port=" +
+			strings.Join(blocked, "/tcp --add-port=") + "/tcp && firewall-cmd --reload"
 	}
 	return fmt.Sprintf("%s port %s, which visitors and certificates need; %s",
 		finding, output.JoinWords(blocked, "and"), remedy)

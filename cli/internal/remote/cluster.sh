@@ -82,7 +82,7 @@ init_cluster() {
 	on_failure=restore_program
 	[ "$answer" != install ] || install_muster
 	on_failure= # a new server may have migrated its data
-	[ ! -e $unfinished ] || install_extras
+	install_extras
 	run start_server "start the server"
 	run start_own_agent "start the agent"
 	rm -f $unfinished

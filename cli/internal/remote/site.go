@@ -67,12 +67,15 @@ func (c *Connection) checkSite() error {
 	case c.Facts.Node != "" && !s.HasCluster:
 		return model.Errorf(model.Conflict,
 			"the machine is a node of a cluster whose server is elsewhere; to upgrade it, use muster machine add")
+	case c.Facts.Node == "" && s.HasCluster && !s.Unfinished:
+		return model.Errorf(model.Conflict, "the machine has a server without an agent; log in with muster login "+
+			"ssh://USER@HOST, or first run systemctl enable --now muster-agent there")
 	case !slices.Contains(reachable, s.listen):
 		return model.Errorf(model.Conflict, "the server listens on %s, and ssh reaches it at %s; set "+
 			"MUSTER_LISTEN=0.0.0.0:9000 in /etc/default/muster-server, or use muster login URL", s.listen, ServerAddress)
 	case len(s.taken) > 0:
-		return model.Errorf(model.Conflict, "%s; stop that first. To keep a web server, set MUSTER_HTTP_PORT and "+
-			"MUSTER_HTTPS_PORT in /etc/default/muster-agent there", strings.Join(s.taken, ", "))
+		return model.Errorf(model.Conflict, "%s; stop that first. To keep a web server at 80 or 443, set "+
+			"MUSTER_HTTP_PORT and MUSTER_HTTPS_PORT in /etc/default/muster-agent there", strings.Join(s.taken, ", "))
 	case s.sshd != "":
 		return model.Errorf(model.Conflict, "sshd has the setting %s, and commands reach the server by a forwarded "+
 			"port; allow local TCP forwarding in /etc/ssh/sshd_config there, and reload sshd", s.sshd)

@@ -70,6 +70,17 @@ func TestUp_FromASecondCheckout(t *testing.T) {
 	c.muster(4, "up", "TAKE_OVER")
 }
 
+func TestUp_AfterTheRepositoryGetsARemote(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", repository)
+	c.sh("git init; git add .; git -c user.name=u -c user.email=u@shop.test commit -m one")
+	c.muster(0, "up"+wait)
+	c.sh("git remote add origin git@forge.test:shop; mkdir ../ci; cp -a . ../ci/shop")
+	c.muster(0, "up", "no changes")
+	t.Chdir("../ci/shop")
+	c.muster(0, "up", "no changes")
+}
+
 func TestUp_NamesPathsThatAreNotShared(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("fetch", `services:

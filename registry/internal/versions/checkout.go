@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
@@ -45,7 +46,8 @@ func (t *target) isOtherSource(applied model.AppliedProject) bool {
 	if t.Checkout == nil || t.Checkout.Repository == "" || last.Repository == "" {
 		return applied.Source != t.Source
 	}
-	return t.Checkout.Repository != last.Repository
+	gotRemote := path.IsAbs(last.Repository) && !path.IsAbs(t.Checkout.Repository) && applied.Source == t.Source
+	return t.Checkout.Repository != last.Repository && !gotRemote
 }
 
 // compareCheckout replaces the checkout of a target by the form to store, and warns of its differences from the last.

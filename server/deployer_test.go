@@ -158,3 +158,17 @@ func TestDeployer_KeysAndSessions(t *testing.T) {
 	w.refuses("muster project close new", `deployApp(input: {project: "new", name: "a", image: "shop.web"})`)
 	w.change(deployer, fmt.Sprintf(apply, true))
 }
+
+// This server orders no certificates, so each public name is a condition.
+func TestDeployer_HealthHasItsOwnConditions(t *testing.T) {
+	t.Parallel()
+	w := newProjectTown(t)
+	for _, project := range []string{"zebra", "shop"} {
+		w.change(admin, fmt.Sprintf(`deployApp(input: {project: %q, name: "web", hosts: {host: "%[1]s.example"}})`, project))
+		text := w.ask(deployer, `{ clusterHealth { degradedBecause { message } conditions { reason } } }`).body
+		w.expectNothingHidden("clusterHealth", text)
+		if strings.Contains(text, "condition CERTIFICATE_FAILING") != (project == "shop") {
+			t.Errorf("with a failing host of %s: %s", project, text)
+		}
+	}
+}

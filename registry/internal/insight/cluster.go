@@ -2,9 +2,11 @@ package insight
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -57,8 +59,8 @@ func tally[S ~string](order []S, counts map[S]int) []*model.StatusCount {
 // conditions returns the conditions that hold: the stored ones, and those computed from the present situation.
 func (r *Area) conditions(v View) []*model.Condition {
 	out := []*model.Condition{}
-	if v.Scope.Project() != "" { // their reasons name places, hosts and volumes
-		return out
+	if v.Scope.Project() != "" {
+		return r.projectConditions(v)
 	}
 	for c := range v.Conditions() {
 		if c.Status == model.Holds && (!state.IsDerived(c.Name) || r.past != nil && v.Scope.All()) {
@@ -151,4 +153,21 @@ func (r *Area) ServerInfo() *model.ServerInfo {
 		HeartbeatInterval: r.Opts.Liveness.Interval,
 		UnhealthyAfter:    r.Opts.Liveness.UnhealthyAfter, PruneAfter: r.Opts.Liveness.PruneAfter,
 	}
+}
+
+// projectConditions returns the conditions that concern the project of a view, with reasons that name no other.
+func (r *Area) projectConditions(v View) []*model.Condition {
+	symptoms := slices.DeleteFunc(r.observeSymptoms(v).all, func(s state.Symptom) bool {
+		return !explain.IsCondition(s.Code) || len(s.Because) == 0
+	})
+	out := append([]*model.Condition{}, state.ConditionsOf(symptoms)...)
+	if r.past != nil {
+		return out
+	}
+	for _, c := range r.hosts.Conditions(v) {
+		if c.Name == model.NoIngress { // its reason names only nodes
+			out = append(out, c)
+		}
+	}
+	return out
 }

@@ -24,7 +24,7 @@ func (r *Registry) CheckOwnName(ctx context.Context, kind model.ChangeKind, name
 	}
 	switch kind {
 	case model.KindProject:
-		return core.RequireProject(ctx, name)
+		return core.RequireProject(ctx, model.ProjectName(name))
 	case model.KindVolume:
 		return cmp.Or(model.CheckName("volume", name), core.CheckDeployerVolume(ctx, r.core, name))
 	case model.KindApp:

@@ -172,3 +172,19 @@ func TestDeployer_HealthHasItsOwnConditions(t *testing.T) {
 		}
 	}
 }
+
+func TestDeployer_RemovesOnlyItsVolume(t *testing.T) {
+	t.Parallel()
+	w := newProjectTown(t)
+	w.refuses("shop.NAME", `removeVolume(input: {name: "zebra"})`)
+	w.change(deployer, `removeVolume(input: {name: "shop.old"})`)
+	got := w.ask(admin, `{ node(id: "a1") { hostPaths volumes { name removing } } }`).body
+	for _, want := range []string{`"shop.old","removing":true`, `"zebra","removing":false`, `"/zebra"`} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the node lacks %s: %s", want, got)
+		}
+	}
+	if a := w.ask(deployer, `{ project(name: "none") { name } }`); a.code != "FORBIDDEN" { // or down would succeed
+		t.Errorf("another project: %s", a.body)
+	}
+}

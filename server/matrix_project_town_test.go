@@ -40,7 +40,7 @@ func newProjectTown(t *testing.T) *projectTown {
 	features, _ := json.Marshal(append(model.Features(), model.FeatureNames, model.FeatureFilter, model.FeatureForwarding,
 		model.FeatureRestic, model.FeatureVolumeFiles, model.FeatureProjectData))
 	w.must(admin, strings.Replace(registration("a1", w.ids["own uid"]), `volumes: ["on-a1"]`,
-		`volumes: ["shop.data", "zebra.data", "zebra"], hostPaths: ["/srv", "/dev", "/zebra"], features: `+string(features), 1))
+		`volumes: ["shop.data", "shop.old", "zebra.data", "zebra"], hostPaths: ["/srv", "/dev", "/zebra"], features: `+string(features), 1))
 	w.change(admin, `setVolumeBackupKey(input: {})`)
 	w.change(admin, `setSecret(input: {name: "zebra", generate: true})`)
 	w.change(admin, `launchInstance(input: {type: NANO, name: "zebra", nodeId: "a1"})`)

@@ -106,7 +106,7 @@ func createKey(ctx context.Context, cli *kit.CLI, in model.CreateAccessKeyInput)
 	if scope := made.AccessKey.Scope; scope.Project != "" && cli.Format == output.AsTable {
 		cli.Notify("the key is for %s", output.OneLine(scopeText(scope)))
 	}
-	warnOfGrants(cli, made.AccessKey.Scope)
+	warnOfGrants(ctx, cli, api, made.AccessKey.Scope)
 	return writeSecret(cli, made, made.AccessKey, *made.Text)
 }
 

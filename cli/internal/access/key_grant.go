@@ -1,12 +1,16 @@
 package access
 
 import (
+	"context"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -45,7 +49,7 @@ func keyGrantCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			warnOfGrants(cli, k.Scope)
+			warnOfGrants(c.Context(), cli, api, k.Scope)
 			return cli.PrintResult(k, func(w io.Writer) { printKeys(cli, w, k) })
 		},
 	}
@@ -53,8 +57,49 @@ func keyGrantCommand(cli *kit.CLI) *cobra.Command {
 	return c
 }
 
-func warnOfGrants(cli *kit.CLI, scope model.KeyScope) {
-	for _, warning := range scope.Warnings() {
+// warnOfGrants names the grants that reach a node or another project. It cannot fail, because the key exists by now.
+func warnOfGrants(ctx context.Context, cli *kit.CLI, api *client.Client, scope model.KeyScope) {
+	warnings := scope.Warnings()
+	for _, text := range scope.Grants {
+		owners, err := findOwners(ctx, api, text)
+		if err != nil {
+			warnings = append(warnings, text+": its owner is unknown: "+err.Error())
+		}
+		owners = slices.DeleteFunc(owners, func(owner string) bool {
+			return owner == "" || strings.HasPrefix(strings.ToLower(strings.TrimPrefix(owner, "job:")), scope.Project+"/")
+		})
+		slices.Sort(owners)
+		if len(owners) > 0 {
+			warnings = append(warnings, text+": it belongs to "+strings.Join(slices.Compact(owners), " and ")+
+				", outside of the key's project")
+		}
+	}
+	for _, warning := range warnings {
 		cli.Notify("warning: %s", output.OneLine(warning))
 	}
+}
+
+// findOwners returns the apps and jobs that have the volume or the host name of a grant.
+func findOwners(ctx context.Context, api *client.Client, grant string) (owners []string, _ error) {
+	switch kind, value, _ := strings.Cut(grant, "="); kind {
+	case "volume":
+		all, err := kit.Collect(api.AllVolumes(ctx, nil))
+		for _, o := range all {
+			if o.Name == value {
+				owners = append(owners, o.Owner)
+			}
+		}
+		return owners, err
+	case "host":
+		name, _, _ := strings.Cut(value, "/")
+		_, parent, _ := strings.Cut(name, ".")
+		all, err := api.Hosts(ctx)
+		for _, h := range all {
+			if h.Name == name || h.Name == "*."+parent {
+				owners = append(owners, h.AppName)
+			}
+		}
+		return owners, err
+	}
+	return nil, nil
 }

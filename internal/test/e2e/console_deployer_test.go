@@ -39,6 +39,8 @@ func TestConsole_Deployer(t *testing.T) {
 	b.press("Save")
 	b.shows(".modal", "Warning", "path=/srv")
 
+	out, _ := c.cli("key", "grant", "ci", "host=zebra.internal/shop")
+	says(t, out, "belongs to zebra/web")
 	b = newBrowser(t)
 	b.do(chromedp.Navigate(c.link("--key-file", key)))
 	b.shows(".account", "only shop")

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -35,6 +36,10 @@ func (r *review) isBookkeeping(after View, c *model.Change) bool {
 	switch {
 	case c.Key != nil: // signing in and out
 		return c.Key.Parent != "" && c.Key.Role == model.Deployer && c.Key.Scope.Project == r.Scope.Project
+	case c.Node != nil: // the removal of a volume
+		former := r.before.NodeByUID(c.Node.UID)
+		return former != nil && !c.Deleted &&
+			reflect.DeepEqual(r.withoutOwnVolumes(*former), r.withoutOwnVolumes(*c.Node))
 	case c.Release != nil:
 		return c.Deleted && after.App(c.Release.AppID) == nil
 	case c.Kind == model.KindSetting: // the restrictions of removed hosts
@@ -43,6 +48,16 @@ func (r *review) isBookkeeping(after View, c *model.Change) bool {
 		return c.Deleted && !r.Now.Before(state.Kind[model.AlertSilence](c.Kind).Changed(c).Until)
 	}
 	return c.Kind == model.KindAddress || c.Kind == model.KindSecretValue
+}
+
+// withoutOwnVolumes returns all of a node that the removal of the project's volumes must leave as it is.
+func (r *review) withoutOwnVolumes(n model.Node) *model.Node {
+	n.Revision, n.DesiredRevision, n.LastSeen = 0, 0, time.Time{}
+	isForeign := func(name string) bool { return !r.scope.SeesVolume(r.before, name) }
+	n.RemovingVolumes = slices.Collect(state.Where(slices.Values(n.RemovingVolumes), isForeign))
+	n.VolumeIdentities = slices.Collect(state.Where(slices.Values(n.VolumeIdentities),
+		func(o model.VolumeIdentity) bool { return isForeign(o.Name) }))
+	return n.Clone()
 }
 
 // checkChange judges a change within the project. Stopping and removing need no grant.

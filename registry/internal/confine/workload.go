@@ -187,7 +187,7 @@ func (k Key) CheckInstance(v View, i *model.Instance) error {
 // CheckVolume returns FORBIDDEN unless a volume is of the key's project, or was granted.
 func (k Key) CheckVolume(v View, name string) error {
 	r := k.newReview(v)
-	r.require("a volume that is not its own", grant.Volume.With(name))
+	r.require("a volume that is not its own (name new ones "+k.Scope.Project+".NAME)", grant.Volume.With(name))
 	return r.result()
 }
 

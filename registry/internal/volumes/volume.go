@@ -111,7 +111,9 @@ func (r *Area) RemoveVolume(ctx context.Context, in model.RemoveVolumeInput) (*m
 	}
 	var out *model.Volume
 	revision, err := r.Mutate(ctx, func(v View, w *Writes) (err error) {
-		v.Scope = state.ScopeOf(ctx)
+		if scope := state.ScopeOf(ctx); scope.Project() == "" { // the view of a project has only parts of nodes
+			v.Scope = scope
+		}
 		if in.NodeID == nil && isUnplaced(v, v.VolumeRecord(in.Name)) {
 			out, err = removeUnplaced(v, w, &in)
 			return err

@@ -37,6 +37,6 @@ export function useMay(role: string, whole = false, operation?: string): boolean
 
 // isOpenTo reports false if the session is for one project, and the server would refuse it an operation.
 export function isOpenTo({ deployer }: Client['session'], operation: string): boolean {
-  const field = /\{\s*(?:\w+:\s*)?(\w+)/.exec(operation)?.[1] ?? '';
+  const field = /^(?:query|mutation|subscription)[^{]*\{\s*(?:\w+:\s*)?(\w+)/m.exec(operation)?.[1] ?? '';
   return !deployer || deployer.operations.includes(field);
 }

@@ -25,11 +25,7 @@ interface Reload {
 
 // useLoaded calls load when key changes, after each new connection, and as Reload says. It keeps the last result while
 // the key stays the same.
-function useLoaded<T>(
-  key: string,
-  load: () => Promise<T | undefined>,
-  { concerns, every, extent }: Reload,
-): Loaded<T> {
+function useLoaded<T>(key: string, load: () => Promise<T | undefined>, { concerns, every, extent }: Reload): Loaded<T> {
   const { present, at } = useConsole();
   const [state, setState] = useState<Loaded<T> & { key?: string }>({});
   const latest = useRef({ load, concerns });

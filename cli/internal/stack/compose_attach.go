@@ -182,6 +182,9 @@ func (t *attachment) watchExits(ctx context.Context, synced func()) error {
 		if s == nil || s.Replica == nil || s.Replica.Number == 0 || !hasExited(s) {
 			return nil
 		}
+		if s.Status == model.ServiceRestarting && s.ExitCode == nil && e.PreviousStatus == e.Status {
+			return nil // the pause is over, and the next run begins
+		}
 		last, now := ended[s.ID], run{s.Generation, s.Restarts}
 		ended[s.ID] = &now
 		isKnown := last != nil && (*last == now && e.PreviousStatus == e.Status || s.Desired != model.WantRunning)
@@ -196,8 +199,7 @@ func (t *attachment) watchExits(ctx context.Context, synced func()) error {
 }
 
 func hasExited(s *client.Service) bool {
-	pauses := s.Status == model.ServiceRestarting && (s.ExitCode != nil || s.StatusReason != "") // and is not starting
-	return s.Status == model.ServiceStopped || s.Status == model.ServiceFailed || pauses
+	return s.Status == model.ServiceStopped || s.Status == model.ServiceFailed || s.Status == model.ServiceRestarting
 }
 
 // printExits takes the exits that have arrived.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +14,9 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/internal/compose/composefile"
 )
+
+// serverPatience limits the request for the variables on the server.
+const serverPatience = 5 * time.Second
 
 type composeConfig struct {
 	options      composefile.ConfigOptions
@@ -26,7 +30,7 @@ func configCommand(cc *composeCLI) *cobra.Command {
 	c := &cobra.Command{
 		Use:         "config [SERVICE...]",
 		Short:       "Print the merged files, with the values of their variables",
-		Annotations: kit.UsesOnly(),
+		Annotations: kit.Ignores("no-color"),
 		RunE:        func(c *cobra.Command, args []string) error { return g.run(c.Context(), cc, args) },
 	}
 	f := c.Flags()
@@ -62,6 +66,11 @@ func (g *composeConfig) run(ctx context.Context, cc *composeCLI, services []stri
 	g.options.NoInterpolate = g.options.NoInterpolate && !lists
 	if g.options.NoInterpolate && len(services) > 0 {
 		cc.Notify("note: with --no-interpolate, all services are printed")
+	}
+	asking, cancel := context.WithTimeout(ctx, serverPatience)
+	defer cancel()
+	if complete, err := withServerVariables(asking, cc.CLI, source); err == nil { // it also works without a server
+		source = complete
 	}
 	merged, findings := composefile.Config(ctx, source, g.options)
 	for _, f := range findings {

@@ -11,13 +11,14 @@ import (
 
 const threeServices = `
 x-base: &base
-  image: stand-in
+  image: minimal
+  command: serve
   environment: {V: "${V:-1}"}
   healthcheck: {disable: true}
-  x-muster: {stable_for: 0s}
+  x-muster: {stable_for: 0s, drain_for: 0s}
 services:
   db: {<<: *base}
-  web: {<<: *base, depends_on: [db], ports: ["127.0.0.1:8080:80"]}
+  web: {<<: *base, depends_on: [db], expose: [80]}
   tool: {<<: *base, profiles: [tools]}
 `
 
@@ -47,9 +48,9 @@ func TestCompose_FollowsTheLifeOfAProject(t *testing.T) {
 	c.muster(1, "compose start", "no container")
 	c.muster(0, "compose --profile tools up -d", "Container shop-web-1 Started")
 	c.muster(0, "compose -p shop ps --format json web", `"Name":"shop-web-1"`, `"State":"running"`,
-		`"TargetPort":80,"PublishedPort":8080`, "not shop-db-1")
-	c.muster(0, "compose port web 80", "127.0.0.1:8080")
-	c.muster(0, "compose images db", "shop-db-1 stand-in latest")
+		`"TargetPort":80,"PublishedPort":0`, "not shop-db-1")
+	c.muster(1, "compose port web 80", "publishes no port 80/tcp")
+	c.muster(0, "compose images db", "shop-db-1 minimal latest")
 	c.muster(1, "compose -f compose.yaml logs -f wbe", "no such service")
 	web := strings.TrimSpace(c.muster(0, "compose ps -q web"))
 
@@ -132,4 +133,12 @@ A=listed
 	c.env["COMPOSE_ENV_FILES"] = "listed,.env"
 	c.muster(0, "compose config --images", "listed-below")
 	c.muster(0, "compose --env-file .env config --images", "none-below")
+}
+
+func TestComposeConfig_KnowsTheVariablesOnTheServer(t *testing.T) {
+	c := newCluster(t, 0)
+	c.enter("shop", `services: {web: {image: a, env_file: .env, environment: {A: "${TOKEN:?}"}}}`)
+	c.muster(1, "compose config", "TOKEN")
+	c.muster(0, "project env set shop TOKEN="+secret)
+	c.muster(0, "compose config", "{{muster.env:TOKEN}}")
 }

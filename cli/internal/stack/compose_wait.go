@@ -154,7 +154,9 @@ func (s *startup) judge(a *liveApp, condition model.DependencyCondition) (event,
 		if problem := s.problemOf(a, r, needsHealth); problem != "" {
 			return "Started", problem
 		}
-		if r.Status == model.ServiceRunning && (healthOf(r) == "starting" || a.member.OneShot) {
+		ended := a.Replicas > 1 && r.Status == model.ServiceStopped && exitCodeOf(r) == 0 // before the others
+		runs := healthOf(r) == "starting" || a.member.OneShot || r.Replica.Serving && a.Status == model.AppDegraded
+		if ended && !needsHealth || r.Status == model.ServiceRunning && runs && (!r.Replica.Serving || !needsHealth) {
 			started++
 		}
 	}

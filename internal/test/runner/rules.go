@@ -53,6 +53,8 @@ func rules() []rule {
 		newRule(all, "an isolated project on two nodes", e2e+`\.TestIsolation_.*`, root),
 		newRule(all, "former volumes, and tests without room", e2e+`\.TestBackups_(OfAFormer|AreRead).*`, root),
 		newRule(all, "the key of a project in the console", e2e+`\.TestConsole_Deployer`, root),
+		newRule(all, "kills at each step without systemd", e2e+`\.TestKill_AtEachStep`, root),
+		newRule(all, "the long form of the journey's recovery", e2e+`\.TestOCI_PostgreSQLIsRecovered`, root),
 		newRule(all, "the memory of 50 apps", e2e+`\.TestFootprint`, root),
 		newRule(all, "the remedy for Docker's firewall", e2e+`\.TestSystemd_DockerRemedy`, root, "ufw"), // has iptables
 		newRule(all, "from a laptop to HTTPS", e2e+`\.TestLaptop`, root, "mmdebstrap", "ssh", "skopeo"),

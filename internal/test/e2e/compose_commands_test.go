@@ -18,7 +18,7 @@ services:
     restart: "no"
     x-muster: {stable_for: 2s}
     environment: {V: "${V:-old}", UNSET: null}
-    ports: ["127.0.0.1:8080:80"]
+    ports: ["127.0.0.1:8000:80"]
     depends_on: [db]
     volumes: ["data:/data", "./conf:/conf:ro", "only:/only", "./both:/both"]
   cache: {<<: *base, image: redis, command: sleep 1d, volumes: [/own]}
@@ -44,7 +44,7 @@ func TestComposeCommands(t *testing.T) {
 		{`c exec web true`, 1, "not running"},
 		{`c up -d && V=new c run --rm web sh -c 'echo $V' && c exec web sh -c 'echo $V'`, 0, "new\nold"},
 		{`muster project rollback shop --plan || echo none`, 0, "none"},
-		{`c port web 80`, 0, "127.0.0.1:8080"},
+		{`c port web 80`, 0, "127.0.0.1:8000"},
 		{`c cp conf web:kept && echo second >conf && c restart web && c exec web cat /kept /conf`, 0, "first\nsecond"},
 		{`echo broken >conf; c restart web`, 1, "of web has failed"},
 		{`c stop web && echo third >conf && c start && c exec web cat /conf`, 0, "third"},
@@ -56,8 +56,9 @@ func TestComposeCommands(t *testing.T) {
 		{`c --profile tools down -v`, 0, "muster volume remove shop.bind-both"},
 		{`c up --dry-run`, 0, "./rows is missing or empty here"},
 	} {
-		shell := site.beside("sh", "-c", `cd "$0"; c() { muster compose "$@"; }; `+step.line, dir)
+		shell := site.beside("sh", "-c", `cd "$0"; c() { timeout 180 muster compose "$@"; }; `+step.line, dir)
 		out, _ := shell.CombinedOutput()
+		t.Log(step.line)
 		if code := shell.ProcessState.ExitCode(); code != step.code || !strings.Contains(string(out), step.want) {
 			t.Fatalf("%s ended with %d, want %d and %q:\n%s", step.line, code, step.code, step.want, out)
 		}

@@ -103,6 +103,9 @@ func TestDocs_CommandsAreThere(t *testing.T) {
 				continue // COMMAND stands for any
 			}
 			count++
+			if len(args) > 1 && args[0] == "compose" && (args[1] == "exec" || args[1] == "run") {
+				args = slices.Insert(args, 2, "--help")
+			}
 			if args[0] == "exec" || args[0] == "run" { // a flag at the end may belong to their command
 				args = slices.Insert(args, 1, "--help")
 			}

@@ -265,6 +265,18 @@ func TestProblems_AnUpdateWithoutAReadyReplica(t *testing.T) {
 	})
 }
 
+func TestAlerts_NoneForOneJumpOfTheClock(t *testing.T) {
+	t.Parallel()
+	withTrouble(t, func(_ *testing.T, p *troubled) {
+		p.run(time.Minute)
+		for range 6 {
+			p.ahead.Add(int64(time.Hour))
+			p.awaitProblems("EXPIRY_POSTPONED", 1)
+			p.gets(61 * time.Second)
+		}
+	})
+}
+
 func TestAlerts_AnOpenOneHidesNoLaterOne(t *testing.T) {
 	t.Parallel()
 	withTrouble(t, func(t *testing.T, p *troubled) {

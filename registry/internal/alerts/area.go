@@ -65,7 +65,7 @@ type watcher struct {
 // Run sends alerts and heartbeats until ctx ends. It calls survey only while a target gets alerts.
 func (r *Area) Run(ctx context.Context, survey func() explain.Findings) error {
 	w := &watcher{Area: r, survey: survey, ledger: loadLedger(r.core.View())}
-	w.tracker = newTracker(w.ledger)
+	w.tracker = newTracker(w.ledger, r.core.Opts.Liveness.UnhealthyAfter)
 	defer w.attempts.Wait()
 	return controller.Loop{Pass: w.runPass, Wake: r.wake}.Run(ctx)
 }

@@ -33,6 +33,8 @@ type tracker struct {
 	started  time.Time
 	episodes map[string]*episode  // the problems without a known cause, by key
 	unwellAt map[string]time.Time // when the problem of a record was last seen unwell, or the record was closed
+	// postponement is how long EXPIRY_POSTPONED outlasts its cause.
+	postponement time.Duration
 }
 
 // episode is an uninterrupted problem.
@@ -57,8 +59,14 @@ type round struct {
 	continued map[string]bool
 }
 
-func newTracker(l *ledger) *tracker {
-	return &tracker{ledger: l, started: time.Now(), episodes: map[string]*episode{}, unwellAt: map[string]time.Time{}}
+func newTracker(l *ledger, postponement time.Duration) *tracker {
+	return &tracker{
+		ledger:       l,
+		started:      time.Now(),
+		episodes:     map[string]*episode{},
+		unwellAt:     map[string]time.Time{},
+		postponement: postponement,
+	}
 }
 
 func (t *tracker) forgetAll() {
@@ -183,6 +191,9 @@ func (r *round) isDue(key string, e *episode, t *target) bool {
 		}
 	}
 	after := *cmp.Or(r.Problems[key].Settings.AlertAfter, &t.After)
+	if r.Problems[key].Code == string(model.ExpiryPostponed) {
+		after = max(after, r.postponement+10*passEvery) // one short stall is not worth a message
+	}
 	rested := age >= rest
 	return time.Since(began) >= after && rested && r.waiting[t] < maxWaiting &&
 		!hasSilence(r.view, "target/"+t.Name, r.now)

@@ -51,13 +51,13 @@ func TestBackups_TheCommandAfterRunsInEveryCase(t *testing.T) {
 		"--after-backup", "rm /data/locked", "--wait")
 	locked := func() bool { _, err := os.Stat(lock); return err == nil }
 
-	command(t, "rm", s.target+"/notes/config")
+	command(t, "mv", s.target+"/notes/config", s.target+"/notes/aside")
 	command(t, "touch", lock)
 	s.fails("has lost its file config", "volume", "backup", "notes")
 	if locked() {
 		t.Fatal("it has not run after a failure of the repository")
 	}
-	command(t, "rm", "-r", s.target+"/notes")
+	command(t, "mv", s.target+"/notes/aside", s.target+"/notes/config")
 
 	s.mustCLI("volume", "backup", "notes", "--detach")
 	until(t, "the first command has run", locked)

@@ -6,7 +6,7 @@ import "os"
 func (j *journey) followInstructions() {
 	file := j.t.TempDir() + "/compose.yaml"
 	check(j.t, os.WriteFile(file, []byte(`{name: wiki, volumes: {data: {}}, services: {app: {image: minimal, user: root,
-  entrypoint: [env, KEY=made], command: sleep 1d, volumes: ["data:/data"], x-muster: {stable_for: 0s}}}}`), 0o644))
+  environment: [KEY=made], command: sleep 1d, volumes: ["data:/data"], x-muster: {stable_for: 0s}}}}`), 0o644))
 	compose := func(args ...string) string { return j.muster(append([]string{"compose", "-f", file}, args...)...) }
 	compose("run", "--rm", "app", "sh", "-c", "echo $KEY >/data/key")
 	compose("up", "-d", "app")

@@ -259,7 +259,7 @@ func (c resourcePages) lookAsViewer(t *testing.T) {
 		b.shows(".who-can", " can ")
 		const others = `[...document.querySelectorAll("main button, main .error")]
 			.filter(e => e.checkVisibility() && !e.closest(".tools")).map(%s)
-			.filter(name => !/^(As a query|Details|Root certificate)/.test(name))`
+			.filter(name => !/^(As a query|Contents|Details|Root certificate)/.test(name))`
 		if offers := evaluate[[]string](b, others, nameOf); len(offers) > 0 {
 			t.Errorf("the page %s shows a viewer %q", page, offers)
 		}

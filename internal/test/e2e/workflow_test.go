@@ -55,8 +55,9 @@ func TestWorkflow_DeploysAFreshClone(t *testing.T) {
 	c.muster("project", "env", "set", "shop", "--file", repository+"/.env")
 	program, err := exec.LookPath("muster")
 	check(t, err)
+	key := c.muster("key", "create", "ci", "--project", "shop", "--grant", "system-images") // minimal is a file tree
 	settings := map[string]string{
-		"secrets.MUSTER_KEY":        strings.TrimSpace(c.muster("key", "create", "ci", "--project", "shop")),
+		"secrets.MUSTER_KEY":        strings.TrimSpace(key),
 		"vars.MUSTER_SERVER":        "http://127.0.0.1:9000",
 		"vars.MUSTER_CLIENT_URL":    "file://" + program,
 		"vars.MUSTER_CLIENT_SHA256": strings.Repeat("0", 64),

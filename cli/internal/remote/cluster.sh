@@ -23,7 +23,7 @@ tell_site() {
 	fi
 	tell "site version $(muster version 2>/dev/null | cut -d ' ' -f 2)"
 	tell "site listen $(setting server LISTEN 127.0.0.1:9000)"
-	# A server that an interrupted run is still starting listens before its unit is active.
+	# A server that is starting listens before its unit is active.
 	systemctl is-active muster-server 2>/dev/null | grep -Eqx 'active|(de)?activating' || tell_listener 9000
 	if [ "$(setting agent INGRESS true)" != false ]; then
 		for port in $(setting agent HTTP_PORT 80) $(setting agent HTTPS_PORT 443); do

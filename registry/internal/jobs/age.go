@@ -33,6 +33,11 @@ func (a *ages) since(run *state.Run, at, now time.Time) time.Duration {
 	return time.Since(a.used[e])
 }
 
+// sinceFirstSeen returns the time since this server first asked about a run.
+func (a *ages) sinceFirstSeen(run *state.Run) time.Duration {
+	return a.since(run, time.Time{}, time.Time{})
+}
+
 // forgetUnused discards the events that were not asked for since its last call.
 func (a *ages) forgetUnused() {
 	a.mu.Lock()

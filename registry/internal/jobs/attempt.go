@@ -21,6 +21,8 @@ const (
 	longestRetryPause = 5 * time.Minute
 	// launchTime is the least time that a node gets to download the image and start the command.
 	launchTime = 10 * time.Minute
+	// launchTimeAfterTakeOver is what a new server adds: the node may not have learned of the attempt before.
+	launchTimeAfterTakeOver = 2 * time.Minute
 	// timeVariable gives a command the time at which its run was due.
 	timeVariable = "MUSTER_JOB_TIME"
 )
@@ -175,12 +177,13 @@ func (r *Area) observeAttempt(v View, w *Writes, j *state.Job, run state.Run) er
 func (r *Area) whyOverdue(v View, j *state.Job, run *state.Run) string {
 	s, i := attemptOf(v, run)
 	age := r.ages.since(run, *cmp.Or(s.StartedAt, &s.CreatedAt), r.now())
+	observed := r.ages.sinceFirstSeen(run)
 	switch n, patience := v.NodeByUID(i.NodeUID), max(j.StartWithin, launchTime); {
 	case n != nil && n.Status == model.Healthy && r.uses.Heartbeats.Beats.OwesReport(n.UID):
 		// It may have ended in time while no server ran.
 	case s.StartedAt != nil && age > j.TimeLimit:
 		return "it has exceeded its time limit of " + phrase.Span(j.TimeLimit)
-	case s.StartedAt == nil && age > patience:
+	case s.StartedAt == nil && age > patience && observed > launchTimeAfterTakeOver:
 		return fmt.Sprintf("its node %s has not started it within %s", run.NodeID, phrase.Span(patience))
 	}
 	return ""

@@ -73,7 +73,7 @@ man: ## write the manual pages to bin/man1
 	@$(MAKE) --no-print-directory build
 	@$(BIN) man bin/man1
 
-test: ## run the tests, and name the omitted ones: 7 minutes; TIER=ci adds the end-to-end scenarios
+test: ## run the tests, and name the omitted ones: 12 minutes; TIER=ci adds the end-to-end scenarios
 	@$(MAKE) --no-print-directory setup
 	@go run ./internal/test/runner $(TIER)
 

@@ -52,7 +52,7 @@ func (d *Driver) RemoveVolume(ctx context.Context, name string) error {
 	if err := d.moveVolume(name, trash); err != nil {
 		return err
 	}
-	_ = os.Remove(d.seedMarkOf(name)) // one that stays matches no other files
+	_ = os.Remove(d.seedMarkOf(name)) // a leftover mark matches no later volume
 
 	return deleteTree(ctx, trash) // without d.mu, because a large volume takes long
 }

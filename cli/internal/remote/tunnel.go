@@ -183,7 +183,7 @@ func (c *tunnelConn) Close() error {
 }
 
 // Relay connects each connection of a listener to the server, until ctx ends. It calls report, one call at a time, for
-// those that fail.
+// each connection that fails.
 func (t *Tunnel) Relay(ctx context.Context, l net.Listener, report func(error)) error {
 	var relays sync.WaitGroup
 	defer relays.Wait()

@@ -43,7 +43,7 @@ func (a *attachFlags) aborts() bool { return a.abortOnExit || a.abortOnFailure |
 type attachment struct {
 	*composeUp
 	watched []string       // the services whose end ends the command
-	logs    []*followedLog // of those that are shown
+	logs    []*followedLog // of the services whose output is shown
 	exits   chan *client.Service
 	codes   map[string]int // the first exit code but 0, by service
 	cause   string         // the service that has caused the abort
@@ -166,7 +166,7 @@ func (t *attachment) printLog(ctx context.Context, l *followedLog, follow bool) 
 	}
 }
 
-// watchExits sends each replica whose program ends after synced was called. Polling would miss those that are removed.
+// watchExits sends each replica whose program ends after synced was called. Polling would miss removed replicas.
 func (t *attachment) watchExits(ctx context.Context, synced func()) error {
 	type run struct {
 		generation int64

@@ -19,7 +19,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// liveProject is what the cluster has of a project, in the terms of its files.
+// liveProject is a deployed project, with the names that its Compose files use.
 type liveProject struct {
 	*composeCLI
 	api   *client.Client

@@ -61,7 +61,11 @@ func (j *journey) checkProject(p *project) {
 		if got, err := p.visitors.request(j.t.Context(), m, http.MethodGet, "/"); got != p.name+" "+p.version {
 			j.t.Errorf("%s on %s answers %q, want version %s: %v", p.web, m.name, got, p.version, err)
 		}
-		if i := slices.IndexFunc(want, func(row string) bool { return !slices.Contains(rows, row) }); i >= 0 {
+		stored := map[string]bool{}
+		for _, row := range rows {
+			stored[row] = true
+		}
+		if i := slices.IndexFunc(want, func(row string) bool { return !stored[row] }); i >= 0 {
 			j.t.Errorf("the acknowledged row %s is lost; %s has %d of %d", want[i], p.db, len(rows), len(want))
 		}
 		if i := slices.IndexFunc(rows, func(row string) bool { return !strings.HasPrefix(row, p.name) }); i >= 0 {
@@ -97,11 +101,10 @@ func (j *journey) startVisitors(p *project) {
 	j.net.ending(cancel, &writing)
 	writing.Go(func() {
 		hosts := []*machine{j.first, j.second}
-		pace := time.Tick(50 * time.Millisecond)
 		for n := 1; ctx.Err() == nil; n++ {
 			p.visitors.write(ctx, hosts, fmt.Sprint(p.name, "-", n))
 			slices.Reverse(hosts)
-			<-pace
+			time.Sleep(100 * time.Millisecond) // not a ticker, which would leave a slow host no time for other work
 		}
 	})
 }

@@ -54,7 +54,7 @@ func newProject(name, webPort string) *project {
 }
 
 func newJourney(t *testing.T, prepare ...func(*journey)) *journey {
-	o := testhost.Options{Packages: []string{"restic", "mount"}}
+	o := testhost.Options{Packages: []string{"restic", "mount"}, Weight: 4}
 	j := &journey{
 		t:      t,
 		net:    newNetwork(t, 0),

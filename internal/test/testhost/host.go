@@ -24,6 +24,9 @@ type Options struct {
 	Binds          map[string]string // paths of this machine to mount read-only, by their path inside
 	Packages       []string          // more packages of this machine; with apt, the host can install others
 	Release        string            // a Debian release to download, with Packages; default: this machine's packages
+	// Weight multiplies the host's share of a busy machine. By default, the kernel gives all of its processes together
+	// as much processor time as one browser or instance of another test.
+	Weight int
 }
 
 // Host is a booted host.
@@ -109,7 +112,8 @@ func (h *Host) start() error {
 		args = append(args, "/init.sh")
 	}
 	h.nspawn = exec.Command("bash", args...)
-	h.nspawn.Env = append(os.Environ(), "NOTIFY_SOCKET="+filepath.Join(h.Dir, "notify"))
+	h.nspawn.Env = append(os.Environ(),
+		"NOTIFY_SOCKET="+filepath.Join(h.Dir, "notify"), "WEIGHT="+strconv.Itoa(max(h.o.Weight, 1)))
 	h.nspawn.Stdout, h.nspawn.Stderr = console, console
 	return h.nspawn.Start()
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/muster-cloud/muster/internal/directory"
 	"github.com/muster-cloud/muster/internal/routing"
@@ -28,6 +29,10 @@ const caddyConfig = `{
 https://shop.internal:%d {
 	bind 127.0.0.1
 	tls site.pem site.pem
+	header Strict-Transport-Security max-age=31536000
+	header X-Frame-Options DENY
+	@old path_regexp old ^/old/(.*)
+	redir @old /new/{re.old.1}
 	reverse_proxy 127.0.0.1:%d {
 		transport http {
 			keepalive_idle_conns_per_host 512
@@ -41,11 +46,25 @@ http {
 	access_log off; keepalive_requests 1000000;
 	server {
 		listen 127.0.0.1:%d ssl http2; ssl_certificate site.pem; ssl_certificate_key site.pem;
+		add_header Strict-Transport-Security max-age=31536000; add_header X-Frame-Options DENY;
+		rewrite ^/old/(.*) /new/$1 redirect;
 		location / { proxy_pass http://app; proxy_http_version 1.1; proxy_set_header Connection ""; }
 	}
 	upstream app { server 127.0.0.1:%d; keepalive 512; }
 }
 `
+
+// commonRules returns the settings that the other engines have too, and a rate limit that refuses nothing.
+func commonRules() routing.Rules {
+	return routing.Rules{
+		Headers: []routing.Header{
+			{Name: "Strict-Transport-Security", Value: "max-age=31536000"},
+			{Name: "X-Frame-Options", Value: "DENY"},
+		},
+		Redirects: []routing.Redirect{{Pattern: `^https://([^/]+)/old/(.*)`, Target: "https://$1/new/$2"}},
+		Rate:      &routing.Rate{Interval: time.Microsecond, Burst: 1000},
+	}
+}
 
 // engine is a proxy whose threads match patterns of paths.
 type engine struct {
@@ -97,6 +116,7 @@ func BenchmarkRequest(b *testing.B) {
 	page := strings.Repeat("x", 1000)
 	n := newNode(b, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, page) })
 	n.settings.Address = "127.0.0.1"
+	n.site.Routes[0].Rules = commonRules()
 	sites := []*routing.Site{n.site}
 	for k := 1; k < 1000; k++ {
 		m := *n.names.Member("i-0")

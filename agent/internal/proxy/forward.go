@@ -30,8 +30,11 @@ func (x *exchange) forward() {
 }
 
 func isGRPC(r *http.Request) bool {
+	if r.ProtoMajor != 2 {
+		return false
+	}
 	rest, ok := strings.CutPrefix(r.Header.Get("Content-Type"), "application/grpc")
-	return ok && r.ProtoMajor == 2 && !strings.HasPrefix(rest, "-web")
+	return ok && !strings.HasPrefix(rest, "-web")
 }
 
 func (x *exchange) rewriteRequest(r *httputil.ProxyRequest) {

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"cmp"
-	"net"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -75,11 +74,10 @@ func (x *exchange) setForwardingHeaders(h http.Header, trusted []netip.Prefix) {
 	if x.secure {
 		scheme, defaultPort = "https", "443"
 	}
-	_, port, _ := net.SplitHostPort(x.request.Host)
 	client := x.client.String()
-	h["X-Forwarded-For"] = []string{client}
-	h["X-Real-Ip"] = []string{client}
-	h["X-Forwarded-Host"] = []string{x.request.Host}
-	h["X-Forwarded-Proto"] = []string{scheme}
-	h["X-Forwarded-Port"] = []string{cmp.Or(port, defaultPort)}
+	names := [...]string{"X-Forwarded-For", "X-Real-Ip", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Forwarded-Port"}
+	values := []string{client, client, x.request.Host, scheme, cmp.Or(portOf(x.request.Host), defaultPort)}
+	for i, name := range names {
+		h[name] = values[i : i+1 : i+1]
+	}
 }

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -86,7 +85,10 @@ func (x *exchange) appendLogLine(line []byte) []byte {
 	line = x.began.UTC().AppendFormat(line, time.RFC3339)
 	line = x.client.AppendTo(append(line, ' '))
 	line = appendQuoted(line, r.Method+scheme+x.host+r.URL.EscapedPath()+" "+r.Proto)
-	line = fmt.Appendf(line, " %d %d %dms %s", x.status, x.sent, x.latency.Milliseconds(), replica)
+	for _, number := range [...]int64{int64(x.status), x.sent, x.latency.Milliseconds()} {
+		line = strconv.AppendInt(append(line, ' '), number, 10)
+	}
+	line = append(append(line, "ms "...), replica...)
 	line = appendQuoted(line, r.UserAgent())
 	if x.failure != nil {
 		line = appendQuoted(line, x.failure.Error())

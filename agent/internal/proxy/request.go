@@ -42,7 +42,8 @@ func (p *Proxy) serveRequest(w http.ResponseWriter, r *http.Request) {
 		x.writePage(http.StatusNotFound)
 	case r.Method == http.MethodConnect, r.URL.Opaque != "":
 		x.writePage(http.StatusBadRequest)
-	case x.route != x.table.findRoute(x.host, r.URL.Path): // the app might read the path as that of another route
+	case clean != r.URL.Path && x.route != x.table.findRoute(x.host, r.URL.Path):
+		// The app might read the path as that of another route.
 		x.redirect((&url.URL{Path: clean, RawQuery: r.URL.RawQuery}).String())
 	case !x.passGuards(), x.redirectByPattern():
 	case x.route.RedirectTo != "":
@@ -55,6 +56,14 @@ func (p *Proxy) serveRequest(w http.ResponseWriter, r *http.Request) {
 func normalizeHost(host string) string {
 	host, _, _ = strings.Cut(host, ":") // no IPv6 address is the name of a site
 	return strings.ToLower(strings.TrimSuffix(host, "."))
+}
+
+// portOf returns the port in a Host header, or "".
+func portOf(host string) (port string) {
+	if strings.Contains(host, ":") {
+		_, port, _ = net.SplitHostPort(host)
+	}
+	return port
 }
 
 // cleanPath resolves a path as the most lenient app would: some read \ as /, or ignore what follows ; in a segment.
@@ -96,7 +105,7 @@ func (x *exchange) answerChallenge() bool {
 
 // secureHost returns the host for a redirect to HTTPS. If a client has come by port 80, a router also forwards 443.
 func (x *exchange) secureHost() string {
-	_, port, _ := net.SplitHostPort(x.request.Host)
+	port := portOf(x.request.Host)
 	if own := x.table.node.HTTPSPort; own != 443 && (port != "" && port != "80" || x.table.node.HTTPPort == 80) {
 		return net.JoinHostPort(x.host, strconv.Itoa(own))
 	}

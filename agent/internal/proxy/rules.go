@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"cmp"
-	"net"
 	"net/http"
 	"net/netip"
 	"regexp"
@@ -48,7 +47,10 @@ func newRuleState(t *routing.Table, before ruleState) ruleState {
 
 // authority returns the name by which the request was routed, with its port if that is not a usual one.
 func (x *exchange) authority() string {
-	_, text, _ := net.SplitHostPort(x.request.Host)
+	text := portOf(x.request.Host)
+	if text == "" {
+		return x.host
+	}
 	if port, err := strconv.ParseUint(text, 10, 16); err == nil && port != 80 && port != 443 {
 		return x.host + ":" + strconv.FormatUint(port, 10)
 	}
@@ -108,7 +110,7 @@ func (x *exchange) setResponseHeaders(h http.Header) {
 	}
 	for _, rule := range x.route.Rules.Headers {
 		if rule.Value != "" {
-			h.Add(rule.Name, rule.Value)
+			h[rule.Name] = append(h[rule.Name], rule.Value)
 		}
 	}
 	for _, cookie := range x.cookies {

@@ -23,6 +23,8 @@ type ComposeInput struct {
 	TakeOver    bool   `json:"takeOver,omitzero"`
 	Close       *bool  `json:"close,omitzero"`
 	RequestID   string `json:"requestId,omitzero"`
+	// Backup is that of ApplyProjectInput.
+	Backup *bool `json:"backup,omitzero"`
 }
 
 // ComposeHostInput gives a service a pinned host.

@@ -42,6 +42,9 @@ type ApplyProjectInput struct {
 	Checkout *Checkout `json:"checkout,omitzero"`
 	// Restart, unless nil, restarts apps in their instances. Of Apps, only the content of mounted files then counts.
 	Restart *ProjectAppsInput `json:"restart,omitzero"`
+	// Backup says whether the rollout waits for an UndoPoint. nil: once the backups of the cluster are set up, if the
+	// version changes an image or runs a one-shot.
+	Backup *bool `json:"backup,omitzero"`
 }
 
 // ProjectAppInput is an app of an ApplyProjectInput.
@@ -77,6 +80,8 @@ type RollbackProjectInput struct {
 	// RunOneShots runs the one-shots of that version again, if they or their dependents change.
 	RunOneShots bool   `json:"runOneShots,omitzero"`
 	RequestID   string `json:"requestId,omitzero"`
+	// WithData, unless nil, also restores the volumes. The default of Version is then AppliedProject.UndoVersion.
+	WithData *UndoInput `json:"withData,omitzero"`
 }
 
 // RemoveProjectInput removes the apps that were applied with a project.

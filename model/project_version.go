@@ -23,6 +23,12 @@ type AppliedProject struct {
 	DeletesVolumes bool `json:"deletesVolumes,omitempty"`
 	// Checkout is the last one from which the project was deployed; nil for none.
 	Checkout *Checkout `json:"checkout,omitempty"`
+	// UndoPoints has the backups from before versions, newest first.
+	UndoPoints []UndoPoint `json:"undoPoints,omitempty"`
+	// UndoVersion is the version to which a rollback with data returns by default; 0 for none.
+	UndoVersion int `json:"undoVersion,omitempty"`
+	// Undo is the rollback with data that runs, or that has ended since the last deployment; nil for none.
+	Undo *ProjectUndo `json:"undo,omitempty"`
 }
 
 // ProjectStatus is the observed status of an applied project.
@@ -155,6 +161,10 @@ type ProjectPlan struct {
 	// Volumes has the volumes of the apps that are removed.
 	Volumes  []LeftVolume `json:"volumes"`
 	Warnings []Warning    `json:"warnings"`
+	// BacksUp has the volumes that are backed up before the rollout, sorted.
+	BacksUp []string `json:"backsUp,omitempty"`
+	// Undo is the effect of RollbackProjectInput.WithData; nil without it.
+	Undo *ProjectUndo `json:"undo,omitempty"`
 }
 
 // PlannedApp is the part of a ProjectPlan for one app.

@@ -103,6 +103,8 @@ type VolumeBackup struct {
 	Undecided bool `json:"undecided,omitempty"`
 	// ContinuedBy is the id that a restore or a move has given to its volume; empty for none.
 	ContinuedBy string `json:"continuedBy,omitempty"`
+	// ProjectVersion is the version of the volume's project that ran at the backup; 0: unknown.
+	ProjectVersion int `json:"projectVersion,omitempty"`
 }
 
 // VolumeRecord describes a volume that belongs to an app or has backups. It outlasts the volume and its node.

@@ -76,6 +76,10 @@ type JobVolume struct {
 	Foreign bool   `json:"foreign,omitempty"`
 	// StopsApps lets a restore wait for the end of the replicas that use the volume.
 	StopsApps bool `json:"stopsApps,omitempty"`
+	// ProjectVersion is the version of its project that ran when a backup began; 0 for none.
+	ProjectVersion int `json:"projectVersion,omitempty"`
+	// Staged reports that a restore waits after its download, until an undo puts the volume in place.
+	Staged bool `json:"staged,omitempty"`
 }
 
 // VolumeJobKind is the purpose of a job.

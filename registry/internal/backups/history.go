@@ -16,7 +16,7 @@ func mergeBackups(
 ) []model.VolumeBackup {
 	known := map[string]model.VolumeBackup{}
 	if kind == model.BackupJob {
-		known[found.Backup] = model.VolumeBackup{VolumeID: o.VolumeID}
+		known[found.Backup] = model.VolumeBackup{VolumeID: o.VolumeID, ProjectVersion: o.ProjectVersion}
 	}
 	for _, b := range before {
 		known[b.ID] = b

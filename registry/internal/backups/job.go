@@ -138,6 +138,7 @@ func (r *Area) startJob(v View, w *Writes, j *model.VolumeJob) {
 	switch j.Kind {
 	case model.BackupJob:
 		j.Task, j.StatusReason, j.Service = model.BackupTask, "backing up", hookService(v, j)
+		noteVersions(v, j)
 	case model.ScanJob:
 		j.Task, j.StatusReason = model.ListTask, "reading the list of backups"
 	case model.ImportJob:

@@ -36,13 +36,7 @@ func (r *Area) BackUpProject(ctx context.Context, name string) (out *ProjectJobs
 		}
 		out.Jobs = jobs
 		out.Warnings = all.hostPathWarnings("is not backed up", "back it up in another way")
-		for k, j := range jobs {
-			w.Then(func(v View, w *Writes) error {
-				j.ID = nextJobID(v, 0)
-				jobs[k] = r.enqueueBackup(v, w, j)
-				return nil
-			})
-		}
+		StartBackups(r, w, jobs)
 		return nil, nil
 	})
 	if err != nil {
@@ -52,6 +46,14 @@ func (r *Area) BackUpProject(ctx context.Context, name string) (out *ProjectJobs
 }
 
 func (r *Area) planProjectBackup(v View, project string, all group) ([]*model.VolumeJob, error) {
+	jobs, err := r.planGroupBackup(v, all)
+	if err == nil && len(jobs) == 0 {
+		err = model.Errorf(model.Conflict, "the apps of %s have no volumes, so there is nothing to back up", project)
+	}
+	return jobs, err
+}
+
+func (r *Area) planGroupBackup(v View, all group) ([]*model.VolumeJob, error) {
 	var batch jointBackups
 	for _, g := range all.withJobsUnlinked().linked() {
 		j, err := r.planJointBackup(v, g)
@@ -61,10 +63,6 @@ func (r *Area) planProjectBackup(v View, project string, all group) ([]*model.Vo
 			return nil, err
 		}
 		batch.add(j, g.policy().Pause > 0)
-	}
-	if len(batch.jobs) == 0 {
-		return nil, model.Errorf(model.Conflict, "the apps of %s have no volumes, so there is nothing to back up",
-			project)
 	}
 	return batch.jobs, nil
 }

@@ -1,0 +1,89 @@
+package model
+
+import "time"
+
+// The limits of undo points.
+const (
+	UndoPeriod    = 7 * 24 * time.Hour
+	MaxUndoPoints = 50 // of a project
+)
+
+// UndoPoint is the backup of a project from before a version. Until it expires, the server retains its backups, and
+// the version that ran with its images, files and secrets.
+type UndoPoint struct {
+	Version      int             `json:"version"` // that ran
+	Before       int             `json:"before"`  // the version that has waited for it
+	Status       VolumeJobStatus `json:"status"`
+	StatusReason string          `json:"statusReason"`
+	DataAt       *time.Time      `json:"dataAt"` // nil unless it has succeeded
+	ExpiresAt    time.Time       `json:"expiresAt"`
+	// Retry reports that the update after the previous point had failed or was rolled back.
+	Retry bool `json:"retry"`
+	// Undone reports that an undo has returned to this point or to an earlier one.
+	Undone bool `json:"undone"`
+	// Jobs has the ids of its volume jobs, and Backups those of its backups by volume. They are not part of the API.
+	Jobs    []string `json:"jobs,omitempty"`
+	Backups Map      `json:"backups,omitempty"`
+}
+
+// UndoInput makes a rollback restore the volumes too.
+type UndoInput struct {
+	// Restore and Keep decide about the volumes that have a question. Keep may name any volume of the plan.
+	Restore []string `json:"restore,omitzero"`
+	Keep    []string `json:"keep,omitzero"`
+	// BaseVersion, unless nil, is the version that the project must still have.
+	BaseVersion *int `json:"baseVersion,omitzero"`
+}
+
+// ProjectUndo is a rollback with data, or its plan.
+type ProjectUndo struct {
+	Version int `json:"version"` // to which the project returns
+	// DataAt is the time of the backup. Later writes are set aside.
+	DataAt       time.Time    `json:"dataAt"`
+	Status       UndoStatus   `json:"status"`
+	StatusReason string       `json:"statusReason"`
+	Volumes      []UndoVolume `json:"volumes"` // sorted by name
+	// ChangedSecrets names the secrets that have got another value since. The apps get the earlier one.
+	ChangedSecrets []string   `json:"changedSecrets"`
+	Actor          string     `json:"actor"`
+	CreatedAt      time.Time  `json:"createdAt"`
+	EndedAt        *time.Time `json:"endedAt"`
+	// Jobs has the ids of the volume jobs that restore. Cancelling one before UndoSwitching cancels the undo.
+	Jobs []string `json:"jobs"`
+	// RunOneShots is that of the request. It is not part of the API.
+	RunOneShots bool `json:"runOneShots,omitempty"`
+}
+
+// UndoStatus is the step of a ProjectUndo.
+type UndoStatus string
+
+// The steps of an undo, in their order.
+const (
+	UndoPlanned     UndoStatus = "PLANNED"
+	UndoDownloading UndoStatus = "DOWNLOADING" // the apps still run
+	UndoStopping    UndoStatus = "STOPPING"
+	UndoSwitching   UndoStatus = "SWITCHING" // the version is applied, and the nodes rename the volumes
+	UndoSucceeded   UndoStatus = "SUCCEEDED" // the apps may start
+	UndoFailed      UndoStatus = "FAILED"
+)
+
+// UndoVolume is a volume of a ProjectUndo.
+type UndoVolume struct {
+	Name     string `json:"name"`
+	Backup   string `json:"backup"` // empty for none
+	Restored bool   `json:"restored"`
+	// KeptAs is the name that the present data gets. It is empty in a plan.
+	KeptAs string `json:"keptAs"`
+	// Reason says why it keeps its data, or why it needs a decision.
+	Reason string `json:"reason"`
+	// Undecided reports that UndoInput has to name it, because it is shared or external.
+	Undecided bool `json:"undecided"`
+}
+
+// The codes of the warnings about undo points.
+const (
+	// WarnNotUndone: some data is in no undo point, such as that of a writable host path.
+	WarnNotUndone = "DATA_NOT_UNDONE"
+	// WarnLaterUndoPoint: an undo goes back over several attempts, and a later backup exists.
+	WarnLaterUndoPoint = "LATER_UNDO_POINT"
+)

@@ -24,6 +24,8 @@ type UndoPoint struct {
 	// Jobs has the ids of its volume jobs, and Backups those of its backups by volume. They are not part of the API.
 	Jobs    []string `json:"jobs,omitempty"`
 	Backups Map      `json:"backups,omitempty"`
+	// Secrets has the ids of the values that its apps had, by named secret. They are not part of the API.
+	Secrets Map `json:"secrets,omitempty"`
 }
 
 // UndoInput makes a rollback restore the volumes too.

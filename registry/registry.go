@@ -94,6 +94,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Apps:       r.apps,
 	})
 	r.versions = versions.New(c, versions.Areas{
+		Backups:    r.backups,
 		AgentCalls: r.agentcalls,
 		Jobs:       r.jobs,
 		Volumes:    r.volumes,

@@ -1,6 +1,7 @@
 package registry_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -87,7 +88,7 @@ func (d *disks) do(t *model.VolumeTask, here map[string]string) model.VolumeTask
 			result.Volumes = append(result.Volumes, model.VolumeResult{Name: o.Name, Backups: d.backups[o.Name]})
 			continue
 		case model.FetchTask:
-			here[o.Temporary] = d.content[d.backups[o.Name][0].ID]
+			here[o.Temporary] = d.content[cmp.Or(o.Backup, d.backups[o.Name][0].ID)]
 		}
 		result.Volumes = append(result.Volumes,
 			model.VolumeResult{Name: o.Name, Backup: d.backups[o.Name][0].ID, Backups: d.backups[o.Name]})

@@ -22,7 +22,10 @@ import (
 const rollbackLong = `Return a project that muster up has deployed to the last earlier version that ran: its images,
 settings, variables, files and secrets. Apps that were added since are removed, and removed
 ones return. Volumes keep their data, so migrations and other one-shots do not run again,
-unless you give --run-one-shots. muster project history lists the versions.`
+unless you give --run-one-shots. muster project history lists the versions.
+
+--with-data also returns the volumes to the backup from before the last update, or from before
+its first attempt. The project stops for a moment. Later writes are kept in other volumes.`
 
 // rollback is one run of `muster project rollback`.
 type rollback struct {
@@ -30,19 +33,29 @@ type rollback struct {
 	input    model.RollbackProjectInput
 	planOnly bool
 	wait     kit.WaitFlags
+
+	withData, yes bool
+	decisions     model.UndoInput
+	shown         bool // the user has confirmed the plan
 }
 
 func rollbackCommand(cli *kit.CLI) *cobra.Command {
 	r := &rollback{CLI: cli}
 	c := &cobra.Command{
-		Use:     "rollback PROJECT",
-		Short:   "Return all apps of a project to its former version",
-		Long:    rollbackLong,
-		Example: "  muster project rollback shop --wait\n  muster project rollback shop --to 3 --plan",
-		Args:    kit.ExactArgs(1, "the name of a project"),
+		Use:   "rollback PROJECT",
+		Short: "Return all apps of a project to its former version",
+		Long:  rollbackLong,
+		Example: "  muster project rollback shop --wait\n  muster project rollback shop --to 3 --plan\n" +
+			"  muster project rollback shop --with-data --wait",
+		Args: kit.ExactArgs(1, "the name of a project"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if c.Flags().Changed("to") && r.input.Version < 1 {
 				return model.InvalidField("--to", "versions are numbered from 1; see muster project history")
+			}
+			if r.withData {
+				r.input.WithData = &r.decisions
+			} else if len(r.decisions.Restore)+len(r.decisions.Keep) > 0 {
+				return exit.UsageError("--restore-volume and --keep-volume need --with-data")
 			}
 			r.input.Name = args[0]
 			return r.run(c.Context())
@@ -51,6 +64,12 @@ func rollbackCommand(cli *kit.CLI) *cobra.Command {
 	f := c.Flags()
 	f.IntVar(&r.input.Version, "to", 0, "return to this `VERSION` instead")
 	f.BoolVar(&r.input.RunOneShots, "run-one-shots", false, "run one-shots again if they or their dependents change")
+	f.BoolVar(&r.withData, "with-data", false, "also restore the volumes from the backup before the update")
+	f.StringArrayVar(&r.decisions.Restore, "restore-volume", nil,
+		"with --with-data: restore this shared or external `VOLUME` too; may be repeated")
+	f.StringArrayVar(&r.decisions.Keep, "keep-volume", nil,
+		"with --with-data: leave this `VOLUME` as it is; may be repeated")
+	f.BoolVarP(&r.yes, "yes", "y", false, "with --with-data: do not ask")
 	f.BoolVar(&r.planOnly, "plan", false, "only show what would change")
 	f.BoolVar(&r.wait.Wanted, "wait", false, "show each step until the project runs, or a release has failed")
 	f.DurationVar(&r.wait.Timeout, "wait-timeout", 30*time.Minute, "maximum time for --wait")
@@ -65,6 +84,10 @@ func (r *rollback) run(ctx context.Context) error {
 	call := api.RollbackProject
 	if r.planOnly {
 		call = api.PlanProjectRollback
+	} else if r.withData {
+		if err := r.confirmUndo(ctx, api); err != nil {
+			return err
+		}
 	}
 	plan, err := call(ctx, r.input)
 	if err != nil {
@@ -73,6 +96,16 @@ func (r *rollback) run(ctx context.Context) error {
 	if err := r.PrintResult(plan, func(w io.Writer) { r.printPlan(w, plan) }); err != nil {
 		return err
 	}
+	if !r.shown {
+		r.printWarnings(plan)
+	}
+	if r.planOnly || !r.wait.Wanted {
+		return nil
+	}
+	return r.awaitVersion(ctx, api, plan.Version)
+}
+
+func (r *rollback) printWarnings(plan *model.ProjectPlan) {
 	warnings := slices.Clone(plan.Warnings)
 	for _, a := range plan.Apps {
 		if a.Plan != nil && a.Action != model.ActionKeep {
@@ -80,10 +113,6 @@ func (r *rollback) run(ctx context.Context) error {
 		}
 	}
 	volume.PrintWarnings(r.CLI, warnings)
-	if r.planOnly || !r.wait.Wanted {
-		return nil
-	}
-	return r.awaitVersion(ctx, api, plan.Version)
 }
 
 func (r *rollback) printPlan(w io.Writer, plan *model.ProjectPlan) {
@@ -92,10 +121,19 @@ func (r *rollback) printPlan(w io.Writer, plan *model.ProjectPlan) {
 		return
 	}
 	verb := "returns"
-	if r.planOnly {
+	if r.planOnly || plan.Undo != nil && plan.Undo.Status == model.UndoPlanned {
 		verb = "would return"
 	}
 	_, _ = fmt.Fprintf(w, "%s %s to version %d, as version %d\n", r.input.Name, verb, plan.RollbackOf, plan.Version)
+	if !r.shown {
+		r.printApps(w, plan)
+	}
+	if plan.Undo != nil {
+		r.printUndo(w, plan.Undo)
+	}
+}
+
+func (r *rollback) printApps(w io.Writer, plan *model.ProjectPlan) {
 	plainNames := strings.NewReplacer("volumeFills", "files from local paths", "mountFiles", "mounted files")
 	t := &output.Table{Paint: r.Painter(), Whole: []int{0, 1, 2}}
 	t.AddRow("APP", "ACTION", "CHANGES")
@@ -131,10 +169,12 @@ func (r *rollback) awaitVersion(ctx context.Context, api *client.Client, version
 			"project show %[1]s", name, output.FormatDuration(r.wait.Timeout))}
 	case err != nil:
 		return err
+	case r.withData && p.Undo != nil && p.Undo.Status == model.UndoFailed:
+		return &exit.WaitError{Text: "the rollback has failed; " + p.Undo.StatusReason}
 	case p.Version != version:
 		return &exit.WaitError{Text: "a later request has changed " + name + "; see muster project history " + name}
 	case p.Status != model.ProjectRunning:
-		return &exit.WaitError{Text: describeApplied(name, p) + "; see muster why " + name}
+		return &exit.WaitError{Text: describeApplied(name, p) + "; see muster why " + name + output.UndoAdvice(name, p)}
 	default:
 		show(describeApplied(name, p))
 		return nil

@@ -118,9 +118,13 @@ func printApplied(cli *kit.CLI, w io.Writer, p *client.Project) {
 	for _, b := range p.Applied.Binds {
 		printDetail("volume for "+b.Source, b.Volume)
 	}
+	printDetail("undo points", describeUndoPoints(p.Applied))
+	if u := p.Applied.Undo; u != nil && u.EndedAt != nil {
+		printDetail("rollback with data", fmt.Sprintf("%s; %s", u.Status, u.StatusReason))
+	}
 	if former := p.Applied.FormerVersion; former > 0 && p.Applied.Status == model.ProjectFailed {
 		printDetail("do", fmt.Sprintf("correct it and run muster up, or return to version %d with "+
-			"muster project rollback %s", former, p.Name))
+			"muster project rollback %s", former, p.Name)+output.UndoAdvice(p.Name, p.Applied))
 	}
 	_, _ = fmt.Fprintln(w)
 	if len(p.Apps) == 0 {

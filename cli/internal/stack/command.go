@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,6 +39,7 @@ type upFlags struct {
 	keepData, replaceData        []string
 	consent                      consent
 	builder                      string
+	backup                       *bool // nil: the server decides
 
 	check, plan, prune, open, pull, noBuild bool
 
@@ -67,6 +69,7 @@ func UpCommand(cli *kit.CLI) *cobra.Command {
 	f.BoolVar(&flags.plan, "plan", false, "only show what would change; nothing is built, pulled or copied")
 	f.BoolVar(&flags.prune, "prune", false, "remove the services that are no longer in the file; volumes stay")
 	flags.declareQuestions(f)
+	flags.declareBackup(f)
 	f.BoolVar(&flags.noDeps, "no-deps", false, "leave the dependencies of the named services as they are")
 	f.BoolVar(&flags.open, "open", false, "at the first deployment, let other projects connect to this one")
 	f.BoolVar(&flags.pull, "pull", false, "pull the images again, as with pull_policy: always")
@@ -94,6 +97,15 @@ func (flags *upFlags) declareQuestions(f *pflag.FlagSet) {
 		"from now on, withhold the changes of this local `PATH` that endanger its live data; may be repeated")
 	f.StringArrayVar(&flags.replaceData, "replace-data", nil,
 		"replace all live data of this local `PATH` by the local copy, and keep the former; may be repeated")
+}
+
+func (flags *upFlags) declareBackup(f *pflag.FlagSet) {
+	f.BoolFunc("backup", "first back up, for project rollback --with-data; after backup setup, the default for a "+
+		"new image or a one-shot", func(text string) error {
+		wanted, err := strconv.ParseBool(text)
+		flags.backup = &wanted
+		return err
+	})
 }
 
 func noServices(advice string) cobra.PositionalArgs {

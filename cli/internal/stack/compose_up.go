@@ -39,6 +39,7 @@ func (d *deployment) declareFlags(f *pflag.FlagSet) {
 	f.BoolVar(&d.flags.noDeps, "no-deps", false, "leave the dependencies as they are")
 	f.BoolVar(&d.flags.prune, "remove-orphans", false, "remove the services that are no longer in the file")
 	d.flags.declareQuestions(f)
+	d.flags.declareBackup(f)
 	ignoreFlags(f, "quiet-pull quiet-build")
 }
 

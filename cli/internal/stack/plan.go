@@ -46,6 +46,10 @@ func (u *up) printPlan(w io.Writer, plan *model.ProjectPlan) {
 		printSection(w, "volumes", append(u.volumeRows(plan), leftVolumeRows(plan)...))
 	}
 	printSection(w, "local paths", u.bindRows(plan.Changed))
+	if len(plan.BacksUp) > 0 {
+		printSection(w, "backed up first, for muster project rollback --with-data",
+			[]row{{" ", strings.Join(plan.BacksUp, ", "), ""}})
+	}
 	rows = nil
 	for _, q := range u.result.Questions {
 		if u.flags.plan || u.flags.consent.answers(q) {

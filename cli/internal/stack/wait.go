@@ -175,6 +175,7 @@ func (u *up) judge(state *model.AppliedProject) error {
 	case state.Status == model.ProjectFailed:
 		advice = "correct it and run muster up again"
 	}
+	advice += output.UndoAdvice(name, state)
 	return &exit.WaitError{
 		Text: fmt.Sprintf("%s is %s: %s; %s", name, state.Status, u.project.HideSecrets(state.StatusReason), advice),
 	}

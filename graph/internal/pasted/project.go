@@ -161,6 +161,7 @@ func (p *project) input() model.ApplyProjectInput {
 	in := p.Input()
 	in.Source = sourceName
 	in.Prune = p.in.Prune
+	in.Backup = p.in.Backup
 	in.BaseVersion = cmp.Or(p.in.BaseVersion, &p.base.Version)
 	in.TakeOver = p.in.TakeOver
 	in.Close = p.in.Close

@@ -125,7 +125,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 		Project: cmp.Or(in.Project, model.DefaultProject), CreatedAt: state.Stamp(r.Opts.Now()),
 		DefaultsVersion: model.CurrentDefaults,
 	}
-	if err := cmp.Or(checkVersion(v, before, in), volumes.CheckNotMoving(v, before)); err != nil {
+	if err := cmp.Or(checkVersion(v, before, in), from.checkUnlocked(v, before)); err != nil {
 		return nil, err
 	}
 	base := &model.Release{}
@@ -160,6 +160,9 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	}
 	if err != nil {
 		return nil, err
+	}
+	if from.undo != nil {
+		catalog.RestoreSecrets(v, a.Project, &release.Spec.Runtime, from.undo.Secrets)
 	}
 	a.Desired = model.WantRunning
 	changes, err := hosts.Apply(v, w, a, release, in)

@@ -19,10 +19,15 @@ type observedMember struct {
 	failure  string // why its dependencies fail its rollout
 	frozen   bool   // it takes no step
 	finished bool   // all replicas of its target have ended with status 0
+
+	heldForData bool // see holdForData
 }
 
 // observeMember applies the rules of an applied project to an app whose replicas have been observed.
 func observeMember(v View, o *observedApp, l *core.Laps) {
+	if o.holdForData(v) {
+		return
+	}
 	switch a := o.app; {
 	case a.Desired == model.WantTerminated:
 		if other := projects.EndingDependent(v, a); other != nil {

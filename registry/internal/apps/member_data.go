@@ -12,7 +12,7 @@ import (
 // A node replaces such files only while nothing has them open, and a dependency may be the one that waits for that.
 func (o *observedApp) stopForData(v View) {
 	a := o.app
-	if o.target == nil || a.Paused || !a.RollsOut() {
+	if o.target == nil || a.Paused || !a.RollsOut() || o.member.heldForData {
 		return
 	}
 	for k := range o.state.Have {

@@ -13,8 +13,9 @@ import (
 // origin says where a deployment comes from.
 type origin struct {
 	actor    string
-	project  bool           // it is a part of a project's version
-	restores *model.Release // to which the input is applied, instead of the app's target; may be nil
+	project  bool             // it is a part of a project's version
+	restores *model.Release   // to which the input is applied, instead of the app's target; may be nil
+	undo     *model.UndoPoint // to which its project returns; may be nil
 }
 
 // PrepareMember checks an input, and replaces the checksums of its files by ids.

@@ -68,7 +68,7 @@ func commandRelease(v View, a *model.App) (*model.Release, error) {
 		number = a.TargetRelease
 	}
 	if release := v.Release(a.ID, cmp.Or(number, a.LatestRelease)); release != nil {
-		return release, nil
+		return release, CheckBackedUp(v, a, release.Number)
 	}
 	return nil, noRelease(a)
 }

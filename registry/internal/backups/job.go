@@ -208,6 +208,7 @@ func (r *Area) Assign(v View, n *model.Node, to *model.Assignments) {
 		}
 		for _, o := range j.Volumes {
 			t.Retain = append(t.Retain, protectedBackups(v, o, t.Policy)...)
+			t.Retain = append(t.Retain, pinnedBackups(v, o.Name)...)
 		}
 	}
 	to.VolumeTasks = tasks
@@ -240,6 +241,9 @@ func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesIn
 				r.endJob(v, w, j, result.Failure)
 			case j.Kind == model.VerifyJob:
 				r.startChecks(v, w, j)
+			case j.Task == model.FetchTask && j.Volumes[0].Staged:
+				j.Task, j.StatusReason = "", "it waits for the apps of its project to stop"
+				w.VolumeJob(j, j.StatusReason)
 			case j.Kind == model.RestoreJob && j.Task == model.FetchTask, j.Task == model.ImportTask:
 				r.install(v, w, j)
 			case j.Kind == model.ReceiveJob && j.Task != model.RenameTask:

@@ -80,8 +80,8 @@ func DeleteUnusedSecrets(v View, w *Writes) {
 	}
 }
 
-// isValueNeeded reports whether to keep a value. A rollback restores those of Runtime.Secrets, but no earlier value of
-// a named secret.
+// isValueNeeded reports whether to keep a value. A rollback restores those of Runtime.Secrets, but only one with data
+// restores an earlier value of a named secret.
 func isValueNeeded(v View, id string, value *core.SecretValue) bool {
 	if value.Variable != "" {
 		return isVariableNeeded(v, id, value.Variable)
@@ -90,5 +90,6 @@ func isValueNeeded(v View, id string, value *core.SecretValue) bool {
 		return state.HasUser(v, state.SecretValue, id, state.AnyUser)
 	}
 	s := secrets.Get(v, value.Secret)
-	return s != nil && s.ValueID == id || state.HasUser(v, state.SecretValue, id, isActive)
+	return s != nil && s.ValueID == id || state.HasUser(v, state.SecretValue, id, isActive) ||
+		isInUndoPoint(v, value.Secret, id)
 }

@@ -38,6 +38,7 @@ func (e Explainer) Project(p *model.Project, id string, apps []*model.App, probl
 	case w.Severity == model.SeverityOK:
 		w.because("all apps of version %d run or have completed", p.Applied.Version)
 	}
+	w.adviseOnUndo(p, apps)
 	return w.Why
 }
 
@@ -131,6 +132,9 @@ func (w answer) adviseOnLostNode(apps ...*model.App) {
 // adviseOnVersion advises on a project whose latest version has failed.
 func (w answer) adviseOnVersion(p *model.Project) {
 	w.advise(model.Remedy{Title: "Deploy again", Text: "correct the cause, and run %s again", Command: "muster up"})
+	if w.adviseOnBackup(p) {
+		return
+	}
 	if former := p.Applied.FormerVersion; former > 0 {
 		w.advise(model.Remedy{
 			Title:    fmt.Sprintf("Roll back to version %d", former),

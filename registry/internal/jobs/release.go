@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 )
@@ -61,6 +62,8 @@ func checkRollout(v View, a *model.App, target *model.Release) error {
 	advances := func(u projects.Unmet) bool { return u.Advances }
 	switch {
 	case !a.RollsOut() || a.Desired != model.WantRunning:
+	case apps.CheckBackedUp(v, a, target.Number) != nil:
+		return fmt.Errorf("release %d of its app waits for a backup", target.Number)
 	case a.Replicas > 0 && a.CurrentRelease == 0:
 		return errors.New("the first release of its app is still being rolled out")
 	case a.Replicas > 0 && !target.Prepared:

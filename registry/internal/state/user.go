@@ -166,7 +166,7 @@ func releaseUser(v View, r *model.Release) User {
 		version := ProjectVersions.decode(tableObject.get(v, byID, row.object))
 		p := Projects.Get(v, strings.ToLower(version.Project))
 		u.Kind = VersionUser
-		u.Pins = u.Pins || p != nil && p.Applied != nil && p.Applied.FormerVersion == version.Number
+		u.Pins = u.Pins || p != nil && p.Applied != nil && PinsVersion(p.Applied, version.Number)
 	}
 	return u
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/agentcalls"
 	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -37,6 +38,7 @@ type Areas struct {
 	Apps       *apps.Area
 	Jobs       *jobs.Area
 	AgentCalls *agentcalls.Area
+	Backups    *backups.Area
 }
 
 // New returns the area. It starts nothing.

@@ -27,6 +27,7 @@ type change struct {
 
 	orphans    []*model.App // they have left the file, and stay
 	remembered rememberedApps
+	point      *plannedPoint // may be nil
 }
 
 func (r *Area) newChange(t *target, plan *model.ProjectPlan) *change {
@@ -48,6 +49,9 @@ func (c *change) require(w *Writes, members iter.Seq2[int, *member], step member
 func (c *change) write(v View, w *Writes) error {
 	err := cmp.Or(checkBase(v, c.Name, c.BaseVersion), projects.CheckProjectSpelling(v, c.Name),
 		c.checkConsent(v), c.checkExternalVolumes(v))
+	if c.undoes == nil {
+		err = cmp.Or(volumes.CheckNoUndo(v, c.Name), err)
+	}
 	if err != nil {
 		return err
 	}
@@ -69,6 +73,7 @@ func (c *change) write(v View, w *Writes) error {
 		w.Require(c.recordVersion)
 		return nil
 	}
+	c.point = c.planUndoPoint(v)
 	reviewRestrictions := c.reviewRestrictions(v)
 	c.remembered.addApps(v, c.removed)
 	c.plan.Warnings = append(c.plan.Warnings, c.remembered.forgetApps(c.target)...)
@@ -81,6 +86,7 @@ func (c *change) write(v View, w *Writes) error {
 	w.Require(c.checkPorts)
 	w.Require(c.chooseNodes)
 	w.Require(c.applyJobs)
+	w.Require(c.beginBackup)
 	w.Require(c.recordVersion)
 	c.require(w, slices.All(c.members), c.reviewHosts(v))
 	return nil
@@ -106,7 +112,11 @@ func (c *change) deployMember(v View, w *Writes, m *member, out *model.PlannedAp
 	if err := c.checkHostsOfOrphans(v, m); err != nil {
 		return err
 	}
-	d, err := c.uses.Apps.DeployMember(v, w, c.withDefaults(v, m, before), m.restores, c.actor)
+	deploy := c.uses.Apps.DeployMember
+	if c.undoes != nil {
+		deploy = apps.UndoDeployer(c.uses.Apps, c.undoes)
+	}
+	d, err := deploy(v, w, c.withDefaults(v, m, before), m.restores, c.actor)
 	if err != nil {
 		return err
 	}

@@ -20,6 +20,7 @@ type target struct {
 	file          *File     // nil unless the server has translated one
 	actor         string
 	rollbackOf    int
+	undoes        *model.UndoPoint // of a rollback with data
 	runsOneShots  bool
 	needsConsent  bool
 	assumedImages []*model.Image  // of a plan

@@ -21,6 +21,7 @@ func (c *change) recordVersion(v View, w *Writes) error {
 	applied := appliedOf(v, c.Name)
 	c.plan.BaseVersion = applied.Version
 	c.plan.RollbackOf = c.rollbackOf
+	c.recordUndoPoints(&applied)
 	if err := c.addVersion(v, w, &applied); err != nil {
 		return err
 	}
@@ -105,7 +106,7 @@ func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) er
 		return err
 	}
 	earlier := core.VersionsOf(v, c.Name)
-	if len(earlier) > 0 && slices.EqualFunc(earlier[0].Apps, version.Apps, isSameApp) &&
+	if c.undoes == nil && len(earlier) > 0 && slices.EqualFunc(earlier[0].Apps, version.Apps, isSameApp) &&
 		bytes.Equal(sealedOf(v, earlier[0]), sealed) && maps.Equal(earlier[0].ValueIDs, version.ValueIDs) {
 		return nil
 	}
@@ -122,9 +123,12 @@ func (c *change) addVersion(v View, w *Writes, applied *model.AppliedProject) er
 		})
 	}
 	applied.Version = version.Number
+	if c.undoes == nil {
+		applied.Undo = nil
+	}
 	err = core.ProjectVersions.Put(w, core.VersionKey(c.Name, version.Number), version, sealed, "applied")
 	for _, old := range earlier {
-		if old.Number <= version.Number-model.KeptVersions && old.Number != applied.FormerVersion {
+		if old.Number <= version.Number-model.KeptVersions && !state.PinsVersion(applied, old.Number) {
 			forgetVersion(v, w, old, "newer versions are retained instead")
 		}
 	}

@@ -45,6 +45,9 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 	if p.Applied == nil {
 		return notApplied(in.Name)
 	}
+	if err := volumes.CheckNoUndo(v, in.Name); err != nil {
+		return err
+	}
 	applied := new(*p.Applied)
 	plan.BaseVersion = applied.Version
 	plan.Version = applied.Version
@@ -80,6 +83,7 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 	plan.Jobs = r.removeJobs(v, w, in.Name, members)
 	rememberNodes(applied, members)
 	applied.FormerVersion = 0
+	applied.UndoPoints, applied.UndoVersion, applied.Undo = nil, 0, nil
 	applied.DeletesVolumes = in.Volumes
 	applied.Status = model.ProjectRemoving
 	applied.StatusReason = "removal was requested"
@@ -90,8 +94,8 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 
 func (r *Area) removeApps(v View, w *Writes, apps []*model.App, plan *model.ProjectPlan, reason string) error {
 	for _, a := range apps {
-		if err := volumes.CheckNotMoving(v, a); err != nil {
-			return err
+		if m := v.MoveOf(a); m != nil && m.Locks() {
+			return volumes.BeingMoved(core.AppPath(a), m)
 		}
 		plan.Apps = append(plan.Apps, model.PlannedApp{Name: a.Name, Action: model.ActionRemove})
 		if a.Desired != model.WantTerminated {

@@ -10,6 +10,9 @@ import (
 
 // PlanRollback returns what Rollback would do, or its error.
 func (r *Area) PlanRollback(ctx context.Context, in model.RollbackProjectInput) (*model.ProjectPlan, error) {
+	if in.WithData != nil {
+		return r.planUndo(ctx, in)
+	}
 	t, err := r.formerTarget(ctx, in)
 	if err != nil {
 		return nil, err
@@ -18,9 +21,12 @@ func (r *Area) PlanRollback(ctx context.Context, in model.RollbackProjectInput) 
 }
 
 // Rollback applies an earlier version of a project again, as a new one. CONFLICT: no earlier version has completed, or
-// one of its images is gone.
+// one of its images is gone. With data, it returns when the first step is stored.
 func (r *Area) Rollback(ctx context.Context, in model.RollbackProjectInput) (*model.ProjectPlan, int64, error) {
 	request := r.core.NewRequest(model.PrincipalOf(ctx), in.RequestID, []any{"rollbackProject", in})
+	if in.WithData != nil {
+		return r.beginUndo(ctx, request, in)
+	}
 	return r.commitTarget(ctx, request, func() (*target, error) { return r.formerTarget(ctx, in) })
 }
 
@@ -41,8 +47,17 @@ func findVersion(v View, in model.RollbackProjectInput) (*model.ProjectVersion, 
 	}
 }
 
-// formerTarget returns the target that restores a version.
+// formerTarget returns the target that restores a version on the present data.
 func (r *Area) formerTarget(ctx context.Context, in model.RollbackProjectInput) (*target, error) {
+	t, err := r.versionTarget(ctx, in)
+	if err == nil {
+		r.warnOfFills(ctx, r.core.View(), t)
+	}
+	return t, err
+}
+
+// versionTarget returns the target that restores a version.
+func (r *Area) versionTarget(ctx context.Context, in model.RollbackProjectInput) (*target, error) {
 	if err := cmp.Or(core.RequireWholeCluster(ctx), checkRequest(in.Name, in.RequestID)); err != nil {
 		return nil, err
 	}
@@ -79,7 +94,6 @@ func (r *Area) formerTarget(ctx context.Context, in model.RollbackProjectInput) 
 			t.Checkout.Variables = version.Variables
 		}
 	}
-	r.warnOfFills(ctx, v, t)
 	return t, cmp.Or(t.restoreValueIDs(v, version), t.restoreSealed(v, version))
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // Run keeps the status of applied projects, and completes their removal, until ctx ends.
@@ -38,7 +39,8 @@ func (r *Area) reconcileDueProjects(ctx context.Context) time.Duration {
 	}
 	next := controller.FullPassEvery
 	for _, name := range slices.Sorted(maps.Keys(work.Keys)) {
-		if !r.reconcileProject(ctx, name) {
+		busy := r.reconcileUndo(ctx, name)
+		if !r.reconcileProject(ctx, name) || busy {
 			r.unsettled.Add(name)
 			next = controller.RetryAfter
 		}
@@ -50,10 +52,10 @@ func (r *Area) reconcileDueProjects(ctx context.Context) time.Duration {
 func (r *Area) reconcileProject(ctx context.Context, name string) (settled bool) {
 	v := r.core.View()
 	p := projects.SettingsOf(v, name)
-	if p.Applied == nil || p.Applied.Status == model.ProjectRemoved {
+	if p.Applied == nil || p.Applied.Status == model.ProjectRemoved || volumes.RunningUndo(v, name) != nil {
 		return true
 	}
-	renewed := r.deleteRenewedVolumes(ctx, name)
+	renewed := volumes.PendingUndoPoint(v, name) == nil && r.deleteRenewedVolumes(ctx, name)
 	emptied := p.Applied.Status == model.ProjectRemoving && len(projects.MembersOf(v, name)) == 0
 	awaited := ""
 	if emptied && p.Applied.DeletesVolumes {
@@ -98,6 +100,7 @@ func updateStatus(v View, w *Writes, p *model.Project) error {
 		return writeStatus(v, w, *p, model.ProjectRemoving, describeApp(members[len(members)-1]))
 	}
 	status, reason := statusOf(v, members)
+	status, reason = statusWithBackup(p.Applied, status, reason)
 	return cmp.Or(updateVersion(v, w, p), writeStatus(v, w, *p, status, reason))
 }
 

@@ -9,13 +9,16 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// CheckNotMoving refuses to change an app, which may be nil, while it moves.
+// CheckNotMoving refuses to change an app, which may be nil, while it moves or its data is rolled back.
 func CheckNotMoving(v View, a *model.App) error {
 	if a == nil {
 		return nil
 	}
 	if m := v.MoveOf(a); m != nil && m.Locks() {
 		return BeingMoved(core.AppPath(a), m)
+	}
+	if a.Member != nil {
+		return CheckNoUndo(v, a.Project)
 	}
 	return nil
 }
@@ -53,10 +56,13 @@ func WhyMoving(v View, i *model.Instance) string {
 	return ""
 }
 
-// whyHeld returns why a move keeps a new replica from starting, or "".
+// whyHeld returns why a move or an undo keeps a new replica from starting, or "".
 func whyHeld(v View, a *model.App, i *model.Instance) string {
 	if m := v.MoveOf(a); m != nil && m.Holds() && m.Replica(i.Name) != nil {
 		return "its project is being moved to " + string(m.To)
+	}
+	if a.Member != nil && IsStoppedByUndo(v, a.Project) {
+		return "the data of its project is being rolled back"
 	}
 	return WhyMoving(v, i)
 }

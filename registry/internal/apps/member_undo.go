@@ -1,0 +1,85 @@
+package apps
+
+import (
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+const awaitsBackup = "it waits for the backup of its project"
+
+// holdForData keeps an app from changing data before its project is backed up, and from starting during an undo. It
+// reports whether it does.
+func (o *observedApp) holdForData(v View) bool {
+	switch a := o.app; {
+	case a.Desired == model.WantRunning && volumes.IsStoppedByUndo(v, a.Project):
+		o.member = observedMember{awaits: "it waits for the earlier data of its project", frozen: true}
+	case volumes.PendingUndoPoint(v, a.Project) == nil:
+		return false
+	case a.Desired == model.WantTerminated, len(a.Member.Renews) > 0:
+		o.member = observedMember{awaits: awaitsBackup, frozen: true}
+	case a.Desired == model.WantRunning && a.RollsOut() && a.Replicas > 0:
+		o.member.awaits = awaitsBackup
+		o.state.Paused = true
+		for number := range a.Replicas + 1 {
+			o.state.NoRoom[number] = a.Baseline == 0 || a.CurrentRelease == 0 || a.Member.OneShot
+		}
+	default:
+		return false
+	}
+	o.member.heldForData = true
+	return true
+}
+
+// CheckBackedUp refuses to run a command in a release that waits for the backup of its project.
+func CheckBackedUp(v View, a *model.App, release int) error {
+	if a.Member != nil && release != a.CurrentRelease && volumes.PendingUndoPoint(v, a.Project) != nil {
+		return model.Errorf(model.Conflict, "release %d of %s waits for the backup of its project: see muster volume "+
+			"jobs", release, core.AppPath(a))
+	}
+	return nil
+}
+
+// FailRollout fails the target of a member that has not begun to roll it out.
+func FailRollout(v View, w *Writes, a *model.App, reason string) {
+	a = a.Clone()
+	a.EditMember().Renews = nil
+	o := &observedApp{app: a, target: v.Release(a.ID, a.TargetRelease), member: observedMember{failure: reason}}
+	failRollout(v, w, o, "", "")
+}
+
+// MemberDeployer has the form of Area.DeployMember.
+type MemberDeployer = func(View, *Writes, *model.DeployAppInput, *model.Release, string) (*Deployment, error)
+
+// UndoDeployer returns DeployMember for the undo that locks the project. Releases get the secrets of its point.
+func UndoDeployer(r *Area, point *model.UndoPoint) MemberDeployer {
+	return func(v View, w *Writes, in *model.DeployAppInput, old *model.Release, actor string) (*Deployment, error) {
+		return r.deployApp(v, w, in, origin{
+			actor:    actor,
+			project:  true,
+			restores: old,
+			undo:     point,
+		})
+	}
+}
+
+func (from origin) checkUnlocked(v View, a *model.App) error {
+	if from.undo != nil && (a == nil || v.MoveOf(a) == nil || !v.MoveOf(a).Locks()) {
+		return nil
+	}
+	return volumes.CheckNotMoving(v, a)
+}
+
+// DropFallback keeps an app from running its current release while its target waits, or after that has failed.
+func DropFallback(v View, w *Writes, a *model.App, reason string) {
+	current := v.Release(a.ID, a.CurrentRelease)
+	if current == nil || !a.RollsOut() {
+		return
+	}
+	current = current.Clone()
+	current.Status, current.StatusReason = model.ReleaseReplaced, reason
+	w.Release(current, reason)
+	a = a.Clone()
+	a.CurrentRelease, a.PreviousRelease, a.Baseline = 0, 0, 0
+	w.App(a, reason)
+}

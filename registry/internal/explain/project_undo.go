@@ -1,0 +1,45 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// adviseOnBackup advises on a version that its backup has stopped, and reports whether that is so.
+func (w answer) adviseOnBackup(p *model.Project) bool {
+	points := p.Applied.UndoPoints
+	if len(points) == 0 || points[0].Status != model.JobFailed {
+		return false
+	}
+	w.advise(model.Remedy{
+		Title:   "Deploy without a backup",
+		Text:    "or go on without a way to undo it: %s",
+		Command: "muster up --backup=false",
+	})
+	return true
+}
+
+// adviseOnUndo advises a rollback with data if a project is in trouble after an update that has failed or was rolled
+// back. The remedy has no mutation, because a person has to read its plan.
+func (w answer) adviseOnUndo(p *model.Project, apps []*model.App) {
+	if u := p.Applied.Undo; u != nil && u.EndedAt == nil {
+		w.because("%s", p.Applied.StatusReason)
+		return
+	} else if u != nil && u.Status == model.UndoFailed {
+		w.because("its rollback with data has failed; %s", u.StatusReason)
+	}
+	latest := core.ValueOrZero(core.ProjectVersions.Get(w.View, core.VersionKey(p.Name, p.Applied.Version)))
+	failed := slices.ContainsFunc(apps, func(a *model.App) bool { return w.failedRelease(a) != nil })
+	if p.Applied.UndoVersion == 0 || w.Well || !failed && latest.RollbackOf == 0 {
+		return
+	}
+	w.advise(model.Remedy{
+		Title: fmt.Sprintf("Roll back to version %d with its data", p.Applied.UndoVersion),
+		Text: fmt.Sprintf("if the former release fails too, the update may have changed the data; return to version "+
+			"%d with its data: %%s", p.Applied.UndoVersion),
+		Command: "muster project rollback " + p.Name + " --with-data",
+	})
+}

@@ -1,0 +1,258 @@
+package versions
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+const withoutBackup = "to go on without a backup, run muster up --backup=false"
+
+// plannedPoint is the backup that a change may need. It is planned before the apps change.
+type plannedPoint struct {
+	model.UndoPoint
+	jobs    []*model.VolumeJob
+	refusal error
+	omitted []string // the data that it lacks
+	started bool
+}
+
+// planUndoPoint returns nil if the change needs no backup, whatever it does to the apps.
+func (c *change) planUndoPoint(v View) *plannedPoint {
+	wanted := *cmp.Or(c.Backup, new(backups.Daily(v) && !core.IsDrill(v)))
+	if !wanted || c.rollbackOf > 0 || volumes.PendingUndoPoint(v, c.Name) != nil {
+		return nil
+	}
+	p := &plannedPoint{UndoPoint: model.UndoPoint{
+		Version:   backups.RunningVersion(v, c.Name),
+		Status:    model.JobRunning,
+		ExpiresAt: state.Stamp(c.core.Opts.Now()).Add(model.UndoPeriod),
+		Retry:     isRetry(v, c.Name),
+		Secrets:   model.Map{},
+	}}
+	if p.Version == 0 { // muster down has deleted the versions
+		for _, name := range existingVolumes(v, nil, rememberedVolumes(new(appliedOf(v, c.Name)))...) {
+			p.omitted = append(p.omitted, "the volume "+name+", because no version runs")
+		}
+		return p
+	}
+	var names []string
+	for _, a := range projects.MembersOf(v, c.Name) {
+		names = append(names, projects.VolumesOf(v, a)...)
+		release := v.Release(a.ID, cmp.Or(a.CurrentRelease, a.LatestRelease))
+		p.omitted = append(p.omitted, writableHostPaths(release)...)
+		ids := model.Map{}
+		catalog.NoteSecrets(v, a.Project, release.Spec.Runtime, ids)
+		if a.HasCompleted() { // it has not followed later values
+			maps.Copy(ids, p.Secrets)
+		}
+		maps.Copy(p.Secrets, ids)
+	}
+	for _, name := range names {
+		if hasOptedOut(v, name) {
+			p.omitted = append(p.omitted, "the volume "+name+" (backup_every: 0s)")
+		}
+	}
+	p.jobs, p.refusal = backups.PlanProjectBackup(c.uses.Backups, v, c.Name,
+		func(name string) bool { return !slices.Contains(names, name) || hasOptedOut(v, name) })
+	return p
+}
+
+// hasOptedOut reports whether an app has switched the backups of a volume off, and no other has a schedule for it.
+func hasOptedOut(v View, name string) (off bool) {
+	for _, a := range volumes.AppsOf(v, name) {
+		if a.Backup.Policy().Every > 0 {
+			return false
+		}
+		off = off || a.Backup.BackupEvery != nil
+	}
+	return off
+}
+
+func writableHostPaths(release *model.Release) (texts []string) {
+	for _, m := range release.Spec.Volumes {
+		if m.HostPath != "" && !m.ReadOnly && !model.IsTimeZoneFile(m.HostPath) {
+			texts = append(texts, "the host path "+m.HostPath)
+		}
+	}
+	return texts
+}
+
+func warnOfOmitted(omitted []string) []model.Warning {
+	if len(omitted) == 0 {
+		return nil
+	}
+	return []model.Warning{{
+		Code:        model.WarnNotUndone,
+		Message:     "a rollback with data does not restore " + core.JoinFirst(core.Sorted(omitted), ", "),
+		Avoid:       "keep the data in volumes with backups, and update the project without muster down",
+		Acknowledge: "do nothing",
+	}}
+}
+
+// mayMigrate reports whether the change gives an app another image, or runs a one-shot.
+func (c *change) mayMigrate(v View) bool {
+	return slices.ContainsFunc(c.members, func(m *member) bool {
+		a := c.app(v, m)
+		if !c.rolled[a.Name] && !c.woken[a.Name] || !a.RollsOut() || a.Replicas == 0 {
+			return false
+		}
+		current, target := v.Release(a.ID, a.CurrentRelease), v.Release(a.ID, a.TargetRelease)
+		return current == nil || current.ImageDigest != target.ImageDigest ||
+			current.Spec.DeployURL != target.Spec.DeployURL ||
+			a.Member.OneShot || a.Member.CompletedRelease == current.Number || !target.Prepared
+	})
+}
+
+// beginBackup starts the backup for which the rollouts of the change wait, if it needs one.
+func (c *change) beginBackup(v View, w *Writes) error {
+	if c.skipsBackup() && volumes.PendingUndoPoint(v, c.Name) != nil {
+		c.resumeRollouts(v, w, c.Name, "it no longer waits for a backup")
+	}
+	p := c.point
+	if p == nil || v.Head().Revision == c.head || c.Backup == nil && !c.mayMigrate(v) {
+		return nil
+	}
+	if p.refusal != nil {
+		return model.Errorf(model.CodeOf(p.refusal), "%s cannot be backed up first, so nothing was changed: %v; %s",
+			c.Name, p.refusal, withoutBackup)
+	}
+	c.plan.Warnings = append(c.plan.Warnings, warnOfOmitted(p.omitted)...)
+	for _, j := range p.jobs {
+		for _, o := range j.Volumes {
+			c.plan.BacksUp = append(c.plan.BacksUp, o.Name)
+		}
+	}
+	slices.Sort(c.plan.BacksUp)
+	p.started = len(p.jobs) > 0
+	backups.StartBackups(c.uses.Backups, w, p.jobs)
+	return nil
+}
+
+func (t *target) skipsBackup() bool { return t.rollbackOf > 0 || t.Backup != nil && !*t.Backup }
+
+// recordUndoPoints updates the points of a project before it gets its next version.
+func (c *change) recordUndoPoints(applied *model.AppliedProject) {
+	if c.Restart != nil {
+		return
+	}
+	points := slices.DeleteFunc(slices.Clone(applied.UndoPoints), func(p model.UndoPoint) bool {
+		return p.Status == model.JobFailed || p.Status == model.JobRunning && c.skipsBackup()
+	})
+	if p := c.point; p != nil && p.started {
+		p.Before = applied.Version + 1
+		for _, j := range p.jobs {
+			p.Jobs = append(p.Jobs, j.ID)
+		}
+		points = slices.Insert(points, 0, p.UndoPoint)
+	}
+	if oldest := len(points) - 1; oldest >= model.MaxUndoPoints {
+		if firstAttempt(points) == oldest {
+			oldest--
+		}
+		points = slices.Delete(points, oldest, oldest+1)
+	}
+	applied.UndoPoints = points
+}
+
+// resumeRollouts restarts the deadlines of the rollouts that have waited for a backup.
+func (r *Area) resumeRollouts(v View, w *Writes, project, reason string) {
+	for _, a := range projects.MembersOf(v, project) {
+		if a.RollsOut() && a.Desired == model.WantRunning {
+			r.uses.Apps.WriteChangedApp(w, a.Clone(), reason)
+		}
+	}
+}
+
+// advanceUndoPoints collects the result of a backup, and drops the points that have expired.
+func (r *Area) advanceUndoPoints(v View, w *Writes, p model.Project) error {
+	before := p.Applied
+	p.Applied = new(*before)
+	points := slices.DeleteFunc(slices.Clone(before.UndoPoints), func(point model.UndoPoint) bool {
+		return point.Status != model.JobRunning && r.core.Opts.Now().After(point.ExpiresAt)
+	})
+	if len(points) > 0 && points[0].Status == model.JobRunning {
+		collectBackups(v, &points[0])
+		switch points[0].Status {
+		case model.JobSucceeded:
+			r.resumeRollouts(v, w, p.Name, "its project is backed up")
+		case model.JobFailed:
+			for _, a := range projects.MembersOf(v, p.Name) {
+				if a.RollsOut() && a.Desired != model.WantTerminated {
+					apps.FailRollout(v, w, a, "the backup of its project has failed: "+points[0].StatusReason)
+				}
+			}
+		}
+	}
+	p.Applied.UndoPoints = points
+	p.Applied.UndoVersion = core.ValueOrZero(defaultPoint(v, p.Name, points)).Version
+	if sameJSON(before, p.Applied) {
+		return nil
+	}
+	return core.Projects.Put(w, p.Name, &p, projects.SealedOf(v, p.Name), "its undo points have changed")
+}
+
+// collectBackups moves the results of the jobs that have ended into their point.
+func collectBackups(v View, point *model.UndoPoint) {
+	ids := model.Map{}
+	maps.Copy(ids, point.Backups)
+	var open []string
+	for _, id := range point.Jobs {
+		if failure := jobFailure(v, id); failure != "" {
+			point.Status, point.StatusReason = model.JobFailed, failure
+			point.Jobs, point.Backups, point.DataAt = nil, nil, nil
+			return
+		}
+		j := v.VolumeJob(id)
+		if !j.Ended() {
+			open = append(open, id)
+			continue
+		}
+		for _, o := range j.Volumes {
+			ids[o.Name] = o.Backup
+			if at := cmp.Or(o.DataAt, j.StartedAt); point.DataAt == nil || at.Before(*point.DataAt) {
+				point.DataAt = at
+			}
+		}
+	}
+	point.Jobs, point.Backups = open, ids
+	if len(open) == 0 {
+		point.Status = model.JobSucceeded
+	}
+}
+
+// jobFailure returns why a volume job has failed, or "".
+func jobFailure(v View, id string) string {
+	switch j := v.VolumeJob(id); {
+	case j == nil:
+		return id + " is gone"
+	case j.Status == model.JobFailed:
+		return fmt.Sprintf("%s on %s: %s", id, j.Node, j.StatusReason)
+	}
+	return ""
+}
+
+// statusWithBackup corrects the status of a project whose version waits for a backup, or was stopped by one.
+func statusWithBackup(p *model.AppliedProject, s model.ProjectStatus, reason string) (model.ProjectStatus, string) {
+	if len(p.UndoPoints) == 0 {
+		return s, reason
+	}
+	switch point := p.UndoPoints[0]; {
+	case point.Status == model.JobRunning:
+		return model.ProjectDeploying, fmt.Sprintf("backing up before version %d (%s)", p.Version,
+			core.JoinFirst(point.Jobs, ", "))
+	case point.Status == model.JobFailed && s != model.ProjectDeploying && s != model.ProjectStopped:
+		return model.ProjectFailed, "the backup before the update has failed: " + point.StatusReason
+	}
+	return s, reason
+}

@@ -81,6 +81,8 @@ type Principal struct {
 	// Action is the field or route that is being called, and Target the object as the caller named it, for the audit
 	// log.
 	Action, Target string
+	// HasCopy reports whether a project, in lower case, is now a copy of that of Scope. It may be nil.
+	HasCopy func(project string) bool `json:"-"`
 }
 
 // Local returns the principal of all callers if the server requires no key.

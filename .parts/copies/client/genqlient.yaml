@@ -1,0 +1,6 @@
+  ProjectCopy:
+    type: github.com/muster-cloud/muster/model.ProjectCopy
+  CopyPlan:
+    type: github.com/muster-cloud/muster/model.CopyPlan
+  CopyProjectInput:
+    type: github.com/muster-cloud/muster/model.CopyProjectInput

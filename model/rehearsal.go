@@ -1,0 +1,112 @@
+package model
+
+import "time"
+
+// KindRehearsal is the kind of the changes of a Rehearsal.
+const KindRehearsal ChangeKind = "REHEARSAL"
+
+// The limits of rehearsals.
+const (
+	KeptRehearsals          = 10 // of a project
+	DefaultRehearsalTimeout = time.Hour
+	MaxRehearsalTimeout     = 24 * time.Hour
+)
+
+// Rehearsal is the trial of an update on an isolated copy of a project and its data.
+type Rehearsal struct {
+	ID      string          `json:"id"`
+	Project string          `json:"project"`
+	Copy    string          `json:"copy"` // the name of the copy, which is removed at the end
+	Status  RehearsalStatus `json:"status"`
+	Result  RehearsalResult `json:"result"`
+	// StatusReason says what it waits for, and later why it has its result.
+	StatusReason string `json:"statusReason"`
+	// Apply reports that the original is updated if the result is RehearsalPassed.
+	Apply       bool `json:"apply"`
+	BaseVersion int  `json:"baseVersion"` // of the original, which is the control
+	Version     int  `json:"version"`     // of the original after the update; 0 if it was not updated
+	// NotApplied says why the original has refused an update that had passed.
+	NotApplied string           `json:"notApplied"`
+	Images     Map              `json:"images"` // the digests of the update, by app
+	Checks     []RehearsalCheck `json:"checks"`
+	DataAt     *time.Time       `json:"dataAt"` // of the backup; nil without one
+	// CopyTime is that of backup and restore. ControlTime and UpdateTime are those of the two rollouts in the copy, and
+	// MigrationTime is the part of UpdateTime in which one-shots ran.
+	CopyTime      time.Duration `json:"copyTime"`
+	ControlTime   time.Duration `json:"controlTime"`
+	UpdateTime    time.Duration `json:"updateTime"`
+	MigrationTime time.Duration `json:"migrationTime"`
+	Actor         string        `json:"actor"`
+	CreatedAt     time.Time     `json:"createdAt"`
+	EndedAt       *time.Time    `json:"endedAt"`
+}
+
+// RehearsalStatus is the step of a Rehearsal.
+type RehearsalStatus string
+
+// The steps of a rehearsal, in their order. The schema describes them.
+const (
+	RehearsalCopying  RehearsalStatus = "COPYING"
+	RehearsalControl  RehearsalStatus = "CONTROL"
+	RehearsalTrying   RehearsalStatus = "TRYING"
+	RehearsalRemoving RehearsalStatus = "REMOVING"
+	RehearsalEnded    RehearsalStatus = "ENDED"
+)
+
+// RehearsalResult is what a Rehearsal has found.
+type RehearsalResult string
+
+// The results of a rehearsal.
+const (
+	RehearsalPending      RehearsalResult = "PENDING"
+	RehearsalPassed       RehearsalResult = "PASSED"
+	RehearsalFailed       RehearsalResult = "FAILED"
+	RehearsalInconclusive RehearsalResult = "INCONCLUSIVE" // it could not tell
+	RehearsalCancelled    RehearsalResult = "CANCELLED"
+)
+
+// RehearsalCheck is one observation of the copy, before and after the update.
+type RehearsalCheck struct {
+	Kind   RehearsalCheckKind `json:"kind"`
+	App    string             `json:"app"`
+	Host   string             `json:"host"`   // with its path, for RehearsalHost
+	Before string             `json:"before"` // empty: not checked
+	After  string             `json:"after"`  // empty: not checked
+	Passed bool               `json:"passed"` // of After, or of Before without it
+}
+
+// RehearsalCheckKind says what a RehearsalCheck observes.
+type RehearsalCheckKind string
+
+// The kinds of checks. The schema describes them.
+const (
+	RehearsalReady   RehearsalCheckKind = "READY"
+	RehearsalOneShot RehearsalCheckKind = "ONE_SHOT"
+	RehearsalStable  RehearsalCheckKind = "STABLE"
+	RehearsalHost    RehearsalCheckKind = "HOST"
+	RehearsalCommand RehearsalCheckKind = "COMMAND"
+)
+
+// RehearsalOptions are the settings of a rehearsal. The zero value applies an update that passes.
+type RehearsalOptions struct {
+	// Only leaves the original as it is, whatever the result.
+	Only bool `json:"only,omitzero"`
+	// Without names volumes that are empty in the copy.
+	Without []string `json:"without,omitzero"`
+	// Timeout limits the time until the result; nil: DefaultRehearsalTimeout.
+	Timeout *time.Duration `json:"timeout,omitzero"`
+}
+
+// RehearseProjectInput requests the rehearsal of an update.
+type RehearseProjectInput struct {
+	Update    ApplyProjectInput `json:"update"`
+	Options   *RehearsalOptions `json:"options,omitzero"`
+	RequestID string            `json:"requestId,omitzero"`
+}
+
+// RehearseComposeInput is RehearseProjectInput for a Compose file.
+type RehearseComposeInput struct {
+	Update    ComposeInput      `json:"update"`
+	Options   *RehearsalOptions `json:"options,omitzero"`
+	RequestID string            `json:"requestId,omitzero"`
+}

@@ -60,6 +60,8 @@ type ProjectAppInput struct {
 	Recreate bool `json:"recreate,omitzero"`
 	// RenewVolumes deletes its anonymous volumes, which then get the files of the image. It implies Recreate.
 	RenewVolumes bool `json:"renewVolumes,omitzero"`
+	// RehearsalCheck is a command that a rehearsal runs in a replica of the copy. It has to end with status 0.
+	RehearsalCheck []string `json:"rehearsalCheck,omitzero"`
 }
 
 // ProjectAppsInput selects the apps of an applied project for a stop, a start or a restart.

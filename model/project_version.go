@@ -87,6 +87,8 @@ type Member struct {
 	DependsOn []Dependency `json:"dependsOn"`
 	// OneShot reports that another app waits for this one to complete.
 	OneShot bool `json:"oneShot,omitempty"`
+	// RehearsalCheck is that of its ProjectAppInput. It is not part of the API.
+	RehearsalCheck []string `json:"rehearsalCheck,omitempty"`
 	// Waits reports that no replica of the target starts until DependsOn is met.
 	Waits bool `json:"waits,omitempty"`
 	// CompletedRelease is the last release whose replicas have all ended with status 0; 0 for none.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -28,6 +29,9 @@ func (r *Registry) ExecInService(
 	}
 	if s == nil || s.Gone() {
 		return "", nil, core.ServiceNotFound(id)
+	}
+	if err := apps.CheckOneOffCommand(r.View(), s, request.Command); err != nil {
+		return "", nil, err
 	}
 	release = r.apps.HoldService(s.ID)
 	if node, err = r.agentcalls.ExecInService(ctx, s, request); err != nil {

@@ -100,3 +100,40 @@ func TestNames_AProjectSelectsAmongReplicas(t *testing.T) {
 		wantCode(t, err, model.NotFound)
 	})
 }
+
+func TestOneOff_StartsNoSecondServerOnAnonymousVolumes(t *testing.T) {
+	t.Parallel()
+	inShop(t, []int{4096}, func(t *testing.T, s *shop) {
+		defer s.acceptRequests(s.nodes[0])()
+		s.putOCI(t, "app", "a", s.nodes[0].Architecture())
+		in := shopFile("db=serve @named")
+		db := &in.Apps[0].App
+		db.Image, db.Entrypoint = new("app"), []string{"prepare"}
+		db.Volumes = append(db.Volumes, model.VolumeMount{Name: model.ProjectVolumeName("shop", "db/lib"), Path: "/lib"})
+		s.up(in)
+		try := func(settings *model.DeployAppInput, command, want string) {
+			t.Helper()
+			oneOff, _, err := s.LaunchOneOffWith(ctx, "shop/db", settings)
+			wantCode(t, err, "")
+			s.pass(2 * time.Second)
+			var got []string
+			for _, m := range s.Instance(oneOff.InstanceID).Volumes {
+				got = append(got, m.Path)
+			}
+			for _, w := range s.Seen(ctx).InstanceWarnings(s.Instance(oneOff.InstanceID)) {
+				got = append(got, w.Code)
+			}
+			request := model.ExecRequest{Session: "s", Command: strings.Fields(command)}
+			if _, _, err := s.ExecInService(ctx, oneOff.ID, request); err != nil {
+				got = append(got, string(model.CodeOf(err)))
+			}
+			same(t, command, want, strings.Join(got, " "))
+		}
+		try(db, "prepare serve", "/named")
+		try(nil, "prepare serve", "/named /lib /data VOLUME_SHARED CONFLICT")
+		try(nil, "serve", "/named /lib /data VOLUME_SHARED CONFLICT")
+		try(nil, "serve --version", "/named /lib /data VOLUME_SHARED")
+		s.order(s.Versions().StopApps, model.ProjectStopped)
+		try(nil, "serve", "/named /lib /data")
+	})
+}

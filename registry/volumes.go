@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/apps"
 )
 
 // This file forwards to package volumes, which documents details and errors.
@@ -60,7 +61,12 @@ func (r *Registry) VolumeRecordsOf(a *model.App) []*model.VolumeRecord {
 // VolumeSize returns the disk usage of a volume in bytes, or nil if its node has not reported it.
 func (r *Registry) VolumeSize(o *model.Volume) *int64 { return r.volumes.VolumeSize(o) }
 
-// InstanceWarnings warns of each volume of an app to which an instance outside of apps can write.
+// InstanceWarnings warns of each volume of an app to which an instance outside of apps can write, and of
+// an anonymous one that a one-off command shares with a running replica.
 func (s Seen) InstanceWarnings(i *model.Instance) (warnings []model.Warning) {
+	v := s.r.core.ViewOf(s.scope)
+	if services := v.ServicesOf(i.ID); len(services) > 0 && services[0].OneOff() {
+		return apps.OneOffWarnings(v, services[0])
+	}
 	return s.r.volumes.InstanceWarnings(s.scope, i)
 }

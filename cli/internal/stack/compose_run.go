@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/internal/compose"
 	"github.com/muster-cloud/muster/internal/compose/composefile"
+	"github.com/muster-cloud/muster/internal/naming"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -25,9 +26,6 @@ entrypoint, and after its dependencies have started. It needs no muster compose 
 it, and the deployed replicas of the service stay as they are.
 
 The instance is always removed afterwards, as with --rm. The exit code is that of the command.`
-
-// runOnlyLabel tells the server that a rollback need not return to the version that a command has made.
-const runOnlyLabel = "muster.run-only"
 
 type composeRun struct {
 	deployment
@@ -94,9 +92,6 @@ func (r *composeRun) launch(ctx context.Context, cc *composeCLI, f *pflag.FlagSe
 	if err != nil {
 		return err
 	}
-	if err := r.omitAnonymousVolumes(ctx, s, &settings); err != nil {
-		return err
-	}
 	oneOff, err := r.api.LaunchOneOffWith(ctx, model.AppID(model.AppPath(r.live.name, s.App.Name)), settings)
 	if err != nil {
 		return explainOlderServer(err)
@@ -115,7 +110,7 @@ func (r *composeRun) prepareProject(ctx context.Context, s *compose.Service) err
 	s.Skip = a.exists()
 	s.App.Replicas = new(0)
 	if !r.isScaledToZero(s) {
-		s.App.Labels[runOnlyLabel] = "true"
+		s.App.Labels[naming.RunOnlyLabel] = "true"
 	}
 	if a == nil || a.CurrentRelease == 0 && !r.isScaledToZero(s) {
 		s.App.Hosts = nil
@@ -192,21 +187,6 @@ func (r *composeRun) settings(s *compose.Service, f *pflag.FlagSet, command []st
 	}
 	err := r.addVolumes(&in)
 	return in, err
-}
-
-// omitAnonymousVolumes keeps a command from the anonymous volumes of the deployed replica. As in Docker, it finds the
-// files of the image at their paths.
-func (r *composeRun) omitAnonymousVolumes(ctx context.Context, s *compose.Service, in *model.DeployAppInput) error {
-	in.Volumes = slices.DeleteFunc(slices.Clone(in.Volumes), func(m model.VolumeMount) bool {
-		return m.Name == model.ProjectVolumeName(r.live.name, s.Name+m.Path)
-	})
-	in.Runtime.RefreshVolumes = nil
-	stored, err := r.storedImage(ctx, *in.Image)
-	if stored != nil && stored.OCI != nil {
-		paths := slices.Concat(in.TemporaryVolumes, stored.OCI.Config.Volumes)
-		in.TemporaryVolumes = slices.Compact(slices.Sorted(slices.Values(paths)))
-	}
-	return err
 }
 
 func without(list, removed []string) []string {

@@ -47,7 +47,7 @@ func LaunchOneOffWith(
 	return s, revision, nil
 }
 
-// transientRelease returns the release that a deployment of in would make.
+// transientRelease returns the release that a deployment of in would make, without its anonymous volumes.
 func (r *Area) transientRelease(v View, w *Writes, a *model.App, in *model.DeployAppInput) (*model.Release, error) {
 	in, err := sealSecrets(v, w, a, in)
 	if err != nil {
@@ -58,6 +58,7 @@ func (r *Area) transientRelease(v View, w *Writes, a *model.App, in *model.Deplo
 		return nil, err
 	}
 	release.AppID = a.ID
+	omitAnonymousVolumes(a, release)
 	for k := range release.Spec.Volumes { // as between the apps of an applied project
 		m := &release.Spec.Volumes[k]
 		m.Shared = m.Shared || m.Name != "" && a.Member != nil &&

@@ -3,15 +3,13 @@ package versions
 import (
 	"slices"
 
+	"github.com/muster-cloud/muster/internal/naming"
 	"github.com/muster-cloud/muster/model"
 )
 
-// runOnlyLabel marks an app without replicas that muster compose run has made for its command.
-const runOnlyLabel = "muster.run-only"
-
 func isRunOnly(v View, a model.VersionApp) bool {
 	release := v.Release(a.AppID, a.Release)
-	return a.Replicas == 0 && release != nil && release.Spec.Labels[runOnlyLabel] != ""
+	return a.Replicas == 0 && release != nil && release.Spec.Labels[naming.RunOnlyLabel] != ""
 }
 
 // isWayBack reports whether a rollback from next may choose an earlier version by default. Because of a one-off

@@ -262,3 +262,32 @@ func TestJob_BadInput(t *testing.T) {
 		wantText(t, err, "did you mean shop/tidy?")
 	})
 }
+
+func TestJob_ANewServerWaitsForTheStartOfARun(t *testing.T) {
+	t.Parallel()
+	for want, starts := range map[string]bool{"SUCCEEDED": true, "FAILED": false} {
+		t.Run(want, func(t *testing.T) {
+			withJob(t, tidyJob(""), func(t *testing.T, s *shop) {
+				s.acts["tidy"] = "exit 0"
+				usual := s.alter
+				s.alter = func(_ *model.Node, m *model.InstanceReportInput) {
+					if run := s.attempt(); run != nil && m.ID == run.InstanceID {
+						m.Status, m.Services = model.Provisioning, nil
+					}
+				}
+				s.runJob()
+				s.stop()
+				time.Sleep(2 * time.Hour)
+				s.restartServer()
+				s.pass(100 * time.Second)
+				s.ran("RUNNING", "")
+				reason := "has not started it within"
+				if starts {
+					s.alter, reason = usual, ""
+				}
+				s.pass(30 * time.Second)
+				s.ran(want, reason)
+			})
+		})
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // skipHours sets the clock forward, and lets the jobs run that are then due.
@@ -155,4 +156,31 @@ func TestRestoreVolume_StopsAndStartsTheApps(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestBackups_FollowARestore(t *testing.T) {
+	t.Parallel()
+	withData(t, func(t *testing.T, f *farm) {
+		registry.Commit(t, f.Registry, func(v state.View, w *state.Writes) error {
+			n := v.LiveNode("n1").Clone()
+			n.Features = append(slices.Clip(n.Features), model.FeatureVolumeIDs)
+			w.Node(n, "")
+			return nil
+		})
+		former := model.VolumeDirectory{Name: "data", ID: "vol-" + strings.Repeat("a", 16)}
+		f.disks.directories = []model.VolumeDirectory{former}
+		f.pass(10 * time.Second)
+		f.skipHours(1)
+		j, _, err := f.RestoreVolume(ctx, model.RestoreVolumeInput{Name: "data", StopApps: true})
+		wantCode(t, err, "")
+		restored := model.VolumeDirectory{Name: j.Volumes[0].Temporary, ID: "vol-" + strings.Repeat("b", 16)}
+		f.disks.stalled = model.FetchTask
+		f.pass(20 * time.Second)
+		f.disks.stalled, f.disks.directories = model.RenameTask, []model.VolumeDirectory{former, restored}
+		f.pass(5 * time.Second)
+		restored.Name = "data"
+		f.disks.stalled, f.disks.directories = "", []model.VolumeDirectory{restored}
+		same(t, "the backups", []string{"data"}, f.backupJobs(func() { f.pass(time.Minute) }))
+		same(t, "the volume of the newest", restored.ID, f.View().VolumeRecord("data").Backups[0].VolumeID)
+	})
 }

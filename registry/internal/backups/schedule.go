@@ -212,6 +212,8 @@ func backupDue(v View, set volumes.Set, now time.Time) bool {
 		interval := o.Every
 		if o.Failure != "" {
 			interval = min(interval, backupRetry)
+		} else if isReplaced(o) {
+			interval = model.MinBackupEvery
 		}
 		if set.App != nil && set.App.Status == model.AppDeploying { // a pause could fail the release
 			return o.AttemptedAt != nil && isDue(o.AttemptedAt, 2*o.Every, now)

@@ -191,7 +191,7 @@ func TestUndo_AFailureBeforeTheSwitchChangesNothing(t *testing.T) {
 				s.up(threeTiers("rename", "web2"))
 				s.undo(0)
 				s.refuses(threeTiers("rename", "web3"), model.Conflict, "returning to version 1")
-				_, err := s.DeployApp(ctx, model.DeployAppInput{Project: "shop", Name: "web", Command: []string{"x"}})
+				_, err := s.DeployApp(ctx, model.DeployAppInput{Project: "shop", Name: "web", Replicas: new(2)})
 				wantCode(t, err, model.Conflict)
 				_, _, err = s.Versions().Remove(ctx, model.RemoveProjectInput{Name: "shop"})
 				wantCode(t, err, model.Conflict)

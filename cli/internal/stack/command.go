@@ -1,7 +1,6 @@
 package stack
 
 import (
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -39,7 +38,7 @@ type upFlags struct {
 	keepData, replaceData        []string
 	consent                      consent
 	builder                      string
-	backup                       *bool // nil: the server decides
+	backup                       optionalBool
 
 	check, plan, prune, open, pull, noBuild bool
 
@@ -97,15 +96,6 @@ func (flags *upFlags) declareQuestions(f *pflag.FlagSet) {
 		"from now on, withhold the changes of this local `PATH` that endanger its live data; may be repeated")
 	f.StringArrayVar(&flags.replaceData, "replace-data", nil,
 		"replace all live data of this local `PATH` by the local copy, and keep the former; may be repeated")
-}
-
-func (flags *upFlags) declareBackup(f *pflag.FlagSet) {
-	f.BoolFunc("backup", "first back up, for project rollback --with-data; after backup setup, the default for a "+
-		"new image or a one-shot", func(text string) error {
-		wanted, err := strconv.ParseBool(text)
-		flags.backup = &wanted
-		return err
-	})
 }
 
 func noServices(advice string) cobra.PositionalArgs {

@@ -222,7 +222,7 @@ func (u *up) input() model.ApplyProjectInput {
 	in.Source = projectdir.Canonical(in.Source)
 	in.Checkout = u.checkout
 	in.Prune = u.flags.prune
-	in.Backup = u.flags.backup
+	in.Backup = u.flags.backup.value
 	in.BaseVersion = &u.base.Version
 	if u.flags.open {
 		in.Close = new(false)

@@ -14,6 +14,7 @@ import (
 // Verify returns FORBIDDEN unless the key may make all these changes. It is a state.Verifier.
 func (k Key) Verify(before, after View, changes []*model.Change) error {
 	r := k.newReview(before)
+	r.scope = r.scope.WithCopiesIn(after)
 	for _, c := range changes {
 		switch {
 		case c.Image != nil && !c.Deleted:
@@ -43,7 +44,8 @@ func (r *review) isBookkeeping(after View, c *model.Change) bool {
 	case c.Release != nil:
 		return c.Deleted && after.App(c.Release.AppID) == nil
 	case c.Kind == model.KindSetting: // the restrictions of removed hosts
-		return c.ObjectID == "setting:former-hosts/"+r.Scope.Project
+		project, found := strings.CutPrefix(c.ObjectID, "setting:former-hosts/")
+		return found && r.scope.SeesProject(project)
 	case c.Kind == model.KindAlertSilence:
 		return c.Deleted && !r.Now.Before(state.Kind[model.AlertSilence](c.Kind).Changed(c).Until)
 	}
@@ -64,7 +66,7 @@ func (r *review) withoutOwnVolumes(n model.Node) *model.Node {
 func (r *review) checkChange(after View, c *model.Change) {
 	switch {
 	case c.Kind == model.KindProject:
-		r.checkProject(after)
+		r.checkProject(after, state.Projects.Changed(c).Name)
 	case c.Image != nil:
 		r.refuse("remove images: ask an OPERATOR")
 	case c.Deleted:
@@ -92,7 +94,7 @@ func (r *review) checkChange(after View, c *model.Change) {
 func (r *review) checkApp(after View, a *model.App) {
 	former := r.before.App(a.ID)
 	if former == nil {
-		r.checkProject(after)
+		r.checkProject(after, a.Project)
 	}
 	if a.Desired != model.WantRunning {
 		return
@@ -105,7 +107,10 @@ func (r *review) checkApp(after View, a *model.App) {
 }
 
 // checkProject refuses whatever lets others in, or an isolated project out. A new project must begin closed.
-func (r *review) checkProject(after View) {
+func (r *review) checkProject(after View, changed string) {
+	if state.CopyNamed(after, changed) != nil { // VerifyCopies keeps it isolated
+		return
+	}
 	name := r.Scope.Project
 	was := state.Projects.Get(r.before, name)
 	if was == nil {
@@ -121,7 +126,7 @@ func (r *review) checkProject(after View) {
 }
 
 func (r *review) hasApps(v View) bool {
-	v.Scope = r.scope
+	v.Scope = state.ProjectScope(r.Scope)
 	for range v.Apps() {
 		return true
 	}

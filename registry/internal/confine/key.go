@@ -36,7 +36,7 @@ type review struct {
 }
 
 func (k Key) newReview(before View) *review {
-	r := &review{Key: k, scope: state.ProjectScope(k.Scope), before: before}
+	r := &review{Key: k, scope: state.ProjectScope(k.Scope).WithCopiesIn(before), before: before}
 	r.held = sync.OnceValue(func() []grant.Grant {
 		held := k.Holdings(before)
 		for _, text := range k.Scope.Grants {

@@ -133,6 +133,16 @@ func (w workload) volumes() (names []string) {
 	return append(names, w.spec.Runtime.RefreshVolumes...)
 }
 
+func (w workload) secrets() (names []string) {
+	for _, s := range w.spec.Runtime.NamedSecrets {
+		names = append(names, s.Name)
+	}
+	for _, s := range w.spec.Runtime.SecretEnv {
+		names = append(names, s.Name)
+	}
+	return names
+}
+
 // checkWorkload is the one check of everything that the key starts, changes or enters.
 func (r *review) checkWorkload(v View, all ...workload) {
 	for _, w := range all {
@@ -145,11 +155,8 @@ func (r *review) checkWorkload(v View, all ...workload) {
 
 func (r *review) checkSettings(w workload) {
 	r.require(w.name, slices.Concat(w.privileges(), r.sharedNames(w))...)
-	for _, s := range w.spec.Runtime.NamedSecrets {
-		r.checkSecret(w.name, s.Name)
-	}
-	for _, s := range w.spec.Runtime.SecretEnv {
-		r.checkSecret(w.name, s.Name)
+	for _, name := range w.secrets() {
+		r.checkSecret(w.name, name)
 	}
 }
 
@@ -181,6 +188,15 @@ func (r *review) checkUsers(v View, kind state.ResourceKind, name string) {
 func (k Key) CheckInstance(v View, i *model.Instance) error {
 	r := k.newReview(v)
 	r.checkWorkload(v, ofInstance(v, i)...)
+	return r.result()
+}
+
+// CheckRelease returns FORBIDDEN unless the key could have deployed a release. A copy of it has the same power and data.
+func (k Key) CheckRelease(v View, a *model.App, release *model.Release) error {
+	r := k.newReview(v)
+	w := ofRelease(a, release)
+	w.spec.Publish, w.spec.Runtime.Ports, w.spec.RegisterWhenStable = nil, nil, nil // a copy drops them
+	r.checkWorkload(v, w)
 	return r.result()
 }
 

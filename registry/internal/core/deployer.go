@@ -58,15 +58,22 @@ func RequireProject(ctx context.Context, name string) error {
 	return RequireWholeCluster(ctx)
 }
 
-// Confined returns a mutation that fails if the caller is a DEPLOYER and the result reaches beyond its project.
+// Confined returns a mutation that fails if its result reaches beyond a copy, or beyond the project of a DEPLOYER.
 func Confined(ctx context.Context, r *Core, m state.Mutation) state.Mutation {
-	switch k, err := DeployerOf(ctx, r); {
-	case err != nil:
-		return func(View, *Writes) error { return err }
-	case k != nil:
-		return state.Verified(m, k.Verify)
+	k, err := DeployerOf(ctx, r)
+	return func(v View, w *Writes) error {
+		switch {
+		case err != nil:
+			return err
+		case k != nil:
+			return state.Verified(m, func(before, after View, changes []*model.Change) error {
+				return cmp.Or(k.Verify(before, after, changes), confine.VerifyCopies(before, after, changes))
+			})(v, w)
+		case state.HasCopies(v):
+			return state.Verified(m, confine.VerifyCopies)(v, w)
+		}
+		return m(v, w)
 	}
-	return m
 }
 
 // Try runs a caller's mutation on a copy of the state, and refuses what Mutate would.

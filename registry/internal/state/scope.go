@@ -12,6 +12,8 @@ import (
 type Scope struct {
 	Key   model.KeyScope
 	blind bool // the caller may read nothing
+	// hasCopy reports whether a project, in lower case, is a copy of the key's. It may be nil.
+	hasCopy func(project string) bool
 }
 
 // ScopeOf returns the scope of the context's principal. A REGISTRAR may read nothing, not even in the results of its
@@ -23,7 +25,9 @@ func ScopeOf(ctx context.Context) Scope {
 	case model.Registrar:
 		return Scope{blind: true}
 	case model.Deployer:
-		return ProjectScope(p.Scope)
+		s := ProjectScope(p.Scope)
+		s.hasCopy = p.HasCopy
+		return s
 	default:
 		return Scope{Key: p.Scope}
 	}

@@ -18,7 +18,15 @@ func (s Scope) SeesApps() bool { return !s.blind && len(s.Key.Nodes) == 0 }
 
 // SeesProject reports whether a project is in the scope.
 func (s Scope) SeesProject(name string) bool {
-	return s.All() || s.Project() != "" && strings.ToLower(name) == s.Project()
+	return s.All() || s.Project() != "" && (strings.ToLower(name) == s.Project() || s.seesCopy(name))
+}
+
+func (s Scope) seesCopy(name string) bool { return s.hasCopy != nil && s.hasCopy(strings.ToLower(name)) }
+
+// WithCopiesIn returns the scope with the copies that its project has in a view.
+func (s Scope) WithCopiesIn(v View) Scope {
+	s.hasCopy = func(project string) bool { return IsCopyOf(v, project, s.Key.Project) }
+	return s
 }
 
 // SeesPath reports whether PROJECT/NAME is in the scope. A bare name is of the default project.
@@ -36,7 +44,13 @@ func (s Scope) SeesVolume(v View, name string) bool {
 	if o := tableVolumeRecord.get(v, byID, name); o != nil && cmp.Or(o.Owner, o.App) != "" {
 		return s.SeesPath(strings.TrimPrefix(cmp.Or(o.Owner, o.App), JobPrefix))
 	}
-	return s.Key.OwnsName(name)
+	return s.OwnsName(name)
+}
+
+// OwnsName reports whether the name of a volume or an image begins with the scope's project or one of its copies.
+func (s Scope) OwnsName(name string) bool {
+	project, _, _ := strings.Cut(name, ".")
+	return s.Key.OwnsName(name) || s.seesCopy(project) && model.KeyScope{Project: project}.OwnsName(name)
 }
 
 func (s Scope) seesVolumeJob(v View, j *model.VolumeJob) bool {
@@ -48,7 +62,7 @@ func (s Scope) seesVolumeJob(v View, j *model.VolumeJob) bool {
 // SeesImage reports whether the scope's project has built an image, uses it, or was granted it. Other scopes hide none.
 func (s Scope) SeesImage(v View, name string) bool {
 	v.Scope = s
-	return s.Project() == "" || s.Key.OwnsName(name) || s.Key.HasGrant(grant.Image.With(name).String()) ||
+	return s.Project() == "" || s.OwnsName(name) || s.Key.HasGrant(grant.Image.With(name).String()) ||
 		HasUser(v, ImageName, name, AnyUser)
 }
 
@@ -78,6 +92,8 @@ func (s Scope) seesObject(v View, o *model.Object) bool {
 		return s.SeesProject(key)
 	case model.KindProjectVersion, model.KindJob, model.KindJobRun, model.KindSecret, model.KindProjectVariable:
 		return s.SeesPath(key)
+	case model.KindProjectCopy: // also after its removal
+		return key == s.Project() || Copies.decode(o).CopyOf == s.Project()
 	case model.KindHost:
 		return s.SeesPath(Kind[model.Host](o.Kind).decode(o).AppName)
 	case model.KindAlertSilence:

@@ -247,6 +247,9 @@ func (r *Area) merge(
 	v View, a *model.App, base *model.Release, in *model.DeployAppInput,
 ) (*model.Release, error) {
 	settings, requested, env := in.Onto(base.Settings, a.Requested, base.Env)
+	if settings.RegisterWhenStable == nil && state.CopyNamed(v, a.Project) != nil {
+		settings.RegisterWhenStable = []model.RegistrationSpec{} // a copy gets no default entry
+	}
 	image := base.Image()
 	if in.Image != nil || settings.Image == nil { // otherwise the image stays pinned
 		launch := model.LaunchInstanceInput{Image: model.DefaultImage}

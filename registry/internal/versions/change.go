@@ -47,6 +47,9 @@ func (c *change) require(w *Writes, members iter.Seq2[int, *member], step member
 }
 
 func (c *change) write(v View, w *Writes) error {
+	if err := c.adaptToCopy(v, w); err != nil {
+		return err
+	}
 	err := cmp.Or(checkBase(v, c.Name, c.BaseVersion), projects.CheckProjectSpelling(v, c.Name),
 		c.checkConsent(v), c.checkExternalVolumes(v))
 	if c.undoes == nil {

@@ -41,6 +41,9 @@ func notApplied(project string) error {
 
 func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan *model.ProjectPlan) error {
 	const reason = "the removal of its project was requested"
+	if isCopy(v, in.Name) {
+		return r.beginCopyRemoval(v, w, in.Name, plan, reason)
+	}
 	p := new(*projects.SettingsOf(v, in.Name))
 	if p.Applied == nil {
 		return notApplied(in.Name)

@@ -20,7 +20,7 @@ import (
 func (r *Area) Run(ctx context.Context) error {
 	r.encryptEarlierFiles(ctx)
 	loop := controller.Loop{Hub: r.core.Hub, Pass: r.reconcileDueProjects, LongestRest: controller.RetryAfter / 4}
-	return loop.Run(ctx)
+	return core.RunAll(ctx, loop.Run, r.runCopies)
 }
 
 func (r *Area) reconcileDueProjects(ctx context.Context) time.Duration {

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"strings"
+
 	"github.com/muster-cloud/muster/internal/grant"
 	"github.com/muster-cloud/muster/model"
 )
@@ -26,9 +28,11 @@ func (r route) check(p model.Principal) error {
 
 // checkImporter refuses a caller who may not store an image under a name.
 func checkImporter(p model.Principal, name string) error {
+	project, _, _ := strings.Cut(strings.ToLower(name), ".")
 	switch {
 	case p.Role != model.Deployer:
 		return wholeCluster(p)
+	case p.HasCopy != nil && p.HasCopy(project) && model.KeyScope{Project: project}.OwnsName(name):
 	case !p.Scope.OwnsName(name):
 		return p.BeyondProject("write the image %.80q: use a name that begins with %q", name, p.Scope.Project+".")
 	}

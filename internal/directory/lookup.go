@@ -74,7 +74,7 @@ func (d *Directory) qualify(asker *Member, name string) (n fullName, local bool)
 	}
 	rest, inDomain := strings.CutSuffix(strings.ToLower(strings.TrimSuffix(name, ".")), "."+Domain)
 	dot := strings.LastIndexByte(rest, '.')
-	last := rest[dot+1:]
+	last := asker.projectMeant(rest[dot+1:])
 	isProject := last == n.project || last == DefaultProject || len(d.appsByProject[last]) > 0
 	switch {
 	case !inDomain && dot >= 0 && asker != nil && d.hasAlias(asker, fullName{n.project, rest}):
@@ -86,6 +86,14 @@ func (d *Directory) qualify(asker *Member, name string) (n fullName, local bool)
 		return fullName{last, ""}, true // resolvers ask for the parents of a name too
 	}
 	return fullName{n.project, rest}, false
+}
+
+// projectMeant returns the project that an instance, which may be nil, means by a name.
+func (m *Member) projectMeant(name string) string {
+	if m != nil && m.Original != "" && name == m.Original {
+		return m.Project
+	}
+	return name
 }
 
 func (d *Directory) lookupIn(asker *Member, n fullName) Answer {

@@ -60,7 +60,7 @@ func (d *Directory) appOfContainer(asker *Member, n fullName) *App {
 		if char != '-' {
 			continue
 		}
-		project, name := n.name[:i], n.name[i+1:]
+		project, name := asker.projectMeant(n.name[:i]), n.name[i+1:]
 		a := d.visibleApp(asker, fullName{project, name})
 		if a == nil || a.Project != project || a.Name != name {
 			continue

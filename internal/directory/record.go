@@ -33,6 +33,8 @@ type Member struct {
 	Machine string     `json:"machine"`
 	Address netip.Addr `json:"address"`
 	Project string     `json:"project"`
+	// Original is the project of which its own is a copy, or empty. For it, the names of that one lead into the copy.
+	Original string `json:"original,omitempty"`
 	// Names has the names of an instance outside of apps: its own, and those of its services with their aliases.
 	Names []Name `json:"names,omitempty"`
 

@@ -3,6 +3,7 @@ package stack
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -22,7 +23,8 @@ const downLong = `Remove the apps that muster up has deployed for a project. Oth
 
 Volumes stay too, so the next muster up has the same data. --volumes deletes those that
 the project has created, but never one that is external, is shared with others, or has
-the live copy of a local path. It also forgets the hosts of muster up --host.`
+the live copy of a local path. It also forgets the hosts of muster up --host.
+A copy of a project is always deleted with its data.`
 
 type down struct {
 	*kit.CLI
@@ -70,6 +72,9 @@ func (d *down) run(ctx context.Context) error {
 		return explainOlderServer(err)
 	}
 	r := &Result{Project: strings.ToLower(name)}
+	if p, err := api.Project(ctx, name); err == nil && p.Copy != nil {
+		return d.removeCopy(ctx, api, r)
+	}
 	if applied == nil { // like Docker Compose, so that scripts can begin with down
 		return d.PrintResult(r, func(w io.Writer) { printLine(w, "%s has nothing that muster up has deployed", name) })
 	}
@@ -97,6 +102,33 @@ func (d *down) run(ctx context.Context) error {
 		return err
 	}
 	return d.finish(ctx, api, r)
+}
+
+// removeCopy deletes a copy of a project, which may have no apps.
+func (d *down) removeCopy(ctx context.Context, api *client.Client, r *Result) (err error) {
+	call := api.RemoveProject
+	if d.plan {
+		call = api.PlanProjectRemoval
+	}
+	if r.Plan, err = call(ctx, model.RemoveProjectInput{Name: r.Project}); err != nil {
+		return err
+	}
+	if !d.plan && d.wait.Wanted {
+		ctx, cancel := context.WithTimeout(ctx, d.wait.Timeout)
+		defer cancel()
+		if _, err := api.WaitForCopy(ctx, r.Project); errors.Is(err, context.DeadlineExceeded) {
+			return &exit.WaitError{Text: "the server is still removing the copy; see muster project show " + r.Project}
+		} else if err != nil {
+			return err
+		}
+		r.Status = model.ProjectRemoved
+	}
+	return d.PrintResult(r, func(w io.Writer) {
+		printRemoval(w, r)
+		if r.Status == model.ProjectRemoved {
+			printLine(w, "the copy %s was removed", r.Project)
+		}
+	})
 }
 
 // confirmSource asks if the project comes from another directory than dir, unless that is empty.

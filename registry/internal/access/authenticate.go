@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Authenticate returns the principal of an access key or a join token. It reads only memory. It returns UNAUTHENTICATED
@@ -23,6 +24,9 @@ func (r *Area) Authenticate(text, addr string) (model.Principal, error) {
 	}
 	r.KeyUses.Record(k.ID, r.Opts.Now())
 	p := principalOf(k, secret, addr)
+	if k.Role == model.Deployer {
+		p.HasCopy = func(project string) bool { return state.IsCopyOf(r.View(), project, k.Scope.Project) }
+	}
 	if k.Parent == "" {
 		return p, nil
 	}

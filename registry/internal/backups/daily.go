@@ -73,7 +73,7 @@ func dataVolumes(v View, nodes iter.Seq[*model.Node]) (names []string) {
 // followsDaily reports whether the daily schedule applies to a volume.
 func followsDaily(v View, name string) bool {
 	d := volumes.DailyBackupsOf(v)
-	if !d.Enabled {
+	if !d.Enabled || state.CopyWithVolume(v, name) != nil {
 		return false
 	}
 	if users := volumes.AppsOf(v, name); len(users) > 0 {

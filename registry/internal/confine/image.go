@@ -23,10 +23,13 @@ func (k Key) registryOf(i *model.Image) string {
 	return from.Registry
 }
 
+// ownsImage reports whether a name is that of a build of the key's project, or of one of its copies.
+func (k Key) ownsImage(name string) bool { return state.DeployerScope(k.Principal).OwnsName(name) }
+
 // imageUses returns the grant that an image needs. Those that anybody can pull need none.
 func (k Key) imageUses(i *model.Image) []grant.Grant {
 	switch registry := k.registryOf(i); {
-	case k.Scope.OwnsName(i.Name):
+	case k.ownsImage(i.Name):
 		return nil
 	case registry != "":
 		return k.loginUses(registry)
@@ -51,11 +54,20 @@ func (k Key) MayUseImage(v View, i *model.Image) bool {
 // CheckPull returns FORBIDDEN unless the key may read a reference, and store it under a name, which may be empty.
 func (k Key) CheckPull(v View, ref imageref.Ref, name string) error {
 	r := k.newReview(v)
-	if name != "" && !k.Scope.OwnsName(name) {
+	if name != "" && !k.ownsImage(name) {
 		r.refuseImage(name)
 	}
 	r.require("the login that "+ref.String()+" needs", k.loginUses(ref.In(k.DefaultRegistry).Registry)...)
 	return r.result()
+}
+
+// checkCopyName refuses a name for a copy that would give the key the images of another project.
+func (r *review) checkCopyName(name string) {
+	for image := range state.InUse(r.before, state.ImageName, state.AnyUser) {
+		if (model.KeyScope{Project: name}).OwnsName(image) {
+			r.refuse("name a copy %s, because images in use begin with that: choose another name", name)
+		}
+	}
 }
 
 func (r *review) refuseImage(name string) {
@@ -64,7 +76,7 @@ func (r *review) refuseImage(name string) {
 
 // checkImage judges an image that was stored. Jobs run it from now on, and apps from their next deployment.
 func (r *review) checkImage(after View, i *model.Image) {
-	if !r.Scope.OwnsName(i.Name) && r.registryOf(i) == "" {
+	if !r.ownsImage(i.Name) && r.registryOf(i) == "" {
 		r.refuseImage(i.Name)
 	}
 	for name := range state.InUse(after, state.ImageName, state.AnyUser) {

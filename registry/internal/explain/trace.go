@@ -20,7 +20,13 @@ type tracer struct {
 func (e Explainer) Trace(found []*Finding) map[string]*Finding {
 	t := tracer{Explainer: e, Problems: make(map[string]*Finding, len(found))}
 	for _, f := range found {
+		// A copy is there to be broken. One that the server has made reports to its owner alone.
+		o := state.CopyNamed(e.View, f.Project)
+		if o != nil && (o.Purpose != model.CopyRequested || f.Notice || f.Instance != "") {
+			continue
+		}
 		t.Problems[f.Key] = new(*f)
+		t.Problems[f.Key].Notice = f.Notice || o != nil
 		if f.Code == model.PathMissing {
 			t.lacksPath = min(cmp.Or(t.lacksPath, f.Key), f.Key)
 		}

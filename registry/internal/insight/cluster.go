@@ -26,7 +26,9 @@ func (r *Area) ClusterHealth(scope state.Scope) *model.ClusterHealth {
 	}
 	for i := range v.Instances() {
 		instances[i.Status]++
-		why.instance(i)
+		if i.Status != model.Running && state.CopyAt(v, i.AppPath) == nil {
+			why.instance(i)
+		}
 	}
 	h := &model.ClusterHealth{
 		Status: model.ClusterHealthy, DegradedBecause: why.list(), Revision: v.Head().Revision,

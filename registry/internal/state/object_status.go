@@ -16,6 +16,9 @@ func objectStatus(o *model.Object) (status, reason string) {
 	case model.KindProjectMove:
 		m := Moves.decode(o)
 		return string(m.Status), m.StatusReason
+	case model.KindProjectCopy:
+		c := Copies.decode(o)
+		return string(c.Status), c.StatusReason
 	case model.KindJobRun:
 		run := Runs.decode(o)
 		return string(run.Status), run.StatusReason

@@ -25,12 +25,17 @@ func ScopeOf(ctx context.Context) Scope {
 	case model.Registrar:
 		return Scope{blind: true}
 	case model.Deployer:
-		s := ProjectScope(p.Scope)
-		s.hasCopy = p.HasCopy
-		return s
+		return DeployerScope(p)
 	default:
 		return Scope{Key: p.Scope}
 	}
+}
+
+// DeployerScope returns ProjectScope with the copies of the project.
+func DeployerScope(p model.Principal) Scope {
+	s := ProjectScope(p.Scope)
+	s.hasCopy = p.HasCopy
+	return s
 }
 
 // ProjectScope returns the scope of a DEPLOYER. It has nothing if an older server has dropped the key's project.

@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
 	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 func (r *Area) appRecord(v View, a *model.App) *directory.App {
@@ -66,6 +67,9 @@ func memberRecord(v View, i *model.Instance) *directory.Member {
 		State:   instanceState(i),
 		Groups:  []string{project},
 		Routes:  slices.ContainsFunc(added.Names(), isNetAdmin),
+	}
+	if o := state.CopyNamed(v, project); o != nil {
+		m.Original = o.CopyOf
 	}
 	var settings model.Runtime
 	for _, s := range v.ServicesOf(i.ID) {

@@ -18,6 +18,7 @@ type isolation struct {
 	machines map[string]bool // the isolated ones among the ports, also after their records have gone
 
 	local    *ruleset.Set   // their addresses
+	visited  *ruleset.Set   // the addresses of those in copies whose apps have a host
 	ports    *ruleset.Set   // their ports
 	orphans  *ruleset.Set   // the ports of those without a record
 	projects []*ruleset.Set // for each of their projects, its instances on all nodes
@@ -26,19 +27,23 @@ type isolation struct {
 func newIsolation() isolation {
 	return isolation{
 		local:   newSet("isolated", nftables.TypeIPAddr),
+		visited: newSet("visited", nftables.TypeIPAddr),
 		ports:   newSet("isolated", nftables.TypeIFName),
 		orphans: newSet("orphans", nftables.TypeIFName),
 	}
 }
 
 func (x *isolation) updateSite(s site) {
-	var local, ports, orphans []string
+	var local, visited, ports, orphans []string
 	machines, projects := map[string]bool{}, map[string]bool{}
 	for _, port := range s.Ports {
 		switch m := s.memberAt(port); {
 		case m.IsIsolated():
 			local = append(local, addressKey(m.Address))
 			projects[m.Project] = true
+			if a := s.App(m.App); m.Original != "" && a != nil && a.Hosted {
+				visited = append(visited, addressKey(m.Address))
+			}
 		case m == nil && x.machines[port.Machine]:
 			orphans = append(orphans, nameKey(port.Name))
 		default:
@@ -49,6 +54,7 @@ func (x *isolation) updateSite(s site) {
 	}
 	x.machines = machines
 	x.local.Replace(local)
+	x.visited.Replace(visited)
 	x.ports.Replace(ports)
 	x.orphans.Replace(orphans)
 	x.updateProjects(s, slices.Sorted(maps.Keys(projects)))
@@ -80,13 +86,23 @@ func (x *isolation) addTo(ip, bridge *ruleset.Table, s site, f *filter) {
 	bridge.Chains = append(bridge.Chains, x.bridgeChains(s)...)
 
 	var forward, input, output rules
+	// The ingress of each node may connect to a copy's app with a host. The app can only answer.
+	isTCP, direction := transport().isByte(unix.IPPROTO_TCP), connection(expr.CtKeyDIRECTION)
+	request := join(in(x.visited, receiver()), isTCP, direction.isByte(originalDirection))
+	answer := join(in(x.visited, sender()), isTCP, direction.isByte(replyDirection))
+	output.add(request, accept())
+	input.add(answer, accept())
+	if s.Cluster().Filtered {
+		forward.add(request, in(f.nodes, sender()), accept())
+		forward.add(answer, in(f.nodes, receiver()), accept())
+	}
 	forward.add(in(x.local, sender()), goTo("confine"))
 	forward.add(in(x.local, receiver()), isRelated(), accept())
 	forward.add(in(x.local, receiver()), goTo("confine"))
 	input.add(inputName().is(nameKey(s.Bridge)), in(x.local, sender()), goTo("refuse"))
 	output.add(in(x.local, receiver()), isRelated(), accept())
 	output.add(in(x.local, receiver()), goTo("refuse"))
-	ip.Sets = append(append(ip.Sets, x.local), x.projects...)
+	ip.Sets = append(append(ip.Sets, x.local, x.visited), x.projects...)
 	ip.Chains = append(ip.Chains,
 		filterChain("isolate-forward", nftables.ChainHookForward, beforeFilter+1, forward),
 		filterChain("isolate-input", nftables.ChainHookInput, beforeFilter, input),
@@ -95,6 +111,9 @@ func (x *isolation) addTo(ip, bridge *ruleset.Table, s site, f *filter) {
 		ruleset.Chain{Name: "refuse", Rules: reject()},
 	)
 }
+
+// The directions of a packet within its connection, as the kernel numbers them.
+const originalDirection, replyDirection = 0, 1
 
 // isRelated matches refusals and other errors about a connection, such as a packet that is too large.
 func isRelated() rule { return connection(expr.CtKeySTATE).hasAny(expr.CtStateBitRELATED) }

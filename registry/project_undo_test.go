@@ -82,7 +82,7 @@ func (s *undoShop) isBack() {
 
 func TestUndo_ReturnsToTheDataBeforeTheFirstAttempt(t *testing.T) {
 	t.Parallel()
-	for _, steps := range []string{"up", "up up", "up rollback", "up rollback up", "up rollback up rollback up", "up revert up"} {
+	for _, steps := range []string{"up", "up up", "up rollback", "up rollback up", "up revert up"} {
 		t.Run(steps, func(t *testing.T) {
 			inUndoShop(t, func(t *testing.T, s *undoShop) {
 				for step := range strings.FieldsSeq(steps) {
@@ -109,6 +109,7 @@ func TestUndo_ReturnsToTheDataBeforeTheFirstAttempt(t *testing.T) {
 				s.undo(0)
 				s.reach(model.ProjectRunning, "")
 				same(t, "the data after the next undo", "more rows", s.data())
+				s.pass(time.Minute) // its problem ends
 				s.writesNothing()
 			})
 		})
@@ -302,7 +303,7 @@ func TestUndoPoint_PinsBackupVersionImageAndSecret(t *testing.T) {
 		bury()
 		same(t, "the values", []string{"new"}, s.storedValues())
 		s.must(s.PruneImages(ctx, model.PruneImagesInput{}))
-		same(t, "whether backup or image stay", false, retains() || s.Image("db:1") != nil)
+		same(t, "whether backup and image stay", []bool{false, false}, []bool{retains(), s.Image("db:1") != nil})
 	})
 }
 

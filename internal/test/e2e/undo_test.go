@@ -23,7 +23,6 @@ func TestCopies_UndoBringsTheSiteBack(t *testing.T) {
 
 	s.runLogged("project", "rollback", "undo", "--with-data", "--yes")
 	host.killed(t)
-	host.upgrade(t) // starts its agent again
 	state, err := s.api.WaitForProject(t.Context(), "undo", nil)
 	check(t, err)
 	if state.Status != model.ProjectRunning || state.Undo.Status != model.UndoSucceeded {

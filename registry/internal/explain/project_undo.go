@@ -31,9 +31,14 @@ func (w answer) adviseOnUndo(p *model.Project, apps []*model.App) {
 	} else if u != nil && u.Status == model.UndoFailed {
 		w.because("its rollback with data has failed; %s", u.StatusReason)
 	}
-	latest := core.ValueOrZero(core.ProjectVersions.Get(w.View, core.VersionKey(p.Name, p.Applied.Version)))
+	version := func(number int) model.ProjectVersion {
+		return core.ValueOrZero(core.ProjectVersions.Get(w.View, core.VersionKey(p.Name, number)))
+	}
 	failed := slices.ContainsFunc(apps, func(a *model.App) bool { return w.failedRelease(a) != nil })
-	if p.Applied.UndoVersion == 0 || w.Well || !failed && latest.RollbackOf == 0 {
+	retried := slices.ContainsFunc(p.Applied.UndoPoints, func(point model.UndoPoint) bool {
+		return point.Version == p.Applied.UndoVersion && !point.Undone && !version(point.Before).Completed
+	}) && w.Severity.IsProblem()
+	if p.Applied.UndoVersion == 0 || w.Well || !failed && !retried && version(p.Applied.Version).RollbackOf == 0 {
 		return
 	}
 	w.advise(model.Remedy{

@@ -1,6 +1,7 @@
 package registry_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -268,7 +269,7 @@ func TestUndoPoint_PinsBackupVersionImageAndSecret(t *testing.T) {
 			return in
 		}
 		bury := func() {
-			for k := range model.KeptVersions + 1 {
+			for k := range model.KeptVersions + 2 {
 				same(t, "the backups for a new command", 0, len(s.up(file(2, k+1)).BacksUp))
 			}
 			s.must(s.PruneImages(ctx, model.PruneImagesInput{}))
@@ -300,9 +301,8 @@ func TestUndoPoint_PinsBackupVersionImageAndSecret(t *testing.T) {
 
 		s.up(file(2, 0))
 		s.skipHours(8 * 24)
-		bury()
 		same(t, "the values", []string{"new"}, s.storedValues())
-		s.must(s.PruneImages(ctx, model.PruneImagesInput{}))
+		bury()
 		same(t, "whether backup and image stay", []bool{false, false}, []bool{retains(), s.Image("db:1") != nil})
 	})
 }
@@ -356,5 +356,35 @@ func TestUndo_NamesWhatItLeavesOut(t *testing.T) {
 		s.has(plan.Warnings, "the host path /srv")
 		s.reach(model.ProjectRunning, "")
 		s.has(s.allVolumes(), "data: rows", "!outer.kept", "!media.kept")
+	})
+}
+
+func TestUndo_WithTheKeyOfAProject(t *testing.T) {
+	t.Parallel()
+	inUndoShop(t, func(t *testing.T, s *undoShop) {
+		key := func(project string, grants ...string) context.Context {
+			p := model.Principal{Name: "ci", Role: model.Deployer}
+			p.Scope.Project, p.Scope.Grants = project, grants
+			return model.WithPrincipal(ctx, p)
+		}
+		undo := func(key context.Context, restore ...string) error {
+			s.pairs = nil
+			in := model.RollbackProjectInput{Name: "shop", Version: 1, WithData: &model.UndoInput{Restore: restore}}
+			_, _, err := s.Versions().Rollback(key, in)
+			return err
+		}
+		own := key("shop", "system-images")
+		s.must(s.Versions().Apply(own, threeTiers("rename", "web2")))
+		s.reach(model.ProjectRunning, "")
+		wantCode(t, undo(key("blog", "system-images")), model.Forbidden)
+		wantCode(t, undo(key("shop")), model.Forbidden)
+		wantCode(t, undo(own), "")
+		s.isBack()
+
+		blog := shopFile("reader @data")
+		blog.Name, blog.Apps[0].App.Volumes[0].ReadOnly = "blog", true
+		s.apply(blog)
+		s.has(undo(own), "it is shared", "!blog")
+		wantCode(t, undo(own, "data"), model.Forbidden)
 	})
 }

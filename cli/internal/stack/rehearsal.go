@@ -1,0 +1,117 @@
+package stack
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/project"
+	"github.com/muster-cloud/muster/model"
+)
+
+const (
+	// cancelTime is the time for the server to confirm a cancellation after Ctrl-C.
+	cancelTime = 5 * time.Second
+	// shownLogLines is the number of lines that are printed of an app that fails its rehearsal.
+	shownLogLines = 15
+)
+
+type rehearsalFlags struct {
+	wanted, only bool
+	without      []string
+}
+
+func (r *rehearsalFlags) declare(f *pflag.FlagSet) {
+	f.BoolVar(&r.wanted, "rehearse", false,
+		"first try the update on an isolated copy with the real data, for at most --wait-timeout")
+	f.BoolVar(&r.only, "rehearse-only", false, "rehearse, and leave the project as it is")
+	f.StringArrayVar(&r.without, "without", nil, "leave this `VOLUME` empty in the rehearsal; may be repeated")
+}
+
+func (r *rehearsalFlags) validate() error {
+	if len(r.without) > 0 && !r.wanted && !r.only {
+		return exit.UsageError("--without needs --rehearse")
+	}
+	return nil
+}
+
+// rehearse has the server try and apply an input. It fails unless the rehearsal passes.
+func (u *up) rehearse(ctx context.Context, in model.ApplyProjectInput) error {
+	flags := u.flags.rehearsal
+	timeout := min(max(u.flags.wait.Timeout, time.Minute), model.MaxRehearsalTimeout)
+	options := &model.RehearsalOptions{Only: flags.only, Without: flags.without, Timeout: &timeout}
+	begun, err := u.api.RehearseProject(ctx, model.RehearseProjectInput{Update: in, Options: options})
+	switch {
+	case model.ServerLacks(err):
+		return exit.UsageError("this server is too old for rehearsals: upgrade it")
+	case err != nil && ctx.Err() != nil:
+		u.Notify("the rehearsal may have begun; to end it, run muster project rehearsal %s --cancel", in.Name)
+		return err
+	case err != nil:
+		return u.project.ExplainError(err)
+	}
+	o, err := project.AwaitRehearsal(ctx, u.CLI, u.api, begun)
+	if err != nil {
+		u.cancelRehearsal(ctx, begun)
+		return err
+	}
+	u.hideSecretsIn(o)
+	u.result.Rehearsal = o
+	if u.Format == output.AsTable {
+		project.PrintChecks(u.Std.Err, o)
+		u.printRehearsalLog(ctx, o)
+	}
+	summary := project.DescribeResult(o)
+	switch {
+	case o.Result != model.RehearsalPassed || o.NotApplied != "":
+		return errors.Join(&exit.WaitError{Text: summary}, u.PrintResult(u.result, func(io.Writer) {}))
+	case flags.only:
+		return u.PrintResult(u.result, func(w io.Writer) { printLine(w, "%s", summary) })
+	}
+	printLine(u.Std.Err, "%s", summary)
+	u.result.Plan.Version = o.Version
+	return nil
+}
+
+// cancelRehearsal keeps the server from applying an update after its sender has given up.
+func (u *up) cancelRehearsal(ctx context.Context, o *model.Rehearsal) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelTime)
+	defer cancel()
+	if _, err := u.api.CancelRehearsal(ctx, o.ID); err != nil {
+		u.Notify("the rehearsal is not cancelled: %v; see muster project rehearsal %s", err, o.ID)
+		return
+	}
+	u.Notify("the rehearsal is cancelled, and %s stays as it is", o.Project)
+}
+
+func (u *up) hideSecretsIn(o *model.Rehearsal) {
+	texts := []*string{&o.StatusReason, &o.NotApplied}
+	for k := range o.Checks {
+		texts = append(texts, &o.Checks[k].Before, &o.Checks[k].After)
+	}
+	for _, text := range texts {
+		*text = u.project.HideSecrets(*text)
+	}
+}
+
+// printRehearsalLog prints the last lines of the first app that has failed a check.
+func (u *up) printRehearsalLog(ctx context.Context, o *model.Rehearsal) {
+	k := slices.IndexFunc(o.Checks, func(c model.RehearsalCheck) bool { return !c.Passed })
+	if k < 0 {
+		return
+	}
+	log, _ := u.api.RehearsalLog(ctx, o.ID) // the result has the reason too
+	lines := slices.DeleteFunc(strings.Split(u.project.HideSecrets(log), "\n"),
+		func(line string) bool { return !strings.HasPrefix(line, o.Checks[k].App+" | ") })
+	for _, line := range lines[max(len(lines)-shownLogLines, 0):] {
+		printLine(u.Std.Err, "  %s", strings.ReplaceAll(line, "\t", "    "))
+	}
+	printLine(u.Std.Err, "  the logs of all apps: muster project rehearsal %s --log", o.ID)
+}

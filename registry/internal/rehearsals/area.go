@@ -1,0 +1,83 @@
+package rehearsals
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/agentcalls"
+	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/controller"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/versions"
+) // Short names for the parameters of mutations.
+
+type (
+	View   = state.View
+	Writes = state.Writes
+)
+
+// Area is this part of the registry. Its methods are safe for concurrent use.
+type Area struct {
+	core *core.Core
+	uses Areas
+	wake chan struct{}
+}
+
+// Areas are the other areas that this one calls.
+type Areas struct {
+	AgentCalls *agentcalls.Area
+	Backups    *backups.Area
+	Versions   *versions.Area
+}
+
+// New returns the area. It starts nothing.
+func New(c *core.Core, uses Areas) *Area {
+	return &Area{core: c, uses: uses, wake: make(chan struct{}, 1)}
+}
+
+// Run has one worker continue each rehearsal, until ctx ends.
+func (r *Area) Run(ctx context.Context) error {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	var busy sync.Map
+	pass := func(ctx context.Context) time.Duration {
+		r.core.CommitIfChanged(ctx, forgetOrphans)
+		next := controller.FullPassEvery
+		for key, o := range state.Rehearsals.From(r.core.View(), "") {
+			if o.Work == nil {
+				continue
+			}
+			next = controller.RetryAfter
+			if _, taken := busy.LoadOrStore(key, true); taken {
+				continue
+			}
+			workers.Go(func() {
+				defer busy.Delete(key)
+				if err := r.continueRehearsal(ctx, o.ID); err != nil && ctx.Err() == nil {
+					r.core.Logger.Info("repeating a step of a rehearsal", "rehearsal", o.ID, "err", err)
+				}
+			})
+		}
+		return next
+	}
+	return controller.Loop{Pass: pass, Wake: r.wake}.Run(ctx)
+}
+
+func forgetOrphans(v View, w *Writes) error {
+	for key, o := range state.Rehearsals.From(v, "") {
+		if o.Work == nil && appliedOf(v, o.Project).Version == 0 {
+			state.Rehearsals.Delete(v, w, key, "its project was removed")
+		}
+	}
+	return nil
+}
+
+func appliedOf(v View, project string) model.AppliedProject {
+	return core.ValueOrZero(projects.SettingsOf(v, project).Applied)
+}
+
+func (r *Area) now() time.Time { return state.Stamp(r.core.Opts.Now()) }

@@ -1,0 +1,202 @@
+package rehearsals
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/delay"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+const (
+	// patience is the time in which a degraded app has to recover, and a host has to answer.
+	patience = time.Minute
+	// watchTime is the time after a rollout in which no replica may crash.
+	watchTime = 10 * time.Second
+	// commandTime limits a rehearsal check.
+	commandTime = 5 * time.Minute
+)
+
+const foundReady = "ready"
+
+// checkCopy waits for the rollout in the copy, and checks its apps. It returns a *verdict unless all checks pass.
+func (t *trial) checkCopy(ctx context.Context, apps []state.RehearsedApp, rollout *time.Duration) error {
+	if err := t.awaitRollout(ctx); err != nil {
+		return err
+	}
+	*rollout = cmp.Or(*rollout, t.now().Sub(t.Work.StepAt))
+	if err := t.checkRollout(t.core.View()); err != nil {
+		return err
+	}
+	if err := t.enterStep(ctx, t.Status, "checking the apps"); err != nil {
+		return err
+	}
+	if err := t.checkHosts(ctx, apps); err != nil {
+		return err
+	}
+	started := t.core.View()
+	if !delay.Sleep(ctx, watchTime) {
+		return ctx.Err()
+	}
+	if err := t.checkStable(started); err != nil {
+		return err
+	}
+	if err := t.checkHosts(ctx, apps); err != nil {
+		return err
+	}
+	for _, app := range apps {
+		if err := t.runCommand(ctx, app); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(t.checkStable(started), t.checkRollout(t.core.View()))
+}
+
+// checkOf returns the row of a check, which is valid until the next call. A host keeps its row in another app.
+func (t *trial) checkOf(kind model.RehearsalCheckKind, app, host string) *model.RehearsalCheck {
+	k := slices.IndexFunc(t.Checks, func(c model.RehearsalCheck) bool {
+		return c.Kind == kind && c.Host == host && (c.App == app || host != "")
+	})
+	if k < 0 {
+		k = len(t.Checks)
+		t.Checks = append(t.Checks, model.RehearsalCheck{Kind: kind, Host: host})
+	}
+	t.Checks[k].App = app
+	return &t.Checks[k]
+}
+
+// recordFinding fills in a row for the present step, and returns a *verdict if the check has failed.
+func (t *trial) recordFinding(c *model.RehearsalCheck, passed bool, finding string) error {
+	finding = model.Printable(finding, model.MaxReasonBytes)
+	c.Passed = passed
+	if t.Status == model.RehearsalControl {
+		c.Before = finding
+	} else {
+		c.After = finding
+	}
+	if passed {
+		return nil
+	}
+	return &verdict{model.RehearsalFailed, cmp.Or(c.Host, c.App) + ": " + finding}
+}
+
+// awaitRollout returns when the copy runs, has failed, or has stayed degraded.
+func (t *trial) awaitRollout(ctx context.Context) error {
+	deployingAt := t.now()
+	return t.await(ctx, func(v View) (bool, error) {
+		switch appliedOf(v, t.Copy).Status {
+		case model.ProjectRunning, model.ProjectFailed:
+			return true, nil
+		case model.ProjectDeploying:
+			deployingAt = t.now()
+		}
+		hasFailed := func(a *model.App) bool { return v.UnresolvedFailure(a) != nil }
+		return slices.ContainsFunc(projects.MembersOf(v, t.Copy), hasFailed) || t.now().Sub(deployingAt) > patience, nil
+	})
+}
+
+// checkRollout records the state of each app. Those that only wait for a failed one stay unchecked.
+func (t *trial) checkRollout(v View) error {
+	var failure, trouble error
+	for _, a := range projects.InOrder(projects.MembersOf(v, t.Copy)) {
+		if a.Replicas == 0 || a.Desired == model.WantTerminated {
+			continue
+		}
+		kind := model.RehearsalReady
+		if a.Member.OneShot {
+			kind = model.RehearsalOneShot
+		}
+		c := t.checkOf(kind, a.Name, "")
+		var err error
+		switch failed := v.UnresolvedFailure(a); {
+		case failed != nil:
+			failure = cmp.Or(failure, t.recordFinding(c, false, failed.StatusReason))
+		case a.Status == model.AppRunning:
+			err = t.recordFinding(c, true, foundReady)
+		case a.Status == model.AppCompleted && c.Before == foundReady && t.Status == model.RehearsalTrying:
+			err = t.recordFinding(c, false, "it has ended, and the old version keeps running")
+		case a.Status == model.AppCompleted:
+			err = t.recordFinding(c, true, "completed")
+		case failure == nil:
+			err = t.recordFinding(c, false, strings.TrimSuffix(string(a.Status)+": "+a.StatusReason, ": "))
+		}
+		trouble = cmp.Or(trouble, err)
+	}
+	return cmp.Or(failure, trouble)
+}
+
+// replicasOf returns the replicas of an app's target that should run. a may be nil.
+func replicasOf(v View, a *model.App) []*model.Service {
+	if a == nil || a.HasCompleted() {
+		return nil
+	}
+	return slices.Collect(state.Where(v.ReplicasOf(a.ID), func(s *model.Service) bool {
+		return s.Replica.Release == a.TargetRelease && s.Replica.Number > 0 && s.Desired == model.WantRunning && !s.Gone()
+	}))
+}
+
+// runningReplica returns a replica of an app in the copy, or nil.
+func (t *trial) runningReplica(app string) *model.Service {
+	v := t.core.View()
+	for _, s := range replicasOf(v, v.AppAt(model.AppPath(t.Copy, app))) {
+		if s.Status == model.ServiceRunning {
+			return s
+		}
+	}
+	return nil
+}
+
+// checkStable compares the replicas with those of an earlier state.
+func (t *trial) checkStable(started View) (failure error) {
+	v := t.core.View()
+	for a := range releasesOf(v, t.Copy) {
+		if a.HasCompleted() || a.Replicas == 0 {
+			continue
+		}
+		trouble := ""
+		for _, before := range replicasOf(started, a) {
+			switch s := v.Service(before.ID); {
+			case s == nil || s.Restarts != before.Restarts || s.Status != model.ServiceRunning:
+				trouble = before.Name + " has crashed after its start"
+			case s.Health == model.HealthBad:
+				trouble = s.Name + " has become unhealthy: " + s.HealthReason
+			}
+		}
+		finding := cmp.Or(trouble, "no crash in "+watchTime.String())
+		failure = cmp.Or(failure, t.recordFinding(t.checkOf(model.RehearsalStable, a.Name, ""), trouble == "", finding))
+	}
+	return failure
+}
+
+func (t *trial) runCommand(ctx context.Context, app state.RehearsedApp) error {
+	if len(app.Command) == 0 {
+		return nil
+	}
+	s := t.runningReplica(app.Name)
+	if s == nil || t.core.RunCommand == nil {
+		return inconclusive("the rehearsal check of %s cannot run: it needs a service that keeps running", app.Name)
+	}
+	timed, cancel := context.WithTimeout(ctx, commandTime)
+	defer cancel()
+	exited, output, err := t.core.RunCommand(timed, s.ID, app.Command)
+	t.output[app.Name] = output
+	finding := fmt.Sprintf("the check has ended with status %d", exited.Code)
+	switch {
+	case err != nil && (ctx.Err() != nil || timed.Err() == nil):
+		return err
+	case err != nil:
+		finding = fmt.Sprintf("the check has not ended within %.0f minutes", commandTime.Minutes())
+	case exited.Failure != "":
+		finding = "the check could not start: " + exited.Failure
+	case exited.Code == 0:
+		finding = "succeeded"
+	}
+	passed := err == nil && exited == model.ExecExited{}
+	return t.recordFinding(t.checkOf(model.RehearsalCommand, app.Name, ""), passed, finding)
+}

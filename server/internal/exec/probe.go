@@ -1,0 +1,140 @@
+package exec
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+const (
+	keptOutput = 16 << 10 // bytes at the end of a command's output
+	answerTime = 20 * time.Second
+)
+
+// withAgent opens a session whose caller is the server itself, for the principal of ctx.
+func (e *Sessions) withAgent(
+	ctx context.Context, kind Kind, target string, request model.ExecRequest, use func(*execPeer) error,
+) error {
+	var pinging sync.WaitGroup
+	defer pinging.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	id, session, err := e.begin(kind, model.PrincipalOf(ctx), cancel)
+	if err != nil {
+		return err
+	}
+	defer e.end(id)
+	request.Session = id
+	return e.meetAgent(ctx, target, session, request, func(agent *execPeer) error {
+		context.AfterFunc(ctx, func() { _ = agent.Close() })
+		agent.SetReadLimit(model.MaxExecMessage)
+		pinging.Go(func() { agent.keepAlive(ctx, e.options.Ping) })
+		return use(agent)
+	})
+}
+
+// readOutput passes on what an agent sends, until the end of its command or connection.
+func readOutput(agent *execPeer, yield func([]byte)) (exited model.ExecExited, err error) {
+	for {
+		_, message, err := agent.ReadMessage()
+		switch {
+		case err != nil:
+			return exited, model.Errorf(model.Unavailable, "the connection to the agent has ended")
+		case len(message) == 0: // a keep-alive
+		case message[0] == model.ExecStdout, message[0] == model.ExecStderr:
+			yield(message[1:])
+		case message[0] == model.ExecEOF:
+			return exited, io.EOF
+		case message[0] == model.ExecExit:
+			err = json.Unmarshal(message[1:], &exited)
+			return exited, err
+		}
+	}
+}
+
+// RunCommand runs a command without input in a service, and returns the end of its output.
+func (e *Sessions) RunCommand(
+	ctx context.Context, id model.ServiceID, command []string,
+) (exited model.ExecExited, output string, err error) {
+	err = e.withAgent(ctx, InService, string(id), model.ExecRequest{Command: command}, func(agent *execPeer) (err error) {
+		_ = agent.write(websocket.BinaryMessage, []byte{model.ExecEOF}) // a quick command has ended already
+		exited, err = readOutput(agent, func(data []byte) {
+			output += string(data)
+			output = output[max(len(output)-keptOutput, 0):]
+		})
+		return err
+	})
+	return exited, output, err
+}
+
+// RequestHost sends an instance the request that the ingress would for the root of a host, and returns the status of
+// the answer, or 0 for none. It follows no redirect.
+func (e *Sessions) RequestHost(ctx context.Context, id model.InstanceID, h model.Host) (status int, err error) {
+	err = e.withAgent(ctx, ToPort, string(id), model.ExecRequest{Port: h.Port}, func(agent *execPeer) error {
+		near, far := net.Pipe()
+		var copying sync.WaitGroup
+		copying.Go(func() { _, _ = io.Copy(agentInput{agent}, far) })
+		copying.Go(func() {
+			_, _ = readOutput(agent, func(data []byte) { _, _ = far.Write(data) })
+			_ = far.Close()
+		})
+		status = requestStatus(ctx, near, h)
+		_ = near.Close()
+		_ = agent.Close()
+		copying.Wait()
+		return ctx.Err()
+	})
+	return status, err
+}
+
+// agentInput sends each write as one message.
+type agentInput struct{ agent *execPeer }
+
+func (in agentInput) Write(data []byte) (int, error) {
+	return len(data), in.agent.write(websocket.BinaryMessage, append([]byte{model.ExecStdin}, data...))
+}
+
+func requestStatus(ctx context.Context, conn net.Conn, h model.Host) int {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	transport := &http.Transport{
+		DialContext:     func(context.Context, string, string) (net.Conn, error) { return conn, nil },
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // the agent has chosen the peer
+		Protocols:       new(http.Protocols),
+	}
+	transport.Protocols.SetHTTP1(h.Protocol != model.HostH2C)
+	transport.Protocols.SetHTTP2(h.Protocol == model.HostHTTPS)
+	transport.Protocols.SetUnencryptedHTTP2(h.Protocol == model.HostH2C)
+	at := &url.URL{Scheme: "http", Host: strings.Replace(h.Name, "*", "www", 1), Path: cmp.Or(h.Path, "/")}
+	header := http.Header{
+		"Accept":            {"*/*"},
+		"User-Agent":        {"muster-rehearsal"},
+		"X-Forwarded-Host":  {at.Host},
+		"X-Forwarded-Proto": {"https"},
+	}
+	if h.Protocol == model.HostHTTPS {
+		at.Scheme = "https"
+	}
+	if h.StripPath {
+		at.Path = "/"
+		header.Set("X-Forwarded-Prefix", h.Path)
+	}
+	response, err := transport.RoundTrip((&http.Request{Method: http.MethodGet, URL: at, Header: header}).WithContext(ctx))
+	if err != nil {
+		return 0
+	}
+	_ = response.Body.Close()
+	return response.StatusCode
+}

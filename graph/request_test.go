@@ -19,6 +19,7 @@ func safeToRepeat() map[string]string {
 			startService stopService removeService scaleApp stopApp startApp removeApp pauseRollout resumeRollout
 			closeProject openProject allowProject moveProject cancelProjectMove recoverApp recoverProject
 			addHostCertificate removeHostCertificate setConsoleHost setForwarding addAlertTarget removeAlertTarget
+			followProject unfollowProject checkProjectTags
 			deregister verifyFeed pullImage removeImage pruneImages loginRegistry logoutRegistry
 			createVolume acceptVolume removeVolume cancelVolumeJob scheduleVolumeBackups setVolumeBackupTarget
 			removeSecret setProjectVariables enableEncryption createJob cancelJob removeJob grantAccessKey revokeAccessKey revokeJoinToken

@@ -64,6 +64,7 @@ func objectPlants() map[string]plant {
 			p.acts["tidy"] = cmp.Or(when(on, "fail"), "exit 0")
 			p.runJob()
 		},
+		"FOLLOWING_FAILED": plantFollowingFailed,
 		"IMAGE_PULL_FAILED": func(p *troubled, on bool) { // it ends by itself
 			p.attach(func(r *registry.Registry) { r.ImageSource, r.Logins = brokenParts{}, r.Store.(registry.Logins) })
 			if on {

@@ -12,11 +12,12 @@ const (
 	Problem  = "problem"
 	Resolved = "resolved"
 	Test     = "test"
+	Update   = "update" // the result of following image tags
 )
 
 const maxSummaryBytes = 200
 
-// Message is an alert, an all-clear or a test. Its JSON is both stored and sent.
+// Message is an alert, an all-clear, a test or the result of an update. Its JSON is both stored and sent.
 type Message struct {
 	ID       string         `json:"id"`    // the same in each attempt
 	Alert    string         `json:"alert"` // shared by a problem and its all-clear

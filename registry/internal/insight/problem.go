@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/following"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -41,6 +42,7 @@ func (r *Area) observeSymptoms(v View) *observation {
 			hosts.Symptoms(r.hosts, v),
 			backups.Symptoms(r.backups),
 			r.disaster.Symptoms(),
+			following.Symptoms(v),
 			core.DrillSymptoms(v),
 		)
 	}

@@ -7,6 +7,7 @@ import { Banners } from './parts/connection';
 import { Page } from './parts/page';
 import { Sidebar } from './parts/sidebar';
 import { Toast, type Message } from './parts/toast';
+import { Originals } from './project/originals';
 import { useRoute } from './route';
 import { sections } from './sections';
 
@@ -57,7 +58,7 @@ export function Shell(entry: Entry): ReactNode {
   }, [place]);
 
   return (
-    <ConsoleContext value={value}>
+    <ConsoleContext value={value}><Originals>
       <div className="shell">
         <Sidebar page={section?.under ?? route.page} onSkip={() => main.current?.focus()} onSignOut={entry.onSignOut} />
         <main ref={main} tabIndex={-1}>
@@ -67,7 +68,7 @@ export function Shell(entry: Entry): ReactNode {
         </main>
       </div>
       {dialog}
-    </ConsoleContext>
+    </Originals></ConsoleContext>
   );
 }
 

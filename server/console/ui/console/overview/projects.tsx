@@ -1,4 +1,4 @@
-import { Box, Globe, Layers } from 'lucide-react';
+import { Box, Copy, Globe, Layers } from 'lucide-react';
 import type { ReactNode } from 'react';
 import type { Cluster } from '../cluster';
 import { useCluster, useConsole } from '../context';
@@ -7,6 +7,7 @@ import { addressOf, type Line, projectOf } from '../line';
 import { Card } from '../parts/card';
 import { ExternalLink } from '../parts/link';
 import { Name, State } from '../parts/state';
+import { useOriginals } from '../project/originals';
 import { href } from '../route';
 import { Bars, type Reach, sum } from './traffic';
 
@@ -25,6 +26,7 @@ function findPublished(cluster: Cluster): Map<string, string> {
 // Projects shows the apps by project. Of many it picks the worst, and it orders them by name so that they stay put.
 export function Projects({ reach }: { reach?: Map<string, Reach> }): ReactNode {
   const cluster = useCluster();
+const originals = useOriginals();
   const published = findPublished(cluster);
   const projects = new Map<string, Line[]>();
   for (const app of cluster.all('APP')) {
@@ -33,13 +35,13 @@ export function Projects({ reach }: { reach?: Map<string, Reach> }): ReactNode {
   }
   return (
     <>
-      {[...projects]
+      {[...projects].sort(([a], [b]) => Number(originals.has(a)) - Number(originals.has(b)))
         .slice(0, mostProjects)
         .sort(([a], [b]) => a.localeCompare(b))
         .map(([name, apps]) => (
           <Card
             key={name}
-            icon={Layers}
+            icon={originals.has(name) ? Copy : Layers} hint={originals.has(name) && `Copy of ${originals.get(name)}`}
             title={<Name kind="PROJECT" id={name} />}
             actions={
               apps.length > mostApps ? (

@@ -17,6 +17,7 @@ import { Timeline } from '../parts/timeline';
 import { warningsDialog } from '../parts/warnings';
 import { Why } from '../parts/why';
 import { about, ofKinds, useQuery } from '../query';
+import { CopyMark } from '../project/originals';
 import { href, useRoute } from '../route';
 import { SettingsEditor } from '../settings/editor';
 import '../styles/app.css';
@@ -47,7 +48,7 @@ export function AppPage({ id }: { id: string }): ReactNode {
           {app.project !== 'main' && (
             <>
               {' '}
-              / <Name kind="PROJECT" id={app.project} />
+              / <Name kind="PROJECT" id={app.project} /><CopyMark project={app.project} />
             </>
           )}
         </>

@@ -16,7 +16,8 @@ const choices: Record<string, [string, TimelineFilter]> = {
   ...Object.fromEntries(
     Object.entries<ChangeKind[]>({
       Apps: ['APP', 'RELEASE'],
-      Projects: ['PROJECT', 'PROJECT_VERSION', 'PROJECT_MOVE', 'PROJECT_VARIABLE'],
+      Projects: ['PROJECT', 'PROJECT_VERSION', 'PROJECT_MOVE', 'PROJECT_VARIABLE', 'PROJECT_COPY'],
+Updates: ['REHEARSAL', 'PROJECT_FOLLOWING'],
       Hosts: ['HOST', 'CERTIFICATE'],
       Jobs: ['JOB', 'JOB_RUN'],
       Secrets: ['SECRET'],

@@ -1,7 +1,8 @@
 import { type ReactNode, useDeferredValue, useState } from 'react';
-import { addressOf, type Kind, type Line } from '../line';
+import { addressOf, type Kind, type Line, projectOf } from '../line';
 import { useCluster, useConsole } from '../context';
 import { cores, counted, inCores, mebibytes } from '../format';
+import { CopyMark } from '../project/originals';
 import { prose } from '../prose';
 import { Meter, Name, State } from './state';
 import { type Column, Table } from './table';
@@ -11,7 +12,7 @@ export function AppName({ id }: { id: string }): ReactNode {
   return <Name kind="APP" id={id} name={cluster.lines.APP.get(id)?.name} />;
 }
 
-const name: Column<Line> = { title: 'Name', cell: (l) => <Name kind={l.kind} id={l.id} name={l.name} /> };
+const name: Column<Line> = { title: 'Name', cell: (l) => <><Name kind={l.kind} id={l.id} name={l.name} />{l.kind === 'APP' && <CopyMark project={projectOf(l)} />}</> };
 const state: Column<Line> = { title: 'State', cell: (l) => <State of={l} /> };
 const reason: Column<Line> = {
   title: 'Reason',

@@ -5,6 +5,7 @@ import type { Cluster } from '../cluster';
 import { useConsole } from '../context';
 import { type Kind, type Line, projectOf } from '../line';
 import { SearchNames, type SearchNamesQuery } from '../operations';
+import { useOriginals } from '../project/originals';
 import { useQuery } from '../query';
 import { href } from '../route';
 import { sections } from '../sections';
@@ -52,7 +53,7 @@ export function SearchButton(): ReactNode {
   );
 }
 
-function listTargets(cluster: Cluster, names?: SearchNamesQuery): Target[] {
+function listTargets(cluster: Cluster, originals: Map<string, string>, names?: SearchNamesQuery): Target[] {
   // Replicas in different projects may have the same name.
   const nameOf = (line: Line): string => {
     const app = line.kind === 'INSTANCE' && cluster.lines.APP.get(line.appId);
@@ -67,7 +68,7 @@ function listTargets(cluster: Cluster, names?: SearchNamesQuery): Target[] {
     ...sections
       .filter((s) => s.page !== 'services')
       .map((s) => ({ noun: 'Page', page: s.page, name: s.title, text: s.keywords })),
-    ...projects.map((name) => ({ noun: 'Project', page: 'projects', name, id: name })),
+    ...projects.map((name) => ({ noun: originals.has(name) ? 'Copy' : 'Project', page: 'projects', name, id: name })),
     ...ofLines('APP', 'App', 'apps'),
     ...ofLines('NODE', 'Machine', 'machines'),
     ...ofList('Host', 'hosts', names?.hosts),
@@ -97,7 +98,8 @@ function findTargets(targets: Target[], typed: string): Target[] {
 function Finder({ onDone }: { onDone: () => void }): ReactNode {
   const { cluster } = useConsole(); // without updates, which would move the results under the user's hand
   const names = useQuery(SearchNames, {}).data;
-  const targets = useMemo(() => listTargets(cluster, names), [cluster, names]);
+  const [originals] = useState(useOriginals());
+const targets = useMemo(() => listTargets(cluster, originals, names), [cluster, originals, names]);
   const [typed, setTyped] = useState('');
   const [chosen, setChosen] = useState(0);
   const found = useMemo(() => findTargets(targets, typed), [targets, typed]);

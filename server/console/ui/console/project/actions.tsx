@@ -11,16 +11,20 @@ import { More } from '../parts/more';
 import { Trouble } from '../parts/page';
 import { useQuery } from '../query';
 import { href } from '../route';
+import { RemoveCopy } from './copies';
 import { Choice, Effect } from './effect';
 import { type App, inOrder, type Project } from './project';
+import { OffersUndo } from './rollback';
 
 export function Actions({ project }: { project: Project }): ReactNode {
-  const { name, applied } = project;
+  const { name, applied, copy } = project;
   const apps = inOrder(project.apps).filter((app) => app.targetRelease > 0 && app.state !== 'COMPLETED');
   const running = apps.filter((app) => app.desired === 'RUNNING');
   const stopped = apps.filter((app) => app.desired === 'STOPPED').reverse();
   if (!useMay('OPERATOR', true)) return <WhoCan whole what="deploy and roll back" />;
   if (applied?.status === 'REMOVING') return null;
+if (copy && copy.purpose !== 'REQUESTED') return null;
+if (copy && copy.status !== 'STARTED') return <RemoveCopy copy={copy} />;
   return (
     <>
       {stopped.length > 0 && (
@@ -47,7 +51,9 @@ export function Actions({ project }: { project: Project }): ReactNode {
             dialog={() => <SwitchDialog verb="Stop" name={name} apps={running} />}
           />
         )}
-        {applied && <Opens label="Remove" about={name} icon={Trash2} dialog={() => <RemoveDialog name={name} />} />}
+<OffersUndo project={project} />
+{copy && <RemoveCopy copy={copy} />}
+{applied && !copy && <Opens label="Remove" about={name} icon={Trash2} dialog={() => <RemoveDialog name={name} />} />}
       </More>
     </>
   );

@@ -17,6 +17,7 @@ export interface Input {
   prune: boolean;
   pull: boolean;
   close?: boolean;
+backup?: boolean;
 }
 
 // Draft is a Compose file on its way through plan and deployment.
@@ -29,11 +30,11 @@ export interface Draft {
   error: string;
   edit: (change: Partial<Input>) => void;
   plan: (change?: Partial<Input>) => void;
-  deploy: () => void;
+  deploy: (rehearsal?: api.RehearsalOptions) => void;
   discard?: () => void; // undefined without edits
 }
 
-type Edits = Pick<Draft, 'input' | 'version'>;
+type Edits = Pick<Draft, 'input' | 'version'> & { rehearsed?: boolean };
 
 // Edits outlive a visit to another page, but not the session: they may have passwords.
 const unsent = new WeakMap<Client, Map<string, Edits>>();
@@ -53,7 +54,9 @@ export function useDraft(name: string, file: string, version: number): Draft {
     input: { name, file, variables: '', removeVariables: [], hosts: [], prune: false, pull: false },
     version,
   };
-  const [state, setState] = useState(unsent.get(client)?.get(name) ?? blank);
+  const kept = unsent.get(client)?.get(name);
+const wasApplied = kept?.rehearsed && kept.version < version && kept.input.file === file;
+const [state, setState] = useState(kept && !wasApplied ? kept : blank);
   const [planned, setPlanned] = useState<{ input?: Input; result?: Result }>({});
   const [status, setStatus] = useState({ progress: '', error: '' });
   const newest = useRef(0);
@@ -71,7 +74,7 @@ export function useDraft(name: string, file: string, version: number): Draft {
     setPlanned({});
   };
   const edit = (change?: Partial<Input>): Input => {
-    const next = { ...state, input: { ...input, ...change } };
+    const next = { version: state.version, input: { ...input, ...change } };
     if (!unsent.has(client)) unsent.set(client, new Map());
     if (change) unsent.get(client)!.set(name, next);
     setState(next);
@@ -85,12 +88,19 @@ export function useDraft(name: string, file: string, version: number): Draft {
     setPlanned({ input, result: planCompose ?? undefined });
     report('');
   };
-  const deploy = async (result: Result, page: string): Promise<void> => {
+  const deploy = async (result: Result, page: string, options?: api.RehearsalOptions): Promise<void> => {
     const { baseVersion, takesOver, closes } = result.plan!;
-    report('Deploying…');
+    report(options ? 'Starting the rehearsal…' : 'Deploying…');
     for (const image of result.missingImages) await pullImage(client, image, report);
     const consents = { baseVersion, takeOver: takesOver !== '', close: input.close ?? (closes ? true : undefined) };
-    const applied = (await client.run(api.ApplyCompose, { input: { ...input, ...consents } })).applyCompose?.plan;
+const update = { ...input, ...consents };
+if (options) {
+const rehearsal = (await client.run(api.RehearseCompose, { input: { update, options } })).rehearseCompose!.rehearsal!.id;
+unsent.get(client)?.set(name, { ...state, rehearsed: true }); // the file may need a correction
+if (location.hash === page) location.assign(href('projects', result.name, { rehearsal }));
+return;
+}
+const applied = (await client.run(api.ApplyCompose, { input: update })).applyCompose?.plan;
     unsent.get(client)?.delete(name);
     say(applied?.changed ? `Deploying version ${applied.version} of ${result.name}.` : 'Nothing has changed.');
     if (location.hash === page) location.assign(href('projects', result.name));
@@ -107,9 +117,9 @@ export function useDraft(name: string, file: string, version: number): Draft {
     current: planned.input === input,
     edit,
     plan: (change) => void plan(edit(change)).catch(fail),
-    deploy: () => {
+    deploy: (options) => {
       const page = location.hash;
-      deploy(planned.result!, page).catch((cause: unknown) =>
+      deploy(planned.result!, page, options).catch((cause: unknown) =>
         location.hash === page ? fail(cause) : say(messageOf(cause), true),
       );
     },

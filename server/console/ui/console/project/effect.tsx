@@ -36,10 +36,11 @@ interface Props {
   plan: Plan;
   services?: Service[];
   asked?: string[]; // the messages of warnings that the caller shows
+volumes?: ReactNode; // the items that stand for the mounted volumes
 }
 
 // Effect shows the plan of a deployment, a rollback or a removal.
-export function Effect({ plan, services, asked }: Props): ReactNode {
+export function Effect({ plan, services, asked, volumes }: Props): ReactNode {
   const all = [...plan.warnings, ...plan.apps.flatMap((app) => app.plan?.warnings ?? [])];
   const warnings = [...new Map(all.map((w) => [w.message, w])).values()].filter((w) => !asked?.includes(w.message));
   return (
@@ -57,7 +58,7 @@ export function Effect({ plan, services, asked }: Props): ReactNode {
             hint={next ? `Next run: ${moment(next)}` : 'Job'}
           />
         ))}
-        <VolumeEffects plan={plan} />
+        {volumes ?? <VolumeEffects plan={plan} />}
         {plan.volumes.map((v) => (
           <Item
             key={v.name}
@@ -68,6 +69,7 @@ export function Effect({ plan, services, asked }: Props): ReactNode {
           />
         ))}
       </ul>
+{plan.backsUp.length > 0 && <p className="muted">Backed up first, for a rollback with data: <bdi>{some(plan.backsUp)}</bdi></p>}
       {warnings.map((w) => (
         <div key={w.message} className="plan-finding">
           <TriangleAlert />
@@ -84,7 +86,7 @@ export function Effect({ plan, services, asked }: Props): ReactNode {
   );
 }
 
-function Item(props: {
+export function Item(props: {
   icon: LucideIcon;
   name: string;
   hint?: string;

@@ -1,4 +1,4 @@
-import { Box, Layers, Plus } from 'lucide-react';
+import { Box, Copy, Layers, Plus } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { useConsole, useMay } from '../context';
 import { counted } from '../format';
@@ -20,7 +20,7 @@ const mostApps = 5; // of a card
 const fewProjects = 6; // need no filter
 
 const concerns: Concerns = (update) =>
-  ofKinds('PROJECT', 'APP')(update) || update.updated.some((line) => line.kind === 'APP');
+  ofKinds('PROJECT', 'PROJECT_COPY', 'APP')(update) || update.updated.some((line) => line.kind === 'APP');
 
 export function ProjectsPage(): ReactNode {
   const { at } = useConsole();
@@ -98,14 +98,15 @@ function ProjectCard({ project, reach }: { project: ProjectSummaryFragment; reac
     <article className="card project-card" data-id={project.name}>
       <div className="project-head">
         <span className="emblem">
-          <Layers />
+{project.copy ? <Copy /> : <Layers />}
         </span>
         <div>
           <h2>
             <Name kind="PROJECT" id={project.name} />
           </h2>
           <small>
-            {url ? <ExternalLink url={url} /> : 'No host'}
+{project.copy && `Copy of ${project.copy.copyOf} · `}
+{url ? <ExternalLink url={url} /> : 'No host'}
             {urls.length > 1 && ` +${urls.length - 1}`}
           </small>
         </div>
@@ -129,7 +130,8 @@ function ProjectCard({ project, reach }: { project: ProjectSummaryFragment; reac
       {url && <Requests requests={total('requests')} errors={total('errors')} />}
       <div className="project-foot">
         <span>{counted(apps.length, 'app')}</span>
-        {latest && (
+{project.copy && <span>Expires <Ago at={project.copy.expiresAt} /></span>}
+{latest && !project.copy && (
           <span>
             Version {project.applied?.version} · <Ago at={latest.createdAt} />
           </span>

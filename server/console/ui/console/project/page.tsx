@@ -15,11 +15,15 @@ import { type Concerns, ofKinds, usePages, useQuery } from '../query';
 import { prose } from '../prose';
 import { href } from '../route';
 import { Actions } from './actions';
+import { Copies, CopyNotice } from './copies';
+import { Following } from './following';
 import { PastApps } from './past';
 import { Picture } from './picture';
 import { type App, isProblem, type Project, verdictOf, volumeNamesOf } from './project';
+import { RehearsalNotice, Rehearsals } from './rehearsal';
+import { OffersUndo, RollbackDialog, UndoNotice } from './rollback';
 import { Variables } from './variables';
-import { Commit, hasDrifted, RollbackDialog, Versions } from './versions';
+import { Commit, hasDrifted, Versions } from './versions';
 
 // The states of hosts and the sizes of volumes can change without an event.
 const pollEvery = 5000;
@@ -32,7 +36,7 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
     return app !== undefined && projectOf(app).toLowerCase() === name.toLowerCase();
   };
   const concerns: Concerns = (update) =>
-    ofKinds('PROJECT', 'PROJECT_VERSION', 'HOST', 'CERTIFICATE')(update) ||
+    ofKinds('PROJECT', 'PROJECT_VERSION', 'PROJECT_COPY', 'HOST', 'CERTIFICATE')(update) ||
     update.updated.some((line) => isOwn(line.appId || line.id)) ||
     update.removed.some((line) => line.kind === 'APP');
   const loaded = useQuery(api.ProjectPage, { name }, concerns, pollEvery);
@@ -41,6 +45,7 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
     { name },
     { pick: (result) => result.volumes, concerns: ofKinds('VOLUME', 'PROJECT'), pages: Infinity, every: pollEvery },
   );
+const rehearsals = useQuery(api.RehearsalList, { project: name }, ofKinds('REHEARSAL'));
   const project = loaded.data?.project;
   const above = <a href={href('projects')}>Projects</a>;
   if (at) return <PastApps project={name} />;
@@ -59,6 +64,7 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
   const volumes = stored.data?.map((edge) => edge.node) ?? [];
   const volumeNames = volumeNamesOf(project, volumes);
   const hasApps = project.apps.length > 0;
+const isOriginal = project.versions.length > 0 && !project.copy;
   return (
     <Page
       title={project.name}
@@ -69,6 +75,9 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
       source={{ op: api.ProjectPage, variables: { name }, command: `muster project show ${quoted(name)}` }}
     >
       <Trouble of={{ ...loaded, error: loaded.error ?? stored.error }} />
+{project.copy && <CopyNotice copy={project.copy} />}
+{project.applied?.undo && <UndoNotice undo={project.applied.undo} />}
+<RehearsalNotice of={rehearsals.data?.rehearsals[0]} />
       <Problems project={project} />
       <Sections
         label="Parts of the project"
@@ -84,10 +93,12 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
           ),
           Logs: hasApps && <AppLogs apps={project.apps} />,
           Versions: project.versions.length > 0 && <Versions project={project} />,
+Updates: isOriginal && <><Following name={project.name} /><Rehearsals project={project.name} loaded={rehearsals} /></>,
+Copies: (isOriginal || project.copies.length > 0) && <Copies project={project} volumes={volumeNames} />,
           Variables: mayDeploy && project.applied && <Variables project={project.name} />,
           Data: volumeNames.length > 0 && (
             <>
-              {hasApps && (
+              {hasApps && !project.copy && (
                 <div className="row project-bar">
                   <span className="muted">
                     A backup of the project takes the volumes of each machine at the same moment.
@@ -109,7 +120,7 @@ function Origin({
     applied,
     versions: [latest],
     closed,
-    allowed,
+    allowed, copy,
   },
 }: {
   project: Project;
@@ -131,7 +142,7 @@ function Origin({
           <FileCode2 /> From <bdi>{applied.source}</bdi>
         </span>
       )}
-      {closed && (
+      {closed && !copy && (
         <span>
           <Lock /> Closed to other projects{allowed.length > 0 && `, except ${some(allowed)}`}
         </span>
@@ -185,9 +196,10 @@ function Problems({ project }: { project: Project }): ReactNode {
             label={`Roll back to version ${good}`}
             icon={Undo2}
             whole
-            dialog={() => <RollbackDialog name={name} version={good} />}
+            dialog={() => <RollbackDialog project={project} version={good} />}
           />
         )}
+<OffersUndo project={project} />
         {apps.some((app) => app.member && ['NODE_LOST', 'VOLUME_LOST', 'VOLUME_MISSING'].includes(app.reasonCode)) && (
           <Action
             label="Recover"

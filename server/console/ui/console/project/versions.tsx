@@ -1,6 +1,5 @@
 import { FileCode2, Undo2 } from 'lucide-react';
-import { type ReactNode, useState } from 'react';
-import { useConsole } from '../context';
+import type { ReactNode } from 'react';
 import { some } from '../format';
 import * as api from '../operations';
 import { Opens } from '../parts/action';
@@ -11,9 +10,9 @@ import { Note } from '../parts/resource';
 import { State, type Verdict } from '../parts/state';
 import { Table } from '../parts/table';
 import { Ago } from '../parts/time';
-import { ofKinds, useQuery } from '../query';
-import { Choice, Effect } from './effect';
+import { useQuery } from '../query';
 import { type Project, verdictOf } from './project';
+import { RollbackDialog } from './rollback';
 
 type Version = Project['versions'][number];
 
@@ -76,7 +75,7 @@ export function Versions({ project }: { project: Project }): ReactNode {
           icon={Undo2}
           look="small"
           whole
-          dialog={() => <RollbackDialog name={name} version={v.number} />}
+          dialog={() => <RollbackDialog project={project} version={v.number} />}
         />
       )}
     </div>
@@ -121,34 +120,6 @@ function FileDialog({ name, version }: Props): ReactNode {
       <Trouble of={loaded} />
       {file && <Code text={file.text} what="the file" />}
       {file === null && <p>This version was not pasted, so the server does not have its file.</p>}
-    </Ask>
-  );
-}
-
-export function RollbackDialog({ name, version }: Props): ReactNode {
-  const { client, say } = useConsole();
-  const [runOneShots, setRunOneShots] = useState(false);
-  const input = { name, version, runOneShots };
-  const loaded = useQuery(api.PlanProjectRollback, { input }, ofKinds('PROJECT_VERSION'));
-  const plan = loaded.data?.planProjectRollback;
-  const submit = async (): Promise<undefined> => {
-    await client.run(api.RollbackProject, { input });
-    say(`Rolling ${name} back to version ${version}.`);
-  };
-  return (
-    <Ask
-      title={`Roll ${name} back to version ${version}?`}
-      submit={plan ? 'Roll back' : undefined}
-      leave="Cancel"
-      danger
-      onSubmit={plan ? submit : undefined}
-    >
-      <p>The data in its volumes stays as it is.</p>
-      <Trouble of={loaded} />
-      {plan && <Effect plan={plan} />}
-      <Choice checked={runOneShots} onChange={setRunOneShots}>
-        Run one-shot services again, such as migrations
-      </Choice>
     </Ask>
   );
 }

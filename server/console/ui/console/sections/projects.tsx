@@ -1,7 +1,9 @@
 import { FilePlus2, Layers } from 'lucide-react';
+import { PresentOnly } from '../parts/resource';
 import { ComposePage } from '../project/compose';
 import { ProjectsPage } from '../project/list';
 import { ProjectPage } from '../project/page';
+import { RehearsalPage } from '../project/rehearsal';
 import '../styles/compose.css';
 import '../styles/project.css';
 import type { Section } from './section';
@@ -12,7 +14,10 @@ export const projectSections: Section[] = [
     title: 'Projects',
     icon: Layers,
     keywords: 'stacks compose',
-    render: ({ id }) => (id ? <ProjectPage key={id} name={id} /> : <ProjectsPage />),
+    render: ({ id, params }) => {
+const rehearsal = params.get('rehearsal');
+if (rehearsal) return <PresentOnly title="Rehearsals"><RehearsalPage key={rehearsal} project={id} id={rehearsal} /></PresentOnly>;
+return id ? <ProjectPage key={id} name={id} /> : <ProjectsPage />; },
   },
   {
     page: 'new-project',

@@ -1,0 +1,42 @@
+package graph
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
+)
+
+func (r *queryResolver) ProjectFollowing(ctx context.Context, name string) (*model.ProjectFollowing, error) {
+	return r.registry.ProjectFollowing(ctx, name), nil
+}
+
+func (r *mutationResolver) FollowProject(
+	ctx context.Context, input model.FollowProjectInput,
+) (*generated.FollowProjectPayload, error) {
+	f, revision, err := r.registry.FollowProject(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.FollowProjectPayload{Following: f, Revision: revision}, nil
+}
+
+func (r *mutationResolver) UnfollowProject(
+	ctx context.Context, input model.UnfollowProjectInput,
+) (*generated.UnfollowProjectPayload, error) {
+	f, revision, err := r.registry.UnfollowProject(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.UnfollowProjectPayload{Following: f, Revision: revision}, nil
+}
+
+func (r *mutationResolver) CheckProjectTags(
+	ctx context.Context, input model.CheckProjectTagsInput,
+) (*generated.CheckProjectTagsPayload, error) {
+	f, revision, err := r.registry.CheckProjectTags(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.CheckProjectTagsPayload{Following: f, Revision: revision}, nil
+}

@@ -1,0 +1,101 @@
+package following
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/notify"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// codeFailing is the problem of a project whose looks keep failing.
+const codeFailing = "FOLLOWING_FAILED"
+
+// newMessage reports the newest update of a project.
+func newMessage(v View, f *state.Following) notify.Message {
+	u := f.Updates[0]
+	m := notify.Message{
+		Type:     notify.Update,
+		Subject:  "project/" + f.Project,
+		Code:     "UPDATE_" + string(u.Outcome),
+		Severity: model.SeverityWarning,
+		Because:  describeUpdate(v, f),
+		Since:    f.Look.BeganAt,
+	}
+	rollback := "muster project rollback " + f.Project
+	if points := appliedOf(v, f.Project).UndoPoints; len(points) > 0 && points[0].Before == u.Version {
+		rollback += " --with-data"
+	}
+	var remedy string
+	switch {
+	case u.Outcome == model.TagUpdateApplied:
+		m.Severity = model.SeverityOK
+		m.Summary = fmt.Sprintf("%s was updated to version %d, which has passed its rehearsal", f.Project, u.Version)
+		remedy = "nothing. To take it back: " + rollback
+	case u.Outcome == model.TagUpdatePassed:
+		m.Severity = model.SeverityOK
+		m.Summary = "an update of " + f.Project + " has passed its rehearsal, and was not applied"
+		remedy = "to apply it: muster project follow " + f.Project + " --now --apply"
+	case u.Outcome == model.TagUpdateInconclusive:
+		m.Summary = "muster could not tell whether an update of " + f.Project + " works, and has not applied it"
+		remedy = "each look tries again. To update without a rehearsal: muster up --pull always"
+	case u.Version > 0:
+		m.Severity = model.SeverityCritical
+		m.Summary = "an update of " + f.Project + " has passed its rehearsal, but its rollout has failed"
+		remedy = "see muster why " + f.Project + ". To take it back: " + rollback
+	default:
+		m.Summary = "an update of " + f.Project + " has failed its rehearsal, and was not applied"
+		remedy = "these images are not tried again. To try them yourself: muster up --pull always --rehearse"
+	}
+	m.Remedies = []string{remedy}
+	if number, ok := strings.CutPrefix(u.RehearsalID, f.Project+"."); ok {
+		m.Remedies = append(m.Remedies, "for the checks and the log: muster project rehearsal "+f.Project+" "+number)
+	}
+	return m
+}
+
+func describeUpdate(v View, f *state.Following) (lines []string) {
+	u := f.Updates[0]
+	if u.Reason != "" {
+		lines = append(lines, u.Reason)
+	}
+	for _, tag := range u.Tags {
+		lines = append(lines, fmt.Sprintf("%s has moved from %s to %s (%s)", tag.Reference,
+			model.ShortDigest(tag.Running), model.ShortDigest(tag.Latest), core.JoinFirst(tag.Apps, ", ")))
+	}
+	for _, tag := range f.Tags {
+		if tag.Rejected {
+			lines = append(lines, tag.Reference+" was left out, because its image has failed or was rolled back")
+		}
+	}
+	if o := rehearsals.Get(v, u.RehearsalID); o != nil && o.MigrationTime > 0 {
+		lines = append(lines, fmt.Sprint("in the copy, the one-shots took ", o.MigrationTime.Round(time.Second/10)))
+	}
+	return lines
+}
+
+// Symptoms returns the projects whose scheduled looks keep failing.
+func Symptoms(v View) (found []state.Symptom) {
+	for name, f := range state.Followings.From(v, "") {
+		if f.Failures < maxFailures || f.Problem == "" || core.IsDrill(v) {
+			continue
+		}
+		found = append(found, state.Symptom{
+			Code:     codeFailing,
+			Kind:     model.KindProject,
+			Name:     name,
+			Severity: model.SeverityWarning,
+			Summary:  "project " + name + " keeps failing to look for new images",
+			Because:  []string{f.Problem},
+			Remedies: []model.Remedy{{
+				Title:   "Look again",
+				Text:    "remove the cause, such as an expired login or a deleted tag, and look again: %s",
+				Command: "muster project follow " + name + " --now",
+			}},
+		})
+	}
+	return found
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/alerts"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/rehearsals"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -153,7 +154,7 @@ func (r *Area) endUpdate(v View, w *Writes, f *state.Following, outcome model.Ta
 		}
 	}
 	m := newMessage(v, f)
-	if outcome != f.Look.Told {
+	if outcome != f.Look.Told && !(f.Look.Stopped && outcome == model.TagUpdateInconclusive) {
 		if err := alerts.Announce(v, w, m, r.now()); err != nil {
 			return err
 		}

@@ -58,17 +58,23 @@ export function Shell(entry: Entry): ReactNode {
   }, [place]);
 
   return (
-    <ConsoleContext value={value}><Originals>
-      <div className="shell">
-        <Sidebar page={section?.under ?? route.page} onSkip={() => main.current?.focus()} onSignOut={entry.onSignOut} />
-        <main ref={main} tabIndex={-1}>
-          <Banners />
-          <Ready key={at}>{section?.render(route) ?? <Page title="There is no such page" />}</Ready>
-          <Toast message={message} onClose={closeToast} />
-        </main>
-      </div>
-      {dialog}
-    </Originals></ConsoleContext>
+    <ConsoleContext value={value}>
+      <Originals>
+        <div className="shell">
+          <Sidebar
+            page={section?.under ?? route.page}
+            onSkip={() => main.current?.focus()}
+            onSignOut={entry.onSignOut}
+          />
+          <main ref={main} tabIndex={-1}>
+            <Banners />
+            <Ready key={at}>{section?.render(route) ?? <Page title="There is no such page" />}</Ready>
+            <Toast message={message} onClose={closeToast} />
+          </main>
+        </div>
+        {dialog}
+      </Originals>
+    </ConsoleContext>
   );
 }
 

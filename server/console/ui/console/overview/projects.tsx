@@ -26,7 +26,7 @@ function findPublished(cluster: Cluster): Map<string, string> {
 // Projects shows the apps by project. Of many it picks the worst, and it orders them by name so that they stay put.
 export function Projects({ reach }: { reach?: Map<string, Reach> }): ReactNode {
   const cluster = useCluster();
-const originals = useOriginals();
+  const originals = useOriginals();
   const published = findPublished(cluster);
   const projects = new Map<string, Line[]>();
   for (const app of cluster.all('APP')) {
@@ -35,13 +35,15 @@ const originals = useOriginals();
   }
   return (
     <>
-      {[...projects].sort(([a], [b]) => Number(originals.has(a)) - Number(originals.has(b)))
+      {[...projects]
+        .sort(([a], [b]) => Number(originals.has(a)) - Number(originals.has(b)))
         .slice(0, mostProjects)
         .sort(([a], [b]) => a.localeCompare(b))
         .map(([name, apps]) => (
           <Card
             key={name}
-            icon={originals.has(name) ? Copy : Layers} hint={originals.has(name) && `Copy of ${originals.get(name)}`}
+            icon={originals.has(name) ? Copy : Layers}
+            hint={originals.has(name) && `Copy of ${originals.get(name)}`}
             title={<Name kind="PROJECT" id={name} />}
             actions={
               apps.length > mostApps ? (

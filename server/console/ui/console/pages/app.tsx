@@ -48,7 +48,8 @@ export function AppPage({ id }: { id: string }): ReactNode {
           {app.project !== 'main' && (
             <>
               {' '}
-              / <Name kind="PROJECT" id={app.project} /><CopyMark project={app.project} />
+              / <Name kind="PROJECT" id={app.project} />
+              <CopyMark project={app.project} />
             </>
           )}
         </>

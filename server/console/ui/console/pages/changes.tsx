@@ -17,7 +17,7 @@ const choices: Record<string, [string, TimelineFilter]> = {
     Object.entries<ChangeKind[]>({
       Apps: ['APP', 'RELEASE'],
       Projects: ['PROJECT', 'PROJECT_VERSION', 'PROJECT_MOVE', 'PROJECT_VARIABLE', 'PROJECT_COPY'],
-Updates: ['REHEARSAL', 'PROJECT_FOLLOWING'],
+      Updates: ['REHEARSAL', 'PROJECT_FOLLOWING'],
       Hosts: ['HOST', 'CERTIFICATE'],
       Jobs: ['JOB', 'JOB_RUN'],
       Secrets: ['SECRET'],

@@ -12,7 +12,15 @@ export function AppName({ id }: { id: string }): ReactNode {
   return <Name kind="APP" id={id} name={cluster.lines.APP.get(id)?.name} />;
 }
 
-const name: Column<Line> = { title: 'Name', cell: (l) => <><Name kind={l.kind} id={l.id} name={l.name} />{l.kind === 'APP' && <CopyMark project={projectOf(l)} />}</> };
+const name: Column<Line> = {
+  title: 'Name',
+  cell: (l) => (
+    <>
+      <Name kind={l.kind} id={l.id} name={l.name} />
+      {l.kind === 'APP' && <CopyMark project={projectOf(l)} />}
+    </>
+  ),
+};
 const state: Column<Line> = { title: 'State', cell: (l) => <State of={l} /> };
 const reason: Column<Line> = {
   title: 'Reason',

@@ -99,7 +99,7 @@ function Finder({ onDone }: { onDone: () => void }): ReactNode {
   const { cluster } = useConsole(); // without updates, which would move the results under the user's hand
   const names = useQuery(SearchNames, {}).data;
   const [originals] = useState(useOriginals());
-const targets = useMemo(() => listTargets(cluster, originals, names), [cluster, originals, names]);
+  const targets = useMemo(() => listTargets(cluster, originals, names), [cluster, originals, names]);
   const [typed, setTyped] = useState('');
   const [chosen, setChosen] = useState(0);
   const found = useMemo(() => findTargets(targets, typed), [targets, typed]);

@@ -23,8 +23,8 @@ export function Actions({ project }: { project: Project }): ReactNode {
   const stopped = apps.filter((app) => app.desired === 'STOPPED').reverse();
   if (!useMay('OPERATOR', true)) return <WhoCan whole what="deploy and roll back" />;
   if (applied?.status === 'REMOVING') return null;
-if (copy && copy.purpose !== 'REQUESTED') return null;
-if (copy && copy.status !== 'STARTED') return <RemoveCopy copy={copy} />;
+  if (copy && copy.purpose !== 'REQUESTED') return null;
+  if (copy && copy.status !== 'STARTED') return <RemoveCopy copy={copy} />;
   return (
     <>
       {stopped.length > 0 && (
@@ -51,9 +51,11 @@ if (copy && copy.status !== 'STARTED') return <RemoveCopy copy={copy} />;
             dialog={() => <SwitchDialog verb="Stop" name={name} apps={running} />}
           />
         )}
-<OffersUndo project={project} />
-{copy && <RemoveCopy copy={copy} />}
-{applied && !copy && <Opens label="Remove" about={name} icon={Trash2} dialog={() => <RemoveDialog name={name} />} />}
+        <OffersUndo project={project} />
+        {copy && <RemoveCopy copy={copy} />}
+        {applied && !copy && (
+          <Opens label="Remove" about={name} icon={Trash2} dialog={() => <RemoveDialog name={name} />} />
+        )}
       </More>
     </>
   );

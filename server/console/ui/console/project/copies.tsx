@@ -21,18 +21,63 @@ type Plan = NonNullable<api.PlanProjectCopyQuery['planProjectCopy']>;
 
 const purposes = { REQUESTED: '', REHEARSAL: 'For a rehearsal', TEST_RESTORE: 'For a test restore' };
 
-export function Copies({ project: { name, copies, versions }, volumes }: { project: Project; volumes: string[] }): ReactNode {
+export function Copies({
+  project: { name, copies, versions },
+  volumes,
+}: {
+  project: Project;
+  volumes: string[];
+}): ReactNode {
   return (
-    <Card title="Copies" icon={Copy} hint="A copy runs the project on one of its backups, and connects to nothing outside of itself."
-      actions={versions.length > 0 && <Opens label="Make a copy" icon={Plus} whole sends={api.CopyProject.text} dialog={() => <CopyDialog name={name} volumes={volumes} />} />}>
-      <Table label="copies" rows={copies} id={(c) => c.name} empty="It has no copies." columns={[
-        { title: 'Copy', cell: (c) => <Subject icon={Copy} name={<Name kind="PROJECT" id={c.name} />} note={purposes[c.purpose]} /> },
-        { title: 'State', long: true, cell: (c) => <><State of={verdictOfCopy(c)} /><Note>{sentence(c.statusReason)}</Note></> },
-        { title: 'Of version', wide: true, cell: (c) => c.version },
-        { title: 'Data from', cell: (c) => (c.dataAt ? <Time at={c.dataAt} /> : <None />) },
-        { title: 'Expires', cell: (c) => <Ago at={c.expiresAt} /> },
-        { title: 'Actions', cell: (c) => <Buttons><RemoveCopy copy={c} look="small" /></Buttons> },
-      ]} />
+    <Card
+      title="Copies"
+      icon={Copy}
+      hint="A copy runs the project on one of its backups, and connects to nothing outside of itself."
+      actions={
+        versions.length > 0 && (
+          <Opens
+            label="Make a copy"
+            icon={Plus}
+            whole
+            sends={api.CopyProject.text}
+            dialog={() => <CopyDialog name={name} volumes={volumes} />}
+          />
+        )
+      }
+    >
+      <Table
+        label="copies"
+        rows={copies}
+        id={(c) => c.name}
+        empty="It has no copies."
+        columns={[
+          {
+            title: 'Copy',
+            cell: (c) => <Subject icon={Copy} name={<Name kind="PROJECT" id={c.name} />} note={purposes[c.purpose]} />,
+          },
+          {
+            title: 'State',
+            long: true,
+            cell: (c) => (
+              <>
+                <State of={verdictOfCopy(c)} />
+                <Note>{sentence(c.statusReason)}</Note>
+              </>
+            ),
+          },
+          { title: 'Of version', wide: true, cell: (c) => c.version },
+          { title: 'Data from', cell: (c) => (c.dataAt ? <Time at={c.dataAt} /> : <None />) },
+          { title: 'Expires', cell: (c) => <Ago at={c.expiresAt} /> },
+          {
+            title: 'Actions',
+            cell: (c) => (
+              <Buttons>
+                <RemoveCopy copy={c} look="small" />
+              </Buttons>
+            ),
+          },
+        ]}
+      />
     </Card>
   );
 }
@@ -56,9 +101,33 @@ export function RemoveCopy({ copy: { name, copyOf, purpose, status }, look }: Pr
 // CopyNotice keeps a copy from being taken for its original.
 export function CopyNotice({ copy }: Props): ReactNode {
   return (
-    <Card icon={Copy} title={<span>Isolated copy of <Name kind="PROJECT" id={copy.copyOf} /></span>}
-      hint={<>It began with version {copy.version}{copy.dataAt && <> and the data of <Time at={copy.dataAt} /></>}, and is removed with its data <Ago at={copy.expiresAt} />. <bdi>{sentence(copy.statusReason)}</bdi></>}
-      actions={copy.purpose === 'REHEARSAL' && <a className="button" href={href('projects', copy.copyOf, { rehearsal: copy.owner })}>See the rehearsal</a>}>
+    <Card
+      icon={Copy}
+      title={
+        <span>
+          Isolated copy of <Name kind="PROJECT" id={copy.copyOf} />
+        </span>
+      }
+      hint={
+        <>
+          It began with version {copy.version}
+          {copy.dataAt && (
+            <>
+              {' '}
+              and the data of <Time at={copy.dataAt} />
+            </>
+          )}
+          , and is removed with its data <Ago at={copy.expiresAt} />. <bdi>{sentence(copy.statusReason)}</bdi>
+        </>
+      }
+      actions={
+        copy.purpose === 'REHEARSAL' && (
+          <a className="button" href={href('projects', copy.copyOf, { rehearsal: copy.owner })}>
+            See the rehearsal
+          </a>
+        )
+      }
+    >
       {copy.status === 'STARTED' && <Code text={`muster forward ${copy.name}/APP`} />}
     </Card>
   );
@@ -74,7 +143,13 @@ function CopyDialog({ name, volumes }: { name: string; volumes: string[] }): Rea
   const [planned, setPlanned] = useState<{ input: string; plan: Plan }>();
   const submit = async (form: FormData): Promise<false | undefined> => {
     const at = textOf(form, 'at');
-    const input = { name, as: textOf(form, 'as').toLowerCase(), at: at ? new Date(at).toISOString() : undefined, lifetime: textOf(form, 'lifetime'), without: form.getAll('without') as string[] };
+    const input = {
+      name,
+      as: textOf(form, 'as').toLowerCase(),
+      at: at ? new Date(at).toISOString() : undefined,
+      lifetime: textOf(form, 'lifetime'),
+      without: form.getAll('without') as string[],
+    };
     if (planned?.input !== JSON.stringify(input)) {
       const plan = (await client.run(api.PlanProjectCopy, { input })).planProjectCopy;
       setPlanned(plan ? { input: JSON.stringify(input), plan } : undefined);
@@ -88,17 +163,34 @@ function CopyDialog({ name, volumes }: { name: string; volumes: string[] }): Rea
     <Ask title={`Copy ${name}`} submit={planned ? 'Make the copy' : 'Show the plan'} onSubmit={submit}>
       <div onChange={() => setPlanned(undefined)}>
         <div className="fields">
-          <Input label="Name of the copy" name="as" required autoFocus autoCapitalize="off" defaultValue={`${name}-copy`} />
+          <Input
+            label="Name of the copy"
+            name="as"
+            required
+            autoFocus
+            autoCapitalize="off"
+            defaultValue={`${name}-copy`}
+          />
           <Field label="Remove it after">
             <select name="lifetime" defaultValue="24h">
-              <option value="1h">1 hour</option><option value="24h">1 day</option><option value="168h">7 days</option><option value="720h">30 days</option>
+              <option value="1h">1 hour</option>
+              <option value="24h">1 day</option>
+              <option value="168h">7 days</option>
+              <option value="720h">30 days</option>
             </select>
           </Field>
         </div>
-        {volumes.length > 0 && <Advanced>
-          <Input label="Data from" name="at" type="datetime-local" hint="The last backup up to this time. By default the newest." />
-          <VolumeChoices names={volumes} />
-        </Advanced>}
+        {volumes.length > 0 && (
+          <Advanced>
+            <Input
+              label="Data from"
+              name="at"
+              type="datetime-local"
+              hint="The last backup up to this time. By default the newest."
+            />
+            <VolumeChoices names={volumes} />
+          </Advanced>
+        )}
       </div>
       {planned && <CopyPlan plan={planned.plan} />}
     </Ask>
@@ -109,13 +201,15 @@ function CopyPlan({ plan: { copy, apps, dropped, warnings } }: { plan: Plan }): 
   return (
     <>
       <Warnings warnings={warnings} brief />
-      <Facts of={{
-        Version: copy.version,
-        'Data from': copy.dataAt && <Time at={copy.dataAt} />,
-        Apps: some(apps),
-        Volumes: copy.volumes.map((v) => `${v.from} (${v.backup ? bytes(v.size) : 'empty'})`).join(', '),
-        'Left out': dropped.join('; '),
-      }} />
+      <Facts
+        of={{
+          Version: copy.version,
+          'Data from': copy.dataAt && <Time at={copy.dataAt} />,
+          Apps: some(apps),
+          Volumes: copy.volumes.map((v) => `${v.from} (${v.backup ? bytes(v.size) : 'empty'})`).join(', '),
+          'Left out': dropped.join('; '),
+        }}
+      />
     </>
   );
 }

@@ -17,7 +17,7 @@ export interface Input {
   prune: boolean;
   pull: boolean;
   close?: boolean;
-backup?: boolean;
+  backup?: boolean;
 }
 
 // Draft is a Compose file on its way through plan and deployment.
@@ -55,8 +55,8 @@ export function useDraft(name: string, file: string, version: number): Draft {
     version,
   };
   const kept = unsent.get(client)?.get(name);
-const wasApplied = kept?.rehearsed && kept.version < version && kept.input.file === file;
-const [state, setState] = useState(kept && !wasApplied ? kept : blank);
+  const wasApplied = kept?.rehearsed && kept.version < version && kept.input.file === file;
+  const [state, setState] = useState(kept && !wasApplied ? kept : blank);
   const [planned, setPlanned] = useState<{ input?: Input; result?: Result }>({});
   const [status, setStatus] = useState({ progress: '', error: '' });
   const newest = useRef(0);
@@ -93,14 +93,15 @@ const [state, setState] = useState(kept && !wasApplied ? kept : blank);
     report(options ? 'Starting the rehearsal…' : 'Deploying…');
     for (const image of result.missingImages) await pullImage(client, image, report);
     const consents = { baseVersion, takeOver: takesOver !== '', close: input.close ?? (closes ? true : undefined) };
-const update = { ...input, ...consents };
-if (options) {
-const rehearsal = (await client.run(api.RehearseCompose, { input: { update, options } })).rehearseCompose!.rehearsal!.id;
-unsent.get(client)?.set(name, { ...state, rehearsed: true }); // the file may need a correction
-if (location.hash === page) location.assign(href('projects', result.name, { rehearsal }));
-return;
-}
-const applied = (await client.run(api.ApplyCompose, { input: update })).applyCompose?.plan;
+    const update = { ...input, ...consents };
+    if (options) {
+      const rehearsal = (await client.run(api.RehearseCompose, { input: { update, options } })).rehearseCompose!
+        .rehearsal!.id;
+      unsent.get(client)?.set(name, { ...state, rehearsed: true }); // the file may need a correction
+      if (location.hash === page) location.assign(href('projects', result.name, { rehearsal }));
+      return;
+    }
+    const applied = (await client.run(api.ApplyCompose, { input: update })).applyCompose?.plan;
     unsent.get(client)?.delete(name);
     say(applied?.changed ? `Deploying version ${applied.version} of ${result.name}.` : 'Nothing has changed.');
     if (location.hash === page) location.assign(href('projects', result.name));

@@ -36,7 +36,7 @@ interface Props {
   plan: Plan;
   services?: Service[];
   asked?: string[]; // the messages of warnings that the caller shows
-volumes?: ReactNode; // the items that stand for the mounted volumes
+  volumes?: ReactNode; // the items that stand for the mounted volumes
 }
 
 // Effect shows the plan of a deployment, a rollback or a removal.
@@ -69,7 +69,11 @@ export function Effect({ plan, services, asked, volumes }: Props): ReactNode {
           />
         ))}
       </ul>
-{plan.backsUp.length > 0 && <p className="muted">Backed up first, for a rollback with data: <bdi>{some(plan.backsUp)}</bdi></p>}
+      {plan.backsUp.length > 0 && (
+        <p className="muted">
+          Backed up first, for a rollback with data: <bdi>{some(plan.backsUp)}</bdi>
+        </p>
+      )}
       {warnings.map((w) => (
         <div key={w.message} className="plan-finding">
           <TriangleAlert />

@@ -28,7 +28,8 @@ function verdictOfTag({ running, latest, rejected }: Followed['tags'][number]): 
   return rejected ? { state: 'NOT_TRIED_AGAIN', severity: 'WARNING' } : { state: 'NEW_IMAGE', severity: 'BUSY' };
 }
 
-const Digest = ({ of }: { of: string }): ReactNode => of ? <code title={of}>{of.replace('sha256:', '').slice(0, 12)}</code> : <None text="Unknown" />;
+const Digest = ({ of }: { of: string }): ReactNode =>
+  of ? <code title={of}>{of.replace('sha256:', '').slice(0, 12)}</code> : <None text="Unknown" />;
 
 // Following shows how a project follows its image tags.
 export function Following({ name }: { name: string }): ReactNode {
@@ -37,24 +38,83 @@ export function Following({ name }: { name: string }): ReactNode {
   const busy = f && f.status !== 'IDLE';
   const actions = (
     <>
-      {busy ? <State of={{ state: f.status, severity: 'BUSY' }} /> : <Action label="Look now" icon={RefreshCw} whole op={api.CheckProjectTags} variables={{ name, apply: false }} />}
-      <Opens label={f?.schedule ? 'Change the schedule' : 'Follow the tags'} icon={CalendarClock} whole dialog={() => <FollowDialog name={name} before={f?.schedule ? f : undefined} />} />
-      {f?.schedule && <Action label="Stop following" icon={Square} whole op={api.UnfollowProject} variables={{ name }} affects="the schedule ends, and so does a rehearsal that it has begun. The apps keep their images" />}
+      {busy ? (
+        <State of={{ state: f.status, severity: 'BUSY' }} />
+      ) : (
+        <Action label="Look now" icon={RefreshCw} whole op={api.CheckProjectTags} variables={{ name, apply: false }} />
+      )}
+      <Opens
+        label={f?.schedule ? 'Change the schedule' : 'Follow the tags'}
+        icon={CalendarClock}
+        whole
+        dialog={() => <FollowDialog name={name} before={f?.schedule ? f : undefined} />}
+      />
+      {f?.schedule && (
+        <Action
+          label="Stop following"
+          icon={Square}
+          whole
+          op={api.UnfollowProject}
+          variables={{ name }}
+          affects="the schedule ends, and so does a rehearsal that it has begun. The apps keep their images"
+        />
+      )}
     </>
   );
   return (
     <>
-      <Card title="Image tags" icon={Tag} actions={loaded.data && actions} hint={<>
-        {f?.schedule ? <>New images are rehearsed, {f.apply ? 'and applied if they pass' : 'but not applied'}. Next look <Ago at={f.nextAt} /> (<code>{f.schedule}</code>, {f.timeZone}).</> : 'The server can look for new images on a schedule, and rehearse them.'}
-        {f?.lookedAt && <> Last look <Ago at={f.lookedAt} />.</>}</>}>
+      <Card
+        title="Image tags"
+        icon={Tag}
+        actions={loaded.data && actions}
+        hint={
+          <>
+            {f?.schedule ? (
+              <>
+                New images are rehearsed, {f.apply ? 'and applied if they pass' : 'but not applied'}. Next look{' '}
+                <Ago at={f.nextAt} /> (<code>{f.schedule}</code>, {f.timeZone}).
+              </>
+            ) : (
+              'The server can look for new images on a schedule, and rehearse them.'
+            )}
+            {f?.lookedAt && (
+              <>
+                {' '}
+                Last look <Ago at={f.lookedAt} />.
+              </>
+            )}
+          </>
+        }
+      >
         <Trouble of={loaded} />
-        {f?.problem && <p className="error">The last look was incomplete: <bdi>{f.problem}</bdi></p>}
-        {f && <Table label="tags" rows={f.tags} id={(t) => `${t.reference}@${t.running}`} empty="No app runs an image that was pulled by a tag." columns={[
-          { title: 'Tag', long: true, cell: (t) => <><bdi className="name">{t.reference}</bdi><Note>{some(t.apps)}</Note></> },
-          { title: 'State', cell: (t) => <State of={verdictOfTag(t)} /> },
-          { title: 'Running', cell: (t) => <Digest of={t.running} /> },
-          { title: 'In the registry', cell: (t) => <Digest of={t.latest} /> },
-        ]} />}
+        {f?.problem && (
+          <p className="error">
+            The last look was incomplete: <bdi>{f.problem}</bdi>
+          </p>
+        )}
+        {f && (
+          <Table
+            label="tags"
+            rows={f.tags}
+            id={(t) => `${t.reference}@${t.running}`}
+            empty="No app runs an image that was pulled by a tag."
+            columns={[
+              {
+                title: 'Tag',
+                long: true,
+                cell: (t) => (
+                  <>
+                    <bdi className="name">{t.reference}</bdi>
+                    <Note>{some(t.apps)}</Note>
+                  </>
+                ),
+              },
+              { title: 'State', cell: (t) => <State of={verdictOfTag(t)} /> },
+              { title: 'Running', cell: (t) => <Digest of={t.running} /> },
+              { title: 'In the registry', cell: (t) => <Digest of={t.latest} /> },
+            ]}
+          />
+        )}
       </Card>
       {f && f.updates.length > 0 && <TagUpdates name={name} of={f} />}
     </>
@@ -64,17 +124,44 @@ export function Following({ name }: { name: string }): ReactNode {
 function TagUpdates({ name, of: { updates, tags, status } }: { name: string; of: Followed }): ReactNode {
   const waits = status === 'IDLE' && tags.some((t) => t.latest !== t.running && !t.rejected);
   const apply = (
-    <Buttons><Action label="Apply" about="the update" icon={Rocket} look="small" whole op={api.CheckProjectTags} variables={{ name, apply: true }} command={`muster project follow ${name} --now --apply`} affects="the newest images are rehearsed on the present data, and deployed if they pass" /></Buttons>
+    <Buttons>
+      <Action
+        label="Apply"
+        about="the update"
+        icon={Rocket}
+        look="small"
+        whole
+        op={api.CheckProjectTags}
+        variables={{ name, apply: true }}
+        command={`muster project follow ${name} --now --apply`}
+        affects="the newest images are rehearsed on the present data, and deployed if they pass"
+      />
+    </Buttons>
   );
   return (
     <Card title="Updates from tags" icon={History}>
-      <Table label="updates" rows={updates} id={(u) => u.at} empty="" columns={[
-        { title: 'Apps', cell: (u) => <b>{some(u.tags.flatMap((t) => t.apps))}</b> },
-        { title: 'Result', cell: (u) => <State of={outcomes[u.outcome]} /> },
-        { title: 'Details', long: true, cell: (u) => <>{u.rehearsalId && <RehearsalLink id={u.rehearsalId} />}<Note>{[u.version > 0 && `Version ${u.version}`, sentence(u.reason)].filter(Boolean).join(' · ')}</Note></> },
-        { title: 'Found', cell: (u) => <Ago at={u.at} /> },
-        { title: 'Actions', cell: (u) => waits && u === updates[0] && u.outcome === 'PASSED' && apply },
-      ]} />
+      <Table
+        label="updates"
+        rows={updates}
+        id={(u) => u.at}
+        empty=""
+        columns={[
+          { title: 'Apps', cell: (u) => <b>{some(u.tags.flatMap((t) => t.apps))}</b> },
+          { title: 'Result', cell: (u) => <State of={outcomes[u.outcome]} /> },
+          {
+            title: 'Details',
+            long: true,
+            cell: (u) => (
+              <>
+                {u.rehearsalId && <RehearsalLink id={u.rehearsalId} />}
+                <Note>{[u.version > 0 && `Version ${u.version}`, sentence(u.reason)].filter(Boolean).join(' · ')}</Note>
+              </>
+            ),
+          },
+          { title: 'Found', cell: (u) => <Ago at={u.at} /> },
+          { title: 'Actions', cell: (u) => waits && u === updates[0] && u.outcome === 'PASSED' && apply },
+        ]}
+      />
     </Card>
   );
 }
@@ -82,15 +169,35 @@ function TagUpdates({ name, of: { updates, tags, status } }: { name: string; of:
 function FollowDialog({ name, before }: { name: string; before?: Followed }): ReactNode {
   const { client } = useConsole();
   const submit = async (form: FormData): Promise<undefined> => {
-    const input = { name, schedule: textOf(form, 'schedule'), timeZone: textOf(form, 'zone'), apply: form.has('apply') };
+    const input = {
+      name,
+      schedule: textOf(form, 'schedule'),
+      timeZone: textOf(form, 'zone'),
+      apply: form.has('apply'),
+    };
     await client.run(api.FollowProject, { input });
   };
   return (
     <Ask title={`Follow the tags of ${name}`} submit="Save" onSubmit={submit}>
-      <p>When a tag has moved, the server rehearses the update and sends the result to the alert targets. It does so with the rights of your key.</p>
+      <p>
+        When a tag has moved, the server rehearses the update and sends the result to the alert targets. It does so with
+        the rights of your key.
+      </p>
       <div className="fields">
-        <Input label="Schedule" name="schedule" required autoFocus defaultValue={before?.schedule ?? '0 4 * * *'} hint="0 4 * * * is every night at 4:00." />
-        <Input label="Time zone" name="zone" defaultValue={before?.timeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone} hint="Such as Europe/Berlin." />
+        <Input
+          label="Schedule"
+          name="schedule"
+          required
+          autoFocus
+          defaultValue={before?.schedule ?? '0 4 * * *'}
+          hint="0 4 * * * is every night at 4:00."
+        />
+        <Input
+          label="Time zone"
+          name="zone"
+          defaultValue={before?.timeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone}
+          hint="Such as Europe/Berlin."
+        />
       </div>
       <Check label="Apply updates that pass" name="apply" defaultChecked={before?.apply} />
     </Ask>

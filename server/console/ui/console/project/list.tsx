@@ -97,16 +97,14 @@ function ProjectCard({ project, reach }: { project: ProjectSummaryFragment; reac
   return (
     <article className="card project-card" data-id={project.name}>
       <div className="project-head">
-        <span className="emblem">
-{project.copy ? <Copy /> : <Layers />}
-        </span>
+        <span className="emblem">{project.copy ? <Copy /> : <Layers />}</span>
         <div>
           <h2>
             <Name kind="PROJECT" id={project.name} />
           </h2>
           <small>
-{project.copy && `Copy of ${project.copy.copyOf} · `}
-{url ? <ExternalLink url={url} /> : 'No host'}
+            {project.copy && `Copy of ${project.copy.copyOf} · `}
+            {url ? <ExternalLink url={url} /> : 'No host'}
             {urls.length > 1 && ` +${urls.length - 1}`}
           </small>
         </div>
@@ -130,8 +128,12 @@ function ProjectCard({ project, reach }: { project: ProjectSummaryFragment; reac
       {url && <Requests requests={total('requests')} errors={total('errors')} />}
       <div className="project-foot">
         <span>{counted(apps.length, 'app')}</span>
-{project.copy && <span>Expires <Ago at={project.copy.expiresAt} /></span>}
-{latest && !project.copy && (
+        {project.copy && (
+          <span>
+            Expires <Ago at={project.copy.expiresAt} />
+          </span>
+        )}
+        {latest && !project.copy && (
           <span>
             Version {project.applied?.version} · <Ago at={latest.createdAt} />
           </span>

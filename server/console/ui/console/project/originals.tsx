@@ -9,7 +9,11 @@ export const useOriginals = (): Map<string, string> => use(Context);
 
 // Originals loads them once for all pages.
 export function Originals({ children }: { children: ReactNode }): ReactNode {
-  const { data = [] } = usePages(CopyNames, {}, { pick: (result) => result.projects, concerns: ofKinds('PROJECT_COPY'), pages: Infinity });
+  const { data = [] } = usePages(
+    CopyNames,
+    {},
+    { pick: (result) => result.projects, concerns: ofKinds('PROJECT_COPY'), pages: Infinity },
+  );
   const originals = new Map(data.flatMap(({ node }) => (node.copy ? [[node.name, node.copy.copyOf]] : [])));
   return <Context value={originals}>{children}</Context>;
 }

@@ -45,7 +45,7 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
     { name },
     { pick: (result) => result.volumes, concerns: ofKinds('VOLUME', 'PROJECT'), pages: Infinity, every: pollEvery },
   );
-const rehearsals = useQuery(api.RehearsalList, { project: name }, ofKinds('REHEARSAL'));
+  const rehearsals = useQuery(api.RehearsalList, { project: name }, ofKinds('REHEARSAL'));
   const project = loaded.data?.project;
   const above = <a href={href('projects')}>Projects</a>;
   if (at) return <PastApps project={name} />;
@@ -64,7 +64,7 @@ const rehearsals = useQuery(api.RehearsalList, { project: name }, ofKinds('REHEA
   const volumes = stored.data?.map((edge) => edge.node) ?? [];
   const volumeNames = volumeNamesOf(project, volumes);
   const hasApps = project.apps.length > 0;
-const isOriginal = project.versions.length > 0 && !project.copy;
+  const isOriginal = project.versions.length > 0 && !project.copy;
   return (
     <Page
       title={project.name}
@@ -75,9 +75,9 @@ const isOriginal = project.versions.length > 0 && !project.copy;
       source={{ op: api.ProjectPage, variables: { name }, command: `muster project show ${quoted(name)}` }}
     >
       <Trouble of={{ ...loaded, error: loaded.error ?? stored.error }} />
-{project.copy && <CopyNotice copy={project.copy} />}
-{project.applied?.undo && <UndoNotice undo={project.applied.undo} />}
-<RehearsalNotice of={rehearsals.data?.rehearsals[0]} />
+      {project.copy && <CopyNotice copy={project.copy} />}
+      {project.applied?.undo && <UndoNotice undo={project.applied.undo} />}
+      <RehearsalNotice of={rehearsals.data?.rehearsals[0]} />
       <Problems project={project} />
       <Sections
         label="Parts of the project"
@@ -93,8 +93,13 @@ const isOriginal = project.versions.length > 0 && !project.copy;
           ),
           Logs: hasApps && <AppLogs apps={project.apps} />,
           Versions: project.versions.length > 0 && <Versions project={project} />,
-Updates: isOriginal && <><Following name={project.name} /><Rehearsals project={project.name} loaded={rehearsals} /></>,
-Copies: (isOriginal || project.copies.length > 0) && <Copies project={project} volumes={volumeNames} />,
+          Updates: isOriginal && (
+            <>
+              <Following name={project.name} />
+              <Rehearsals project={project.name} loaded={rehearsals} />
+            </>
+          ),
+          Copies: (isOriginal || project.copies.length > 0) && <Copies project={project} volumes={volumeNames} />,
           Variables: mayDeploy && project.applied && <Variables project={project.name} />,
           Data: volumeNames.length > 0 && (
             <>
@@ -120,7 +125,8 @@ function Origin({
     applied,
     versions: [latest],
     closed,
-    allowed, copy,
+    allowed,
+    copy,
   },
 }: {
   project: Project;
@@ -199,7 +205,7 @@ function Problems({ project }: { project: Project }): ReactNode {
             dialog={() => <RollbackDialog project={project} version={good} />}
           />
         )}
-<OffersUndo project={project} />
+        <OffersUndo project={project} />
         {apps.some((app) => app.member && ['NODE_LOST', 'VOLUME_LOST', 'VOLUME_MISSING'].includes(app.reasonCode)) && (
           <Action
             label="Recover"

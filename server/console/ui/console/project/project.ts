@@ -8,11 +8,13 @@ export type Volume = NonNullable<ProjectVolumesQuery['volumes']>['edges'][number
 export const isProblem = ({ severity }: Verdict): boolean => severity === 'CRITICAL' || severity === 'WARNING';
 
 export const verdictOfCopy = ({ status }: CopyFactsFragment): Verdict => ({
-state: status, severity: ({ RESTORING: 'BUSY', STARTED: 'IDLE', FAILED: 'CRITICAL', REMOVING: 'BUSY' } as const)[status] });
+  state: status,
+  severity: ({ RESTORING: 'BUSY', STARTED: 'IDLE', FAILED: 'CRITICAL', REMOVING: 'BUSY' } as const)[status],
+});
 
 // verdictOf returns the state of a project. One whose apps were deployed one by one has no status of its own.
 export function verdictOf({ applied, apps, copy }: ProjectSummaryFragment): Verdict {
-if (copy && copy.status !== 'STARTED') return verdictOfCopy(copy);
+  if (copy && copy.status !== 'STARTED') return verdictOfCopy(copy);
   const state = applied?.status;
   if (state === 'FAILED') return { state, severity: 'CRITICAL' };
   if (state === 'DEPLOYING' || state === 'REMOVING') return { state, severity: 'BUSY' };

@@ -26,7 +26,12 @@ export const results: Record<api.RehearsalResult, Verdict> = {
 };
 
 const checkNames: Record<api.RehearsalCheckKind, string> = {
-  READY: 'Becomes ready', ONE_SHOT: 'Runs to its end', STABLE: 'Keeps running', HOST: 'Answers requests', COMMAND: 'Passes its own check' };
+  READY: 'Becomes ready',
+  ONE_SHOT: 'Runs to its end',
+  STABLE: 'Keeps running',
+  HOST: 'Answers requests',
+  COMMAND: 'Passes its own check',
+};
 
 const numberIn = (id: string): string => id.slice(id.lastIndexOf('.') + 1);
 
@@ -37,22 +42,62 @@ export const RehearsalLink = ({ id }: { id: string }): ReactNode => (
 // RehearsalNotice shows a rehearsal while it runs.
 export function RehearsalNotice({ of }: { of?: Summary }): ReactNode {
   if (!of || of.status === 'ENDED') return null;
-  return <Card icon={FlaskConical} title={<RehearsalLink id={of.id} />} hint={<bdi>{sentence(of.statusReason)}</bdi>} actions={<State of={results[of.result]} />} />;
+  return (
+    <Card
+      icon={FlaskConical}
+      title={<RehearsalLink id={of.id} />}
+      hint={<bdi>{sentence(of.statusReason)}</bdi>}
+      actions={<State of={results[of.result]} />}
+    />
+  );
 }
 
-export function Rehearsals({ project, loaded }: { project: string; loaded: Loaded<api.RehearsalListQuery> }): ReactNode {
+export function Rehearsals({
+  project,
+  loaded,
+}: {
+  project: string;
+  loaded: Loaded<api.RehearsalListQuery>;
+}): ReactNode {
   const may = useMay('OPERATOR', true);
   return (
-    <Card title="Rehearsals" icon={FlaskConical} hint="A rehearsal tries an update on an isolated copy with the real data."
-      actions={may && <a className="button" href={href('new-project', project)}><FilePenLine />Edit and rehearse</a>}>
+    <Card
+      title="Rehearsals"
+      icon={FlaskConical}
+      hint="A rehearsal tries an update on an isolated copy with the real data."
+      actions={
+        may && (
+          <a className="button" href={href('new-project', project)}>
+            <FilePenLine />
+            Edit and rehearse
+          </a>
+        )
+      }
+    >
       <Trouble of={loaded} />
-      {loaded.data && <Table label="rehearsals" rows={loaded.data.rehearsals} id={(r) => r.id} empty="No update was rehearsed yet." columns={[
-        { title: 'Rehearsal', cell: (r) => <RehearsalLink id={r.id} /> },
-        { title: 'Result', cell: (r) => <State of={results[r.result]} /> },
-        { title: 'Details', long: true, cell: (r) => <bdi className="clamp">{r.version > 0 ? `Applied as version ${r.version}` : sentence(r.notApplied || r.statusReason)}</bdi> },
-        { title: 'Began', cell: (r) => <Ago at={r.createdAt} /> },
-        { title: 'By', wide: true, cell: (r) => <bdi>{r.actor}</bdi> },
-      ]} />}
+      {loaded.data && (
+        <Table
+          label="rehearsals"
+          rows={loaded.data.rehearsals}
+          id={(r) => r.id}
+          empty="No update was rehearsed yet."
+          columns={[
+            { title: 'Rehearsal', cell: (r) => <RehearsalLink id={r.id} /> },
+            { title: 'Result', cell: (r) => <State of={results[r.result]} /> },
+            {
+              title: 'Details',
+              long: true,
+              cell: (r) => (
+                <bdi className="clamp">
+                  {r.version > 0 ? `Applied as version ${r.version}` : sentence(r.notApplied || r.statusReason)}
+                </bdi>
+              ),
+            },
+            { title: 'Began', cell: (r) => <Ago at={r.createdAt} /> },
+            { title: 'By', wide: true, cell: (r) => <bdi>{r.actor}</bdi> },
+          ]}
+        />
+      )}
     </Card>
   );
 }
@@ -69,22 +114,70 @@ export function RehearsalPage({ project, id }: { project: string; id: string }):
   const r = loaded.data?.rehearsal;
   const command = `muster project rehearsal ${quoted(project)} ${quoted(numberIn(id))}`;
   return (
-    <Page title={`Rehearsal ${numberIn(id)}`} above={<a href={href('projects', project, { tab: 'updates' })}>{project}</a>}
+    <Page
+      title={`Rehearsal ${numberIn(id)}`}
+      above={<a href={href('projects', project, { tab: 'updates' })}>{project}</a>}
       beside={r && <State of={results[r.result]} />}
-      below={r && <>Began <Ago at={r.createdAt} /> by <bdi>{r.actor}</bdi>{r.dataAt && <>, on the data of <Time at={r.dataAt} /></>}</>}
-      actions={r?.result === 'PENDING' ? <Action label="Stop" about="the rehearsal" icon={X} whole op={api.CancelRehearsal} variables={{ id }} affects={`its copy is removed, and ${r.project} is not updated`} />
-        : may && r?.status === 'ENDED' && r.version === 0 && <a className="button" href={href('new-project', r.project)}><FilePenLine />Edit and deploy</a>}
-      source={{ op: api.RehearsalPage, variables: { id }, command }}>
+      below={
+        r && (
+          <>
+            Began <Ago at={r.createdAt} /> by <bdi>{r.actor}</bdi>
+            {r.dataAt && (
+              <>
+                , on the data of <Time at={r.dataAt} />
+              </>
+            )}
+          </>
+        )
+      }
+      actions={
+        r?.result === 'PENDING' ? (
+          <Action
+            label="Stop"
+            about="the rehearsal"
+            icon={X}
+            whole
+            op={api.CancelRehearsal}
+            variables={{ id }}
+            affects={`its copy is removed, and ${r.project} is not updated`}
+          />
+        ) : (
+          may &&
+          r?.status === 'ENDED' &&
+          r.version === 0 && (
+            <a className="button" href={href('new-project', r.project)}>
+              <FilePenLine />
+              Edit and deploy
+            </a>
+          )
+        )
+      }
+      source={{ op: api.RehearsalPage, variables: { id }, command }}
+    >
       <Trouble of={loaded} />
-      {r === null && <Empty icon={FlaskConical} title="No such rehearsal">A project retains its last ten.</Empty>}
-      {r && <>
-        <Card title={describeEffect(r)} icon={FlaskConical} hint={<bdi role="status">{sentence(r.notApplied || r.statusReason)}</bdi>}
-          actions={(r.status === 'CONTROL' || r.status === 'TRYING') && <Name kind="PROJECT" id={r.copy} name="See the copy" />}>
-          <Steps of={r} />
-        </Card>
-        <Checks of={r} />
-        {may && r.result !== 'PENDING' && <Log id={id} />}
-      </>}
+      {r === null && (
+        <Empty icon={FlaskConical} title="No such rehearsal">
+          A project retains its last ten.
+        </Empty>
+      )}
+      {r && (
+        <>
+          <Card
+            title={describeEffect(r)}
+            icon={FlaskConical}
+            hint={<bdi role="status">{sentence(r.notApplied || r.statusReason)}</bdi>}
+            actions={
+              (r.status === 'CONTROL' || r.status === 'TRYING') && (
+                <Name kind="PROJECT" id={r.copy} name="See the copy" />
+              )
+            }
+          >
+            <Steps of={r} />
+          </Card>
+          <Checks of={r} />
+          {may && r.result !== 'PENDING' && <Log id={id} />}
+        </>
+      )}
     </Page>
   );
 }
@@ -106,12 +199,24 @@ function Steps({ of: r }: { of: Rehearsal }): ReactNode {
   const steps: [string, Verdict, string][] = [
     ['Copy the data', verdict(0), took(r.copyTime)],
     [`Run version ${r.baseVersion}`, verdict(1), took(r.controlTime)],
-    ['Try the update', verdict(2), [took(r.updateTime), took(r.migrationTime, 'Migrations')].filter(Boolean).join(' · ')],
+    [
+      'Try the update',
+      verdict(2),
+      [took(r.updateTime), took(r.migrationTime, 'Migrations')].filter(Boolean).join(' · '),
+    ],
     ['Remove the copy', removal[r.status] ?? later, ''],
   ];
   return (
     <ol className="project-steps" aria-label="Steps">
-      {steps.map(([title, state, time], k) => <li key={title}><b>{k + 1}. {title}</b><State of={state} /><small className="muted">{time}</small></li>)}
+      {steps.map(([title, state, time], k) => (
+        <li key={title}>
+          <b>
+            {k + 1}. {title}
+          </b>
+          <State of={state} />
+          <small className="muted">{time}</small>
+        </li>
+      ))}
     </ol>
   );
 }
@@ -120,13 +225,30 @@ function Checks({ of }: { of: Rehearsal }): ReactNode {
   const finding = (text: string): ReactNode => (text ? <bdi>{sentence(text)}</bdi> : <None text="Not checked" />);
   return (
     <Card title="Checks" icon={ListChecks}>
-      <Table label="checks" rows={[...of.checks].sort((a, b) => Number(a.passed) - Number(b.passed))} id={(c) => `${c.app} ${c.kind} ${c.host}`} empty="Nothing was checked so far." columns={[
-        { title: 'App', cell: (c) => <b>{c.app}</b> },
-        { title: 'Check', cell: (c) => <>{checkNames[c.kind]}<Note>{c.host}</Note></> },
-        { title: `Version ${of.baseVersion}`, long: true, cell: (c) => finding(c.before) },
-        { title: 'The update', long: true, cell: (c) => finding(c.after) },
-        { title: 'Result', cell: (c) => (c.after || !c.passed) && <State of={c.passed ? results.PASSED : results.FAILED} /> },
-      ]} />
+      <Table
+        label="checks"
+        rows={[...of.checks].sort((a, b) => Number(a.passed) - Number(b.passed))}
+        id={(c) => `${c.app} ${c.kind} ${c.host}`}
+        empty="Nothing was checked so far."
+        columns={[
+          { title: 'App', cell: (c) => <b>{c.app}</b> },
+          {
+            title: 'Check',
+            cell: (c) => (
+              <>
+                {checkNames[c.kind]}
+                <Note>{c.host}</Note>
+              </>
+            ),
+          },
+          { title: `Version ${of.baseVersion}`, long: true, cell: (c) => finding(c.before) },
+          { title: 'The update', long: true, cell: (c) => finding(c.after) },
+          {
+            title: 'Result',
+            cell: (c) => (c.after || !c.passed) && <State of={c.passed ? results.PASSED : results.FAILED} />,
+          },
+        ]}
+      />
     </Card>
   );
 }

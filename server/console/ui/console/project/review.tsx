@@ -37,7 +37,7 @@ export function Review({ draft }: { draft: Draft }): ReactNode {
   const questions = questionsOf(draft);
   const consents = questions.length === 0 || accepted === questions.join();
   const deploys = draft.current && result?.plan && (result.plan.changed || result.staleImages.length > 0);
-const isCopy = useOriginals().has(result?.name ?? '');
+  const isCopy = useOriginals().has(result?.name ?? '');
   const blocked = progress !== '' || !consents;
   return (
     <div className="plan">
@@ -86,7 +86,14 @@ const isCopy = useOriginals().has(result?.name ?? '');
         )}
         {deploys && (
           <div className="plan-deploy">
-{!blocked && !isCopy && result.plan!.baseVersion > 0 && <Opens label="Rehearse first" icon={FlaskConical} sends={RehearseCompose.text} dialog={() => <RehearseDialog draft={draft} />} />}
+            {!blocked && !isCopy && result.plan!.baseVersion > 0 && (
+              <Opens
+                label="Rehearse first"
+                icon={FlaskConical}
+                sends={RehearseCompose.text}
+                dialog={() => <RehearseDialog draft={draft} />}
+              />
+            )}
             <button className="primary" aria-disabled={blocked} onClick={() => blocked || draft.deploy()}>
               <Rocket />
               {progress || (consents ? 'Deploy' : 'Accept the warning to deploy')}
@@ -181,7 +188,11 @@ function Options({ draft }: { draft: Draft }): ReactNode {
           Pull the images again
         </Choice>
       )}
-{(input.backup === false || Boolean(plan?.backsUp.length)) && <Choice checked={input.backup === false} onChange={(skip) => draft.plan({ backup: skip ? false : undefined })}>Deploy without a backup</Choice>}
+      {(input.backup === false || Boolean(plan?.backsUp.length)) && (
+        <Choice checked={input.backup === false} onChange={(skip) => draft.plan({ backup: skip ? false : undefined })}>
+          Deploy without a backup
+        </Choice>
+      )}
       {plan?.baseVersion === 0 && (
         <Choice checked={input.close === false} onChange={(open) => draft.plan({ close: open ? false : undefined })}>
           Let other projects connect to its apps
@@ -224,12 +235,22 @@ function HostDialog({ draft, services }: { draft: Draft; services: Result['servi
 }
 
 function RehearseDialog({ draft }: { draft: Draft }): ReactNode {
-const mounts = draft.result?.plan?.apps.flatMap((app) => app.plan?.volumes ?? []) ?? [];
-const volumes = new Set(mounts.filter((mount) => mount.volume && mount.use !== 'NEW').map((mount) => mount.volume));
-const start = (form: FormData): void => draft.deploy({ only: !form.has('apply'), without: form.getAll('without') as string[], timeout: textOf(form, 'timeout') || undefined });
-return <Ask title="Rehearse this update" submit="Rehearse" onSubmit={start}>
-<p>The project is backed up. An isolated copy runs the present version on that data, and then the new one.</p>
-<Check label="Deploy it if it passes" name="apply" defaultChecked />
-<Advanced><Input label="Time limit" name="timeout" placeholder="1h" /><VolumeChoices names={[...volumes]} /></Advanced>
-</Ask>;
+  const mounts = draft.result?.plan?.apps.flatMap((app) => app.plan?.volumes ?? []) ?? [];
+  const volumes = new Set(mounts.filter((mount) => mount.volume && mount.use !== 'NEW').map((mount) => mount.volume));
+  const start = (form: FormData): void =>
+    draft.deploy({
+      only: !form.has('apply'),
+      without: form.getAll('without') as string[],
+      timeout: textOf(form, 'timeout') || undefined,
+    });
+  return (
+    <Ask title="Rehearse this update" submit="Rehearse" onSubmit={start}>
+      <p>The project is backed up. An isolated copy runs the present version on that data, and then the new one.</p>
+      <Check label="Deploy it if it passes" name="apply" defaultChecked />
+      <Advanced>
+        <Input label="Time limit" name="timeout" placeholder="1h" />
+        <VolumeChoices names={[...volumes]} />
+      </Advanced>
+    </Ask>
+  );
 }

@@ -15,9 +15,15 @@ export const projectSections: Section[] = [
     icon: Layers,
     keywords: 'stacks compose',
     render: ({ id, params }) => {
-const rehearsal = params.get('rehearsal');
-if (rehearsal) return <PresentOnly title="Rehearsals"><RehearsalPage key={rehearsal} project={id} id={rehearsal} /></PresentOnly>;
-return id ? <ProjectPage key={id} name={id} /> : <ProjectsPage />; },
+      const rehearsal = params.get('rehearsal');
+      if (rehearsal)
+        return (
+          <PresentOnly title="Rehearsals">
+            <RehearsalPage key={rehearsal} project={id} id={rehearsal} />
+          </PresentOnly>
+        );
+      return id ? <ProjectPage key={id} name={id} /> : <ProjectsPage />;
+    },
   },
   {
     page: 'new-project',

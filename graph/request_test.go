@@ -17,7 +17,7 @@ func safeToRepeat() map[string]string {
 			cordonNode uncordonNode drainNode labelNode removeNode forgetNode releaseBrake removeServer
 			startInstance stopInstance adoptInstance terminateInstance labelInstance
 			startService stopService removeService scaleApp stopApp startApp removeApp pauseRollout resumeRollout
-			closeProject openProject allowProject moveProject cancelProjectMove recoverApp recoverProject
+			closeProject openProject allowProject moveProject cancelProjectMove cancelRehearsal recoverApp recoverProject
 			addHostCertificate removeHostCertificate setConsoleHost setForwarding addAlertTarget removeAlertTarget
 			followProject unfollowProject checkProjectTags
 			deregister verifyFeed pullImage removeImage pruneImages loginRegistry logoutRegistry
@@ -49,6 +49,8 @@ func requestCases() map[string][2]string {
 		"launchOneOff":         {`id: "shop/web"`, "service { id }"},
 		"applyProject":         {`name: "p", apps: [{app: {name: "a", command: ["serve"]}}]`, "plan { version }"},
 		"applyCompose":         {`name: "p", file: "services: {a: {image: shop, command: serve}}"`, "plan { version }"},
+		"rehearseProject":      {`update: {name: "blog", takeOver: true, apps: [{app: {name: "a", command: ["serve"]}}]}`, "rehearsal { id }"},
+		"rehearseCompose":      {`update: {name: "blog", takeOver: true, file: "services: {a: {image: shop, command: serve}}"}`, "rehearsal { id }"},
 		"rollbackProject":      {`name: "blog", version: 1`, "plan { version }"},
 		"removeProject":        {`name: "blog"`, "__typename"},
 		"stopProject":          {`name: "blog"`, "apps"},

@@ -26,6 +26,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/nodesync"
 	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/rehearsals"
 	"github.com/muster-cloud/muster/registry/internal/traffic"
 	"github.com/muster-cloud/muster/registry/internal/versions"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -55,6 +56,7 @@ type Registry struct {
 	hosts      *hosts.Area
 	jobs       *jobs.Area
 	versions   *versions.Area
+	rehearsals *rehearsals.Area
 }
 
 // connectAreas creates the areas. Each calls only areas that are created before it.
@@ -102,6 +104,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Fleet:      r.fleet,
 		Apps:       r.apps,
 	})
+	r.rehearsals = rehearsals.New(c, rehearsals.Areas{AgentCalls: r.agentcalls, Backups: r.backups, Versions: r.versions})
 	r.nodesync = nodesync.New(c, nodesync.Areas{
 		Network:    r.network,
 		Volumes:    r.volumes,
@@ -209,7 +212,7 @@ func (r *Registry) Run(ctx context.Context) error {
 	recordHosts := func(ctx context.Context) error { return hosts.RecordStatuses(ctx, r.hosts) }
 	err := core.RunAll(ctx, r.core.Commits.Run, r.core.WriteRefusals, r.collectGarbage, r.heartbeats.Run, r.catalog.Run,
 		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.jobs.Run, r.versions.Run, recordHosts,
-		r.backups.Run, r.disaster.Run, r.insight.Run, r.traffic.Run, r.hosts.Run)
+		r.backups.Run, r.rehearsals.Run, r.disaster.Run, r.insight.Run, r.traffic.Run, r.hosts.Run)
 	flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 	r.core.FlushLastRefusals(flush)

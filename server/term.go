@@ -91,6 +91,8 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 		RefuseCaller: refuseCaller,
 		WriteError:   writeError,
 	})
+	t.registry.RunCommand = t.execs.RunCommand
+	t.registry.RequestHost = t.execs.RequestHost
 	t.handler = ownPages(o.AllowedOrigins, t.mux())
 	return t, nil
 }

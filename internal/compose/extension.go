@@ -37,6 +37,7 @@ func (s *Service) translateExtension() {
 		"before_backup":    command{&app.BeforeBackup},
 		"after_backup":     command{&app.AfterBackup},
 		"verify_every":     &app.VerifyEvery,
+		"rehearsal_check":  command{&s.RehearsalCheck},
 	})
 	s.translateSecretEnv(secretEnv)
 	s.translateJobs(jobs)

@@ -41,7 +41,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 		backupCommand(cli), recoverCommand(cli), moveCommand(cli),
 		closing,
 		verbCommand(cli, "open", "Accept connections from every instance again", (*client.Client).OpenProject),
-		allowCommand(cli), isolateCommand(cli), followCommand(cli))
+		allowCommand(cli), isolateCommand(cli), rehearsalCommand(cli), followCommand(cli))
 }
 
 func completeProjects(

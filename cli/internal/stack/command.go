@@ -26,6 +26,7 @@ ended. The same file again changes nothing, and muster project rollback undoes a
 
 const upExamples = `  muster up --check
   muster up --wait
+  muster up --rehearse --wait
   muster up -f compose.yaml -f live.yaml -p shop --plan
   muster up --host web=shop.example --wait`
 
@@ -39,6 +40,7 @@ type upFlags struct {
 	consent                      consent
 	builder                      string
 	backup                       optionalBool
+	rehearsal                    rehearsalFlags
 
 	check, plan, prune, open, pull, noBuild bool
 
@@ -69,6 +71,7 @@ func UpCommand(cli *kit.CLI) *cobra.Command {
 	f.BoolVar(&flags.prune, "prune", false, "remove the services that are no longer in the file; volumes stay")
 	flags.declareQuestions(f)
 	flags.declareBackup(f)
+	flags.rehearsal.declare(f)
 	f.BoolVar(&flags.noDeps, "no-deps", false, "leave the dependencies of the named services as they are")
 	f.BoolVar(&flags.open, "open", false, "at the first deployment, let other projects connect to this one")
 	f.BoolVar(&flags.pull, "pull", false, "pull the images again, as with pull_policy: always")

@@ -53,6 +53,7 @@ type Result struct {
 	Questions []Question            `json:"questions,omitzero"`
 	// Variables is empty unless the project has some on the server.
 	Variables []composefile.VariableSource `json:"variables,omitzero"`
+	Rehearsal *model.Rehearsal             `json:"rehearsal,omitzero"`
 	// The other fields need --wait.
 	Status    model.ProjectStatus `json:"status,omitzero"`
 	Apps      []*client.App       `json:"apps,omitzero"`
@@ -79,7 +80,7 @@ func (u *up) run(ctx context.Context) error {
 	if u.flags.check || u.project.Files.Refusals() > 0 {
 		return u.reportCheck()
 	}
-	if err := u.deploy(ctx, u.prepareImages); err != nil || u.flags.plan {
+	if err := u.deploy(ctx, u.prepareImages); err != nil || u.flags.plan || u.flags.rehearsal.only {
 		return err
 	}
 	return u.finish(ctx)
@@ -119,7 +120,7 @@ func (u *up) deploy(ctx context.Context, prepareImages func(context.Context) err
 
 // readProject translates the files, with the decisions that the server remembers.
 func (u *up) readProject(ctx context.Context) error {
-	if err := u.flags.consent.normalizeCodes(); err != nil {
+	if err := cmp.Or(u.flags.consent.normalizeCodes(), u.flags.rehearsal.validate()); err != nil {
 		return err
 	}
 	source, err := u.flags.Source(u.CLI)
@@ -245,6 +246,9 @@ func (u *up) applyPlan(ctx context.Context, plan *model.ProjectPlan) error {
 	in.TakeOver = plan.TakesOver != ""
 	if plan.Closes != "" {
 		in.Close = new(!u.flags.open)
+	}
+	if u.flags.rehearsal.wanted && plan.Changed || u.flags.rehearsal.only {
+		return u.rehearse(ctx, in)
 	}
 	applied, err := u.api.ApplyProject(ctx, in)
 	if err != nil {

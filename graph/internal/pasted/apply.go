@@ -13,19 +13,9 @@ import (
 // Apply deploys a file as a version of its project, and returns the plan and the revision. INVALID: a key is refused;
 // LIMIT: a text is too large. The other errors are those of applyProject, with the line of their cause.
 func Apply(ctx context.Context, r *registry.Registry, in model.ComposeInput) (*model.ProjectPlan, int64, error) {
-	p, err := translate(ctx, r, in)
+	p, err := provide(ctx, r, in)
 	if err != nil {
 		return nil, 0, err
-	}
-	for _, f := range p.Files.Findings() {
-		if f.Verdict == composefile.Refused {
-			return nil, 0, model.Errorf(model.Invalid, "%s", withoutFlags(compose.Refusal(f).Error()))
-		}
-	}
-	for _, step := range []func(context.Context) error{p.complete, p.pullStaleImages, p.storeFiles} {
-		if err := step(ctx); err != nil {
-			return nil, 0, err
-		}
 	}
 	plan, revision, err := r.Versions().ApplyFile(ctx, p.input(), p.file(), in)
 	if err != nil {
@@ -34,6 +24,39 @@ func Apply(ctx context.Context, r *registry.Registry, in model.ComposeInput) (*m
 	p.WarnOfProxy(plan)
 	p.HideChanges(plan)
 	return plan, revision, nil
+}
+
+// Rehearse is Apply after a rehearsal.
+func Rehearse(ctx context.Context, r *registry.Registry, in model.RehearseComposeInput) (*model.Rehearsal, int64, error) {
+	p, err := provide(ctx, r, in.Update)
+	if err != nil {
+		return nil, 0, err
+	}
+	translated := model.RehearseProjectInput{Update: p.input(), Options: in.Options, RequestID: in.RequestID}
+	o, revision, err := r.RehearseProject(ctx, translated, p.file(), in)
+	if err != nil {
+		return nil, 0, p.ExplainError(err)
+	}
+	return o, revision, nil
+}
+
+// provide translates a file that has no refusal, and stores the images and files that it needs.
+func provide(ctx context.Context, r *registry.Registry, in model.ComposeInput) (*project, error) {
+	p, err := translate(ctx, r, in)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range p.Files.Findings() {
+		if f.Verdict == composefile.Refused {
+			return nil, model.Errorf(model.Invalid, "%s", withoutFlags(compose.Refusal(f).Error()))
+		}
+	}
+	for _, step := range []func(context.Context) error{p.complete, p.pullStaleImages, p.storeFiles} {
+		if err := step(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return p, nil
 }
 
 // pullStaleImages applies pull_policy. The registry pulls the missing images itself.

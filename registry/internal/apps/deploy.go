@@ -154,7 +154,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	if from.project {
 		a.EditMember()
 	}
-	release, err := r.merge(v, a, cmp.Or(from.restores, base), in)
+	release, err := r.merge(v, a, cmp.Or(from.restores, base), in, from.image)
 	if err == nil && !from.project {
 		err = projects.CheckNames(v, a, release)
 	}
@@ -242,16 +242,19 @@ func checkFeedName(v View, a *model.App) error {
 	return nil
 }
 
-// merge applies the input to a, and returns the release that results from base and the input.
+// merge applies the input to a, and returns the release that results from base and the input. pinned, unless
+// nil, replaces the image that these name.
 func (r *Area) merge(
-	v View, a *model.App, base *model.Release, in *model.DeployAppInput,
+	v View, a *model.App, base *model.Release, in *model.DeployAppInput, pinned *model.Image,
 ) (*model.Release, error) {
 	settings, requested, env := in.Onto(base.Settings, a.Requested, base.Env)
 	if settings.RegisterWhenStable == nil && state.CopyNamed(v, a.Project) != nil {
 		settings.RegisterWhenStable = []model.RegistrationSpec{} // a copy gets no default entry
 	}
 	image := base.Image()
-	if in.Image != nil || settings.Image == nil { // otherwise the image stays pinned
+	if pinned != nil {
+		image = pinned
+	} else if in.Image != nil || settings.Image == nil { // otherwise the image stays pinned
 		launch := model.LaunchInstanceInput{Image: model.DefaultImage}
 		if settings.Image != nil {
 			launch.Image = *settings.Image

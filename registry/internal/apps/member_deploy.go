@@ -16,6 +16,7 @@ type origin struct {
 	project  bool             // it is a part of a project's version
 	restores *model.Release   // to which the input is applied, instead of the app's target; may be nil
 	undo     *model.UndoPoint // to which its project returns; may be nil
+	image    *model.Image     // instead of the one that the settings name; may be nil
 }
 
 // PrepareMember checks an input, and replaces the checksums of its files by ids.
@@ -43,6 +44,18 @@ func (r *Area) DeployMember(
 	v View, w *Writes, in *model.DeployAppInput, restores *model.Release, actor string,
 ) (*Deployment, error) {
 	return r.deployApp(v, w, in, origin{actor: actor, project: true, restores: restores})
+}
+
+// PinnedDeployer returns DeployMember for an app that gets an image, whatever its name means by now.
+func PinnedDeployer(r *Area, image *model.Image) MemberDeployer {
+	return func(v View, w *Writes, in *model.DeployAppInput, old *model.Release, actor string) (*Deployment, error) {
+		return r.deployApp(v, w, in, origin{
+			actor:    actor,
+			project:  true,
+			restores: old,
+			image:    image,
+		})
+	}
 }
 
 // returnToCurrent ends the rollout of a, if a new release equals its current one. It returns that release, or nil.

@@ -53,7 +53,7 @@ func (r *Area) transientRelease(v View, w *Writes, a *model.App, in *model.Deplo
 	if err != nil {
 		return nil, err
 	}
-	release, err := r.merge(v, a.Clone(), &model.Release{}, in)
+	release, err := r.merge(v, a.Clone(), &model.Release{}, in, nil)
 	if err != nil {
 		return nil, err
 	}

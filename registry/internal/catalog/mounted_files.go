@@ -67,7 +67,7 @@ func needsFile(id string) func(state.User) bool {
 func mayFill(v View) func(state.User) bool {
 	isNew := func(f model.VolumeFill) bool { return !volumes.Exists(v, f.Volume) }
 	return func(u state.User) bool {
-		return u.Release != nil && u.Release.Status == model.ReleaseRollingOut ||
+		return u.Rehearsal != nil || u.Release != nil && u.Release.Status == model.ReleaseRollingOut ||
 			u.Pins && slices.ContainsFunc(u.Runtime().VolumeFills, isNew)
 	}
 }

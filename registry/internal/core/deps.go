@@ -44,6 +44,10 @@ type Deps struct {
 	RolloutStep func(step, app string)
 	// AlertSender delivers alerts; nil: targets are refused.
 	AlertSender AlertSender
+	// RunCommand runs a command in a service, and RequestHost returns the HTTP status with which an instance answers for
+	// a host, or 0. Without them, a rehearsal that needs them cannot tell.
+	RunCommand  func(context.Context, model.ServiceID, []string) (exited model.ExecExited, output string, err error)
+	RequestHost func(context.Context, model.InstanceID, model.Host) (status int, err error)
 }
 
 // Checkpointer is a Store that can copy its write-ahead log into its database file. Checkpoint returns false when it

@@ -119,10 +119,11 @@ func (r *Area) prepareRehearsal(
 	}
 	order := r.copyOrder(v, o)
 	order.AssumesBackups = true
-	if _, err := r.uses.Versions.PlanCopyOrder(ctx, order); err != nil {
+	plan, err := versions.PlanCopyOrder(ctx, r.uses.Versions, order)
+	if err != nil {
 		return nil, nil, err
 	}
-	held, err := versions.Hold(ctx, r.uses.Versions, update, func(after View) { recordUpdate(after, o) })
+	held, err := versions.Hold(ctx, r.uses.Versions, update, plan.Copy, func(after View) { recordUpdate(after, o) })
 	return o, held, err
 }
 
@@ -239,7 +240,7 @@ func recordUpdate(after View, o *state.Rehearsal) {
 		if checksum := model.UploadChecksum(release.Spec.DeployURL); checksum != "" {
 			work.Uploads = append(work.Uploads, checksum)
 		}
-		work.Files.FileMounts = append(work.Files.FileMounts, release.Spec.Runtime.FileMounts...)
+		work.Files.MountFiles = append(work.Files.MountFiles, release.Spec.Runtime.MountFiles...)
 		work.Files.VolumeFills = append(work.Files.VolumeFills, release.Spec.Runtime.VolumeFills...)
 	}
 }

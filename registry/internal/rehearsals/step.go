@@ -247,7 +247,7 @@ func (t *trial) orderCopy(ctx context.Context) error {
 			order.Backups[volume.Name] = volume.Backup
 		}
 	}
-	_, err := t.uses.Versions.OrderCopy(ctx, order)
+	_, err := versions.OrderCopy(ctx, t.uses.Versions, order)
 	return err
 }
 

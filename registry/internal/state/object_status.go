@@ -19,6 +19,9 @@ func objectStatus(o *model.Object) (status, reason string) {
 	case model.KindJobRun:
 		run := Runs.decode(o)
 		return string(run.Status), run.StatusReason
+	case model.KindRehearsal:
+		rehearsal := Rehearsals.decode(o)
+		return string(rehearsal.Status), rehearsal.StatusReason
 	case model.KindProblem:
 		p := Problems.decode(o)
 		return p.Status(), p.Summary

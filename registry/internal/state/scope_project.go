@@ -21,7 +21,9 @@ func (s Scope) SeesProject(name string) bool {
 	return s.All() || s.Project() != "" && (strings.ToLower(name) == s.Project() || s.seesCopy(name))
 }
 
-func (s Scope) seesCopy(name string) bool { return s.hasCopy != nil && s.hasCopy(strings.ToLower(name)) }
+func (s Scope) seesCopy(name string) bool {
+	return s.hasCopy != nil && s.hasCopy(strings.ToLower(name))
+}
 
 // WithCopiesIn returns the scope with the copies that its project has in a view.
 func (s Scope) WithCopiesIn(v View) Scope {
@@ -90,7 +92,8 @@ func (s Scope) seesObject(v View, o *model.Object) bool {
 	switch _, key, _ := strings.Cut(o.ID, ":"); o.Kind {
 	case model.KindProject, model.KindProjectMove:
 		return s.SeesProject(key)
-	case model.KindProjectVersion, model.KindJob, model.KindJobRun, model.KindSecret, model.KindProjectVariable:
+	case model.KindProjectVersion, model.KindJob, model.KindJobRun, model.KindSecret, model.KindProjectVariable,
+		model.KindRehearsal:
 		return s.SeesPath(key)
 	case model.KindProjectCopy: // also after its removal
 		return key == s.Project() || Copies.decode(o).CopyOf == s.Project()

@@ -43,6 +43,8 @@ const (
 	InstanceUser
 	// ServiceUser is a service that is not removed.
 	ServiceUser
+	// RehearsalUser is an update that waits for the end of its rehearsal.
+	RehearsalUser
 	// UserKinds is the number of kinds.
 	UserKinds
 )
@@ -50,7 +52,7 @@ const (
 // JobPrefix begins the name of a job in lists that also have apps.
 const JobPrefix = "job:"
 
-// User needs a resource. It has one of Release, Job, Instance and Service.
+// User needs a resource. It has one of Release, Job, Instance, Service and Rehearsal.
 type User struct {
 	Kind     UserKind
 	Release  *model.Release
@@ -58,6 +60,8 @@ type User struct {
 	Job      *Job
 	Instance *model.Instance
 	Service  *model.Service
+
+	Rehearsal *Rehearsal
 	// Pins reports that the server retains its image and its upload. That is false for a release to which only a
 	// rollback by number returns.
 	Pins bool
@@ -74,6 +78,8 @@ func (u User) Name() string {
 		return string(u.Instance.ID)
 	case ServiceUser:
 		return string(u.Service.ID)
+	case RehearsalUser:
+		return "rehearsal " + u.Rehearsal.ID
 	}
 	return fmt.Sprintf("release %d of %s", u.Release.Number, u.Release.Spec.Name)
 }
@@ -97,13 +103,15 @@ func (u User) Mounts() []model.VolumeMount {
 	return all
 }
 
-// Runtime returns the settings of a release or a service. Other users have none.
+// Runtime returns the settings of a release or a service, or the files of a rehearsal. Other users have none.
 func (u User) Runtime() model.Runtime {
 	switch {
 	case u.Release != nil:
 		return u.Release.Spec.Runtime
 	case u.Service != nil:
 		return u.Service.Runtime
+	case u.Rehearsal != nil:
+		return u.Rehearsal.Work.Files
 	}
 	return model.Runtime{}
 }

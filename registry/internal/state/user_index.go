@@ -19,11 +19,12 @@ const (
 
 // The first bytes of the ids in tableUser, in the order of UsersOf.
 const (
-	releaseRow  = "a"
-	jobRow      = "b"
-	instanceRow = "c"
-	serviceRow  = "d"
-	versionRow  = "e"
+	releaseRow   = "a"
+	jobRow       = "b"
+	instanceRow  = "c"
+	serviceRow   = "d"
+	versionRow   = "e"
+	rehearsalRow = "f"
 )
 
 // userRow lists the resources of one object.
@@ -70,6 +71,9 @@ func (row *userRow) resolve(v View) (User, bool) {
 	case serviceRow:
 		s := v.Service(model.ServiceID(row.object))
 		return User{Kind: ServiceUser, Service: s, Pins: true}, s != nil
+	case rehearsalRow:
+		o := Rehearsals.decode(tableObject.get(v, byID, row.object))
+		return User{Kind: RehearsalUser, Rehearsal: o, Pins: true}, v.Scope.SeesProject(o.Project)
 	}
 	return User{}, false // versions appear as their releases
 }
@@ -134,6 +138,8 @@ func objectUses(_ View, o *model.Object) (row *userRow) {
 		for _, name := range slices.AppendSeq(slices.Clip(j.Secrets), maps.Values(j.SecretEnv)) {
 			row.add(SecretName, SecretKey(j.Project, name))
 		}
+	case model.KindRehearsal:
+		row = rehearsalUses(o)
 	case model.KindProjectVersion:
 		row = &userRow{id: versionRow + o.ID, object: o.ID}
 		for _, a := range ProjectVersions.decode(o).Apps {

@@ -91,6 +91,7 @@ func (c *change) write(v View, w *Writes) error {
 	w.Require(c.applyJobs)
 	w.Require(c.beginBackup)
 	w.Require(c.recordVersion)
+	w.Require(c.checkNoRehearsal)
 	c.require(w, slices.All(c.members), c.reviewHosts(v))
 	return nil
 }
@@ -118,6 +119,8 @@ func (c *change) deployMember(v View, w *Writes, m *member, out *model.PlannedAp
 	deploy := c.uses.Apps.DeployMember
 	if c.undoes != nil {
 		deploy = apps.UndoDeployer(c.uses.Apps, c.undoes)
+	} else if m.image != nil {
+		deploy = apps.PinnedDeployer(c.uses.Apps, m.image)
 	}
 	d, err := deploy(v, w, c.withDefaults(v, m, before), m.restores, c.actor)
 	if err != nil {
@@ -217,6 +220,9 @@ func (c *change) linkMember(v View, w *Writes, m *member, out *model.PlannedApp)
 			out.Action = model.ActionUpdate
 		}
 		link.DependsOn = m.DependsOn
+	}
+	if err := setRehearsalCheck(m, link, out); err != nil {
+		return err
 	}
 	link.OneShot = c.isOneShot(a.Name)
 	link.Node = cmp.Or(link.Node, runningNode(v, a), appliedOf(v, c.Name).Nodes[a.Name])

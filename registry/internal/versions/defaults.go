@@ -33,7 +33,7 @@ func (c *change) withDefaults(v View, m *member, before *model.App) *model.Deplo
 	given := model.DeployAppInput{BackupSettings: in.BackupSettings, Reset: in.Reset}
 	in.BackupSettings = given.BackupOnto(backup)
 	in.Restart = c.restartPolicy(in)
-	in.Checks = c.withImageCheck(v, in)
+	in.Checks = c.withImageCheck(v, in, m.image)
 	in.Volumes = slices.Clone(in.Volumes)
 	for k := range in.Volumes {
 		mount := &in.Volumes[k]
@@ -69,14 +69,14 @@ func (c *change) restartPolicy(in *model.DeployAppInput) *model.RestartPolicy {
 }
 
 // withImageCheck completes a HEALTHCHECK without a command from the image. It drops the check if the image has none.
-func (c *change) withImageCheck(v View, in *model.DeployAppInput) []model.Check {
+func (c *change) withImageCheck(v View, in *model.DeployAppInput, pinned *model.Image) []model.Check {
 	lacksCommand := func(o model.Check) bool { return o.Kind == model.HealthCheck && len(o.Command) == 0 }
 	k := slices.IndexFunc(in.Checks, lacksCommand)
 	if k < 0 || in.Image == nil {
 		return in.Checks
 	}
 	checks := slices.Clone(in.Checks)
-	image := c.uses.Catalog.FindImage(v, *in.Image)
+	image := cmp.Or(pinned, c.uses.Catalog.FindImage(v, *in.Image))
 	if image == nil || image.OCI == nil || image.OCI.Config.Check == nil {
 		return slices.Delete(checks, k, k+1)
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/confine"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/jobs"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -31,7 +32,7 @@ type Held []byte
 
 // Hold refuses what Apply would, for the project and for a copy of it. inspect gets the state that the update would
 // leave.
-func Hold(ctx context.Context, r *Area, u Update, inspect func(View)) (Held, error) {
+func Hold(ctx context.Context, r *Area, u Update, trial *model.ProjectCopy, inspect func(View)) (Held, error) {
 	given, err := json.Marshal(u) // so the trial has the same input as the commit
 	if err != nil {
 		return nil, err
@@ -57,7 +58,7 @@ func Hold(ctx context.Context, r *Area, u Update, inspect func(View)) (Held, err
 			a := c.app(v, m)
 			release := v.Release(a.ID, a.TargetRelease)
 			u.Images[a.Name] = release.Image()
-			return checkCopyable(release)
+			return confine.CheckCopyMounts(trial, "it", release.Spec.Volumes, release.Spec.Runtime.Devices)
 		})
 		w.Require(func(v View, _ *Writes) error {
 			inspect(v)

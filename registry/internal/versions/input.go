@@ -28,6 +28,9 @@ type target struct {
 
 	commit   *model.GitCommit // may be nil
 	valueIDs model.Map        // of the variables of the project that it uses, by name
+
+	rehearsed   bool // it is the update of a rehearsal
+	keepsValues bool // valueIDs are those of the present version
 }
 
 // member is an app of a target.
@@ -36,6 +39,7 @@ type member struct {
 	field    string         // its place in the input; empty in a rollback
 	restores *model.Release // in a rollback
 	ended    bool           // restores has run to its end as a one-shot
+	image    *model.Image   // that a rehearsal has pinned; may be nil
 }
 
 // qualify adds the app to an error about its settings.

@@ -91,7 +91,7 @@ func (t *target) recordValueIDs(v View, version *model.ProjectVersion) error {
 		maps.Copy(version.ValueIDs, latestVersion(v, t.Name).ValueIDs)
 	}
 	for name, id := range t.valueIDs {
-		if t.rollbackOf == 0 && present[name].ValueID != id {
+		if t.rollbackOf == 0 && !t.keepsValues && present[name].ValueID != id {
 			return model.Errorf(model.Conflict, "the variable %s has changed during this request: repeat it", name)
 		}
 		version.ValueIDs[name] = id

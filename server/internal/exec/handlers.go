@@ -68,6 +68,16 @@ func (e *Sessions) execOver(
 		return err
 	}
 	request.Session = id
+	return e.meetAgent(ctx, target, session, request, func(agent *execPeer) error {
+		join(ctx, &execPeer{Conn: caller}, agent, e.options.Ping)
+		return nil
+	})
+}
+
+// meetAgent requests a connection from the agent, and passes it to use, which has to close it.
+func (e *Sessions) meetAgent(
+	ctx context.Context, target string, session *execSession, request model.ExecRequest, use func(*execPeer) error,
+) error {
 	asked, cancel := context.WithTimeout(ctx, execAsk)
 	defer cancel()
 	node, release, err := e.askAgent(asked, session.kind, target, request)
@@ -86,8 +96,7 @@ func (e *Sessions) execOver(
 		defer atExpiry(agent.by, func() { session.end(errAgentExpelled) })()
 		e.bind(session, agent.by)
 		e.Expel() // the key may have become invalid before bind
-		join(ctx, &execPeer{Conn: caller}, &execPeer{Conn: agent.conn}, e.options.Ping)
-		return nil
+		return use(&execPeer{Conn: agent.conn})
 	case <-asked.Done():
 		if ended := endedByKey(ctx); ended != nil {
 			return ended

@@ -101,7 +101,7 @@ func TestVerify_FailsOnlyIfTheAppHasPassedBefore(t *testing.T) {
 		verify := func(runs bool, want string) {
 			t.Helper()
 			f.alter = func(_ *model.Node, in *model.InstanceReportInput) {
-				if i := f.View().AnyInstance(in.ID); !runs && i != nil && i.Isolated {
+				if i := f.View().AnyInstance(in.ID); !runs && i != nil && state.RunsTestRestore(f.View(), i.ID) {
 					for k := range in.Services {
 						in.Services[k].Status = model.ServiceFailed
 					}

@@ -94,8 +94,9 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 }
 
 const volumeVerifyLong = `Restore the newest backup of a volume into a temporary one, and wait for the result. For
-a volume of an app, a replica without a network then runs with the data. It must pass its
-checks if it has ever done so.`
+a volume of a project from muster up, the apps then run together in an isolated copy, each
+with its newest backup. Another app runs as one replica without a network. An app must
+pass its checks if it has ever done so.`
 
 func volumeVerifyCommand(cli *kit.CLI) *cobra.Command {
 	var detach bool

@@ -84,8 +84,7 @@ func PrintJobOutcome(ctx context.Context, w io.Writer, api *client.Client, j *mo
 				o.Name, o.Backup, output.FormatOptionalTime(o.DataAt), pauseText(j))
 		case j.Status != model.JobSucceeded:
 		case j.Kind == model.VerifyJob:
-			took := j.EndedAt.Sub(*j.StartedAt)
-			_, _ = fmt.Fprintf(w, "%s: %s\n", o.Name, restorableText(o.DataAt, took, j.AppID != "", j.StatusReason))
+			_, _ = fmt.Fprintf(w, "%s: %s\n", o.Name, testedText(ctx, api, j, o))
 		case j.Kind == model.ImportJob:
 			_, _ = fmt.Fprintf(w, "%s: imported on %s\n", o.As, j.Node)
 			printKept(ctx, w, api, o)
@@ -95,6 +94,19 @@ func PrintJobOutcome(ctx context.Context, w io.Writer, api *client.Client, j *mo
 			printKept(ctx, w, api, o)
 		}
 	}
+}
+
+// testedText returns the result of a successful test restore for one volume, whose app may have passed while another
+// one of its project has not.
+func testedText(ctx context.Context, api *client.Client, j *model.VolumeJob, o model.JobVolume) string {
+	took := j.EndedAt.Sub(*j.StartedAt)
+	if j.StatusReason != "" {
+		record, _ := api.VolumeRecord(ctx, o.Name) // without it, the job's result stands
+		if record != nil && record.Verification != nil && record.Verification.Checked {
+			return restorableText(o.DataAt, took, true, "") + " (in its project: " + output.OneLine(j.StatusReason) + ")"
+		}
+	}
+	return restorableText(o.DataAt, took, j.AppID != "", j.StatusReason)
 }
 
 func pauseText(j *model.VolumeJob) string {

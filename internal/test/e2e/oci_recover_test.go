@@ -178,7 +178,10 @@ func (d *database) findsDamage(target string) {
 	}
 	d.t.Log(d.prints("cannot be restored", "cluster", "health"))
 	d.mustCLI("deploy", "db", "--verify-every", "0s")
-	until(d.t, "the temporary volumes are gone", func() bool { return !strings.Contains(d.mustCLI("volume", "list"), "-job-") })
+	until(d.t, "the temporary volumes are gone", func() bool {
+		left, _ := filepath.Glob(filepath.Join(d.host().state, "volumes", "*-job-*"))
+		return len(left) == 0
+	})
 }
 
 // TestOCI_VolumeBackupsInS3 restores a volume from a real S3 server, after the server has lost its database.

@@ -27,6 +27,7 @@ type Area struct {
 	volumes    *volumes.Area
 	fleet      *fleet.Area
 	apps       *apps.Area
+	copier     Copier
 
 	volumeKey   volumeKeyCache
 	withVolumes controller.Queue[model.AppID]

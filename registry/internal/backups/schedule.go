@@ -55,6 +55,7 @@ func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {
 	}
 	r.reconcileDaily(ctx)
 	if v.Meta().Sequences[model.VolumeJobSequence] > 0 {
+		r.removeTestCopies(ctx)
 		r.CommitIfChanged(ctx, removeTemporaries)
 	}
 	return delay.Aligned(r.Opts.SweepInterval)
@@ -110,21 +111,30 @@ func (r *Area) advanceJob(ctx context.Context, seen *model.VolumeJob) {
 			r.endJob(v, w, j.Clone(), "the server was restored from a backup")
 		case j.Kind == model.VerifyJob && j.Service != "" && isAbandoned(v, j):
 			r.endWithFilesOnly(v, w, j.Clone(), "the app or the instance for its checks was removed")
-		case decided && failure != "" && !hasPassed(v, j):
+		case decided && failure != "" && !hasPassedAlone(v, j, j.AppID):
 			r.endWithFilesOnly(v, w, j.Clone(), "the app has never passed its checks without a network: "+failure)
 		case decided && failure != "":
 			r.endJob(v, w, j.Clone(), "the app does not run with the restored data: "+failure)
 		case decided:
 			r.endJob(v, w, j.Clone(), "")
+			r.changeTestHistory(w, "an app has passed alone", func(h *testHistory) { delete(h.Passed, j.AppID) })
 		case j.Status == model.JobWaiting && r.whyWaiting(v, j) == "":
-			r.startJob(v, w, j.Clone())
+			j = j.Clone()
+			chooseNewestBackups(v, j)
+			r.startJob(v, w, j)
 		}
 		return nil
 	})
+	if j := r.View().VolumeJob(seen.ID); j != nil && runsChecks(j) && testsProject(j) {
+		r.advanceProjectTest(ctx, j)
+	}
 }
 
 // reconcileSet updates the records of a set, and starts its backup or verification when that is due.
 func (r *Area) reconcileSet(ctx context.Context, set volumes.Set) {
+	if volumes.IsTemporary(r.View(), set.BackedUp[0]) {
+		return
+	}
 	r.CommitIfChanged(ctx, func(v View, w *Writes) error {
 		for _, name := range set.BackedUp {
 			noteOwner(v, w, set, name)
@@ -137,8 +147,8 @@ func (r *Area) reconcileSet(ctx context.Context, set volumes.Set) {
 		}
 		now := state.Stamp(r.Opts.Now())
 		// First the verification, because backups may be due all the time.
-		if verificationDue(v, set, now) && !r.awaitsRecovery(v, set.BackedUp[0]) {
-			if _, err := r.verify(v, w, set); err != nil {
+		if verificationDue(v, set, now) && !r.awaitsRecovery(v, set.BackedUp[0]) && !awaitsProject(v, set) {
+			if _, err := r.verify(v, w, set, mayTryCopy(v, set, now)); err != nil {
 				noteRefusal(v, w, set, func(o *model.VolumeRecord) {
 					o.Verification = &model.Verification{At: now, Reason: err.Error(), NeverPassed: !hasEverPassed(o)}
 				})
@@ -254,7 +264,7 @@ func removeTemporaries(v View, w *Writes) error {
 			if !temporary || !n.HasVolume(name) || core.Count(volumes.UsersOf(v, n.UID, name)) > 0 {
 				continue
 			}
-			if j := v.VolumeJob("job-" + number); j == nil || j.Ended() {
+			if j := v.VolumeJob("job-" + number); j == nil || j.Ended() && !hasTestApps(v, j) {
 				unused = append(unused, name)
 			}
 		}

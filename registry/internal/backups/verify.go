@@ -5,28 +5,27 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/apps"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/discovery"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 	"github.com/muster-cloud/muster/registry/scheduler"
 )
 
-// VerifyVolumeBackup restores the newest backup of a volume into a temporary one. For a volume of an app, an isolated
-// replica then runs with the data if there is room, and must pass its checks if one has ever done so.
+// VerifyVolumeBackup restores the newest backup of a volume into a temporary one. If there is room, its app then runs
+// with the data, and must pass its checks if it has ever done so: in an isolated copy of its applied project, whose
+// other volumes are restored too, or else as one replica without a network.
 func (r *Area) VerifyVolumeBackup(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
 	return r.orderJob(ctx, model.CheckName("name", name), func(v View, w *Writes) (*model.VolumeJob, error) {
-		return r.verify(v, w, volumes.SetOf(v, name))
+		return r.verify(v, w, volumes.SetOf(v, name), true)
 	})
 }
 
 // verify enqueues the verification of a set, if possible on another node than that of its volumes.
-func (r *Area) verify(v View, w *Writes, set volumes.Set) (*model.VolumeJob, error) {
+func (r *Area) verify(v View, w *Writes, set volumes.Set, withProject bool) (*model.VolumeJob, error) {
 	if err := r.checkTarget(); err != nil {
 		return nil, err
 	}
@@ -46,6 +45,9 @@ func (r *Area) verify(v View, w *Writes, set volumes.Set) (*model.VolumeJob, err
 	for k, name := range set.Mounted {
 		j.Volumes = append(j.Volumes,
 			model.JobVolume{Name: name, Backup: defaultBackup(v, name), Temporary: volumes.TemporaryName(v, j, k)})
+	}
+	if withProject {
+		addProjectVolumes(v, j)
 	}
 	return r.enqueue(v, w, j), nil
 }
@@ -119,13 +121,25 @@ func (r *Area) isolatedReplica(
 	return s, i, nil
 }
 
-// startChecks launches the isolated replica of a job, which must be a copy, after its backups were downloaded.
+// startChecks continues a verification, which must be a copy, after its backups were downloaded.
 func (r *Area) startChecks(v View, w *Writes, j *model.VolumeJob) {
 	n := v.NodeByUID(j.NodeUID)
-	if slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return !n.HasVolume(o.Temporary) }) {
-		r.endWithFilesOnly(v, w, j, "the disk of "+string(n.ID)+" has no room for a copy, so the files were only read")
-		return
+	full := n == nil || slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return !n.HasVolume(o.Temporary) })
+	noRoom := "the disk of " + string(j.Node) + " has no room for a copy"
+	switch {
+	case full && testsProject(j):
+		r.testAlone(v, w, j, noRoom)
+	case full:
+		r.endWithFilesOnly(v, w, j, noRoom+", so the files were only read")
+	case testsProject(j):
+		j.Task, j.StatusReason = "", "running the checks of the apps in the project "+testCopyName(v, j)
+		w.VolumeJob(j, j.StatusReason)
+	default:
+		r.launchIsolatedReplica(v, w, j)
 	}
+}
+
+func (r *Area) launchIsolatedReplica(v View, w *Writes, j *model.VolumeJob) {
 	var sets []volumes.Set
 	if a := v.App(j.AppID); a != nil {
 		sets = volumes.SetsOf(v, a)
@@ -183,8 +197,7 @@ func (r *Area) judgeChecks(ctx context.Context, v View, j *model.VolumeJob) (dec
 	replica.Replica = &model.Replica{Number: 1}
 	var steady, late bool
 	r.apps.Stopwatches.Observe(model.AppID(j.ID), func(l *core.Laps) {
-		steady = discovery.WhyUnhealthy(v, s) == "" &&
-			l.Elapsed(string(s.ID), apps.HealthySince(s), min(s.StableFor, longestSteady))
+		steady = isSteady(v, s, l)
 		late = l.Elapsed(j.ID, j.CreatedAt, a.Rollout.Deadline)
 	})
 	reason = apps.ReplicaFailure(replica, v.AnyInstance(s.InstanceID))
@@ -194,10 +207,7 @@ func (r *Area) judgeChecks(ctx context.Context, v View, j *model.VolumeJob) (dec
 	case reason == "" && late:
 		reason = fmt.Sprintf("it was not healthy within %s: %s",
 			a.Rollout.Deadline, apps.WhyNotReady(v, replica).Text)
-		const most = 400
-		if printed := model.Storable(r.apps.LastOutputOf(ctx, s), most); printed != "" {
-			reason += "; it printed: " + strings.ReplaceAll(strings.TrimSpace(printed), "\n", " | ")
-		}
+		return true, r.withOutput(ctx, v, s, reason)
 	case reason == "":
 		return false, ""
 	}
@@ -216,19 +226,10 @@ func (r *Area) endWithFilesOnly(v View, w *Writes, j *model.VolumeJob, reason st
 	j.StatusReason = model.Printable(reason, model.MaxReasonBytes) // the writes are applied later
 }
 
-// hasPassed reports whether the app of a verification has passed an earlier one. With a shared volume, that may have
-// been another app.
-func hasPassed(v View, j *model.VolumeJob) bool {
-	return slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool {
-		record := v.VolumeRecord(o.Name)
-		return hasEverPassed(record) && isJudgedBy(v, record, j)
-	})
-}
-
-// isJudgedBy reports whether a verification runs the app that tests a volume on schedule.
-func isJudgedBy(v View, o *model.VolumeRecord, j *model.VolumeJob) bool {
+// isJudgedBy reports whether an app is the one that tests a volume on schedule.
+func isJudgedBy(v View, o *model.VolumeRecord, app model.AppID) bool {
 	a := checkingReplica(v, volumes.SetOf(v, o.Name)).App
-	return a != nil && a.ID == j.AppID
+	return a != nil && a.ID == app
 }
 
 // hasEverPassed reports whether an app has run with a backup of a volume. The record may be nil, or older than
@@ -256,7 +257,7 @@ func (r *Area) noteVerification(v View, w *Writes, j *model.VolumeJob, cancelled
 		}
 		test.Checked = test.Restorable && j.Service != "" && j.StatusReason == ""
 		volumes.ChangeRecord(v, w, o.Name, "a verification has "+string(j.Status), func(record *model.VolumeRecord) {
-			passes := test.Checked && isJudgedBy(v, record, j)
+			passes := test.Checked && isJudgedBy(v, record, j.AppID)
 			test.NeverPassed = !passes && !hasEverPassed(record)
 			if record.Verification = test; test.Restorable {
 				record.Verified = o.Backup

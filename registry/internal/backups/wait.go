@@ -39,8 +39,7 @@ func (r *Area) whyWaiting(v View, j *model.VolumeJob) string {
 // isBusy reports whether a scheduled job for a volume has to wait for another one.
 func isBusy(v View, name string) bool {
 	for j := range v.OpenVolumeJobs() {
-		checks := j.Kind == model.VerifyJob && j.Service != ""
-		if j.Kind != model.SetAsideJob && !checks && volumes.IsInJob(j, name) {
+		if j.Kind != model.SetAsideJob && !runsChecks(j) && volumes.IsInJob(j, name) {
 			return true
 		}
 	}

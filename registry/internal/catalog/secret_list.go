@@ -91,6 +91,9 @@ func (r *Area) Secrets(ctx context.Context, page model.PageInput) (*model.Secret
 	out := &model.SecretConnection{Edges: []*model.SecretEdge{}}
 	var rest []*namedSecret
 	for key, s := range secrets.From(v, "") {
+		if state.IsOfTestRestore(v, key) {
+			continue
+		}
 		out.TotalCount++
 		if key > after {
 			rest = append(rest, s)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/phrase"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 type surveyor struct {
@@ -24,10 +25,12 @@ func (e Explainer) Summaries(capacity func(*model.Node) model.Capacity) []*model
 		}
 	}
 	for a := range e.View.Apps() {
-		s.app(a)
+		if !state.IsOfTestRestore(e.View, a.Project) {
+			s.app(a)
+		}
 	}
 	for i := range e.View.Instances() {
-		if i.Status != model.Terminated {
+		if i.Status != model.Terminated && !state.IsOfTestRestore(e.View, i.AppPath) {
 			s.instance(i)
 		}
 	}

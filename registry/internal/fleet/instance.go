@@ -47,13 +47,17 @@ func (r *Area) Instances(
 		all = v.InstancesNamed(*f.Name)
 		from = all
 	}
-	instances, info := core.TakePage(state.Where(from, func(i *model.Instance) bool { return past(i) && f.Matches(i) }),
+	ofProject := f != nil && f.Project != nil
+	listed := func(i *model.Instance) bool {
+		return f.Matches(i) && (ofProject || !state.IsOfTestRestore(v, i.AppPath))
+	}
+	instances, info := core.TakePage(state.Where(from, func(i *model.Instance) bool { return past(i) && listed(i) }),
 		limit, after,
 		func(i *model.Instance) string { return string(i.ID) })
 	c := &model.InstanceConnection{
 		Edges:    make([]*model.InstanceEdge, 0, len(instances)),
 		PageInfo: info,
-		Count:    func() int { return core.Count(state.Where(all, f.Matches)) },
+		Count:    func() int { return core.Count(state.Where(all, listed)) },
 	}
 	for _, i := range instances {
 		c.Edges = append(c.Edges, &model.InstanceEdge{Cursor: core.EdgeCursor(string(i.ID)), Node: i})

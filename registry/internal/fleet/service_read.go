@@ -40,6 +40,9 @@ func (r *Area) Services(
 	} else if f != nil && f.Name != nil {
 		all = v.ServicesNamed(*f.Name)
 	}
+	if f == nil || f.Project == nil && f.InstanceID == nil {
+		all = state.Where(all, func(o *model.Service) bool { return !state.RunsTestRestore(v, o.InstanceID) })
+	}
 	past := func(o *model.Service) bool {
 		return after == "" || state.SequenceNumber(string(o.ID)) > state.SequenceNumber(after)
 	}

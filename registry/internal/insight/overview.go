@@ -217,7 +217,7 @@ func (o *overviewer) changes(ctx context.Context, s *sharedSurvey, e *model.Over
 	e.AccessChanged = model.PrincipalOf(ctx).Role == model.Admin &&
 		slices.ContainsFunc(changes, (*model.Change).Internal)
 	for _, c := range changes {
-		if scope.SeesChange(v, c) {
+		if scope.SeesChange(v, c) && !state.ChangesTestRestore(v, c) {
 			e.Changes = append(e.Changes, c)
 		}
 	}

@@ -15,7 +15,7 @@ func IsInJob(j *model.VolumeJob, name string) bool {
 }
 
 // TemporaryPrefix begins the names of the volumes into which jobs download. tendVolumes removes them afterwards.
-func TemporaryPrefix(v View) string { return "muster-" + state.ShortID(v.Meta().ClusterUID) + "-job-" }
+func TemporaryPrefix(v View) string { return state.TemporaryPrefix(v) }
 
 // IsTemporary reports whether a job has created a volume for its download.
 func IsTemporary(v View, name string) bool { return strings.HasPrefix(name, TemporaryPrefix(v)) }

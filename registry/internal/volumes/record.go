@@ -83,7 +83,7 @@ func ChangeRecord(v View, w *Writes, name, reason string, change func(*model.Vol
 	next := before.Clone()
 	change(next)
 	switch {
-	case reflect.DeepEqual(before, next):
+	case reflect.DeepEqual(before, next), before == blank && IsTemporary(v, name):
 	case next.Home != "" || next.App != "" || next.Every > 0 || next.Declared,
 		len(next.Backups)+len(next.Kept)+len(next.Superseded) > 0:
 		w.VolumeRecord(next, reason)

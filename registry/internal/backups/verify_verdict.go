@@ -1,0 +1,148 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/discovery"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// verdict is the result of one app in the copy of a test restore.
+type verdict struct {
+	original *model.App
+	failure  string         // empty: it has passed
+	untested bool           // the failure says nothing about the data
+	late     *model.Service // that was not healthy in time; may be nil
+}
+
+// judgeCopy returns the results of the tested apps, each after its dependencies, as soon as all have one.
+func (r *Area) judgeCopy(
+	ctx context.Context, v View, j *model.VolumeJob, c *model.ProjectCopy,
+) (all []verdict, decided bool) {
+	decided = true
+	r.apps.Stopwatches.Observe(model.AppID(j.ID), func(l *core.Laps) {
+		originals := projects.MembersOf(v, c.CopyOf)
+		for _, a := range projects.InOrder(projects.MembersOf(v, c.Name)) {
+			k := slices.IndexFunc(originals, func(o *model.App) bool { return o.Name == a.Name })
+			if k < 0 || !slices.Contains(c.Only, a.Name) {
+				continue
+			}
+			result, known := judgeCopiedApp(v, a, l)
+			result.original = originals[k]
+			all = append(all, result)
+			decided = decided && known
+		}
+	})
+	for k, result := range all {
+		if decided && result.late != nil {
+			all[k].failure = r.withOutput(ctx, v, result.late, result.failure)
+		}
+	}
+	return all, decided
+}
+
+// judgeCopiedApp judges an app by its replicas, because a first rollout tolerates checks that fail. Crashes are left to
+// the restart policy until the deadline: the database may still be starting.
+func judgeCopiedApp(v View, a *model.App, l *core.Laps) (result verdict, decided bool) {
+	var unready *model.Service
+	started, steady, nodeLost := 0, 0, false
+	for s := range v.ReplicasOf(a.ID) {
+		n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID)))
+		nodeLost = nodeLost || n == nil || n.Status != model.Healthy
+		started++
+		if isSteady(v, s, l) {
+			steady++
+		} else if !s.Gone() {
+			unready = s
+		}
+	}
+	failed := v.UnresolvedFailure(a)
+	late := started > 0 && l.Elapsed(string(a.ID), a.CreatedAt, a.Rollout.Deadline)
+	result.untested = nodeLost || started == steady
+	switch {
+	case steady >= max(a.Replicas, 1):
+	case a.Replicas == 0, a.Desired != model.WantRunning:
+		return verdict{failure: "it is stopped", untested: true}, true
+	case a.HasCompleted():
+		result.failure = "it has ended"
+	case failed != nil:
+		result.failure = cmp.Or(failed.StatusReason, "its rollout has failed")
+	case late && unready != nil:
+		result.late = unready
+		result.failure = fmt.Sprintf("it was not healthy within %s: %s",
+			a.Rollout.Deadline, apps.WhyNotReady(v, unready).Text)
+	default:
+		return result, false
+	}
+	return result, true
+}
+
+// isSteady reports whether a replica has been healthy for long enough to pass.
+func isSteady(v View, s *model.Service, l *core.Laps) bool {
+	return discovery.WhyUnhealthy(v, s) == "" &&
+		l.Elapsed(string(s.ID), apps.HealthySince(s), min(s.StableFor, longestSteady))
+}
+
+// withOutput adds the end of a replica's log to a reason, and hides the secrets in both.
+func (r *Area) withOutput(ctx context.Context, v View, s *model.Service, reason string) string {
+	const most = 400
+	if printed := model.Storable(r.apps.LastOutputOf(ctx, s), most); printed != "" {
+		reason += "; it printed: " + strings.ReplaceAll(strings.TrimSpace(printed), "\n", " | ")
+	}
+	return core.HideOutput(v, reason, v.AnyInstance(s.InstanceID))
+}
+
+// endProjectTest ends the test of a project, which must be a copy. An app that has passed before and no longer does
+// fails it for all volumes, because any of them may be the cause.
+func (r *Area) endProjectTest(v View, w *Writes, j *model.VolumeJob, verdicts []verdict) {
+	var passed []model.AppID
+	remark := ""
+	for _, o := range verdicts {
+		switch name := o.original.Name; {
+		case o.failure == "":
+			passed = append(passed, o.original.ID)
+		case o.untested:
+			remark = cmp.Or(remark, name+" could not be tested: "+o.failure)
+		case hasPassedWithProject(v, j, o.original):
+			r.endJob(v, w, j, "the app does not run with the restored data: "+name+": "+o.failure)
+			return
+		default:
+			remark = cmp.Or(remark, "the app has never passed its checks in isolation: "+name+": "+o.failure)
+		}
+	}
+	var checked []string
+	for _, o := range j.Volumes {
+		if a := checkingReplica(v, volumes.SetOf(v, o.Name)).App; a != nil && slices.Contains(passed, a.ID) {
+			checked = append(checked, o.Name)
+		} else {
+			remark = cmp.Or(remark, "the app of "+o.Name+" was not started")
+		}
+	}
+	r.endWithFilesOnly(v, w, j, remark)
+	w.Then(func(v View, w *Writes) error {
+		for _, name := range checked {
+			volumes.ChangeRecord(v, w, name, "its app has passed", markChecked)
+		}
+		return nil
+	})
+	r.changeTestHistory(w, "apps have passed in a copy of their project", func(h *testHistory) {
+		for _, id := range passed {
+			h.Passed[id] = emptyVolumes(v, j, v.App(id))
+		}
+	})
+}
+
+func markChecked(o *model.VolumeRecord) {
+	test := core.ValueOrZero(o.Verification)
+	test.Checked, test.NeverPassed, test.Reason = true, false, ""
+	o.Verification = &test
+}

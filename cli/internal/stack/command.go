@@ -38,6 +38,7 @@ type upFlags struct {
 	keepData, replaceData        []string
 	consent                      consent
 	builder                      string
+	backup                       optionalBool
 
 	check, plan, prune, open, pull, noBuild bool
 
@@ -67,6 +68,7 @@ func UpCommand(cli *kit.CLI) *cobra.Command {
 	f.BoolVar(&flags.plan, "plan", false, "only show what would change; nothing is built, pulled or copied")
 	f.BoolVar(&flags.prune, "prune", false, "remove the services that are no longer in the file; volumes stay")
 	flags.declareQuestions(f)
+	flags.declareBackup(f)
 	f.BoolVar(&flags.noDeps, "no-deps", false, "leave the dependencies of the named services as they are")
 	f.BoolVar(&flags.open, "open", false, "at the first deployment, let other projects connect to this one")
 	f.BoolVar(&flags.pull, "pull", false, "pull the images again, as with pull_policy: always")

@@ -42,8 +42,8 @@ func (t *Table) Site(name string) *Site {
 // After returns the table after an update. It shares the unchanged records with t.
 func (t *Table) After(u *Update) *Table {
 	next := &Table{Settings: u.Settings, Sites: map[string]*Site{}}
-	if !u.Complete {
-		maps.Copy(next.Sites, t.Sites)
+	if !u.Complete && t.Sites != nil {
+		next.Sites = maps.Clone(t.Sites)
 	}
 	for _, name := range u.Gone {
 		delete(next.Sites, name)

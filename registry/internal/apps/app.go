@@ -29,7 +29,12 @@ func (r *Area) Apps(scope state.Scope, f *model.AppFilter, page model.PageInput)
 	if err != nil {
 		return nil, err
 	}
-	all := state.Where(r.ViewOf(scope).Apps(), f.Matches)
+	v := r.ViewOf(scope)
+	all := v.Apps()
+	if f != nil && f.Project != nil {
+		all = state.AppsIn(v, model.ProjectName(*f.Project))
+	}
+	all = state.Where(all, f.Matches)
 	past := func(a *model.App) bool { return state.SequenceNumber(string(a.ID)) > state.SequenceNumber(after) }
 	apps, info := core.TakePage(state.Where(all, past), limit, after, func(a *model.App) string { return string(a.ID) })
 	c := &model.AppConnection{Edges: []*model.AppEdge{}, PageInfo: info, Count: func() int { return core.Count(all) }}

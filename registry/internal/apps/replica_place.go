@@ -195,7 +195,7 @@ func keepsPort(v View, home *model.Node, i *model.Instance, s *model.Service) bo
 	}
 	claim := state.ClaimOf(s)
 	holder, _ := v.PortConflict(home.UID, claim)
-	for old := range v.InstancesOn(home.UID) {
+	for old := range state.InstancesThat(v, home.UID, state.HasPorts) {
 		was := core.ReplicaIn(v, old)
 		if was == nil || was.Replica.StartFailed || cannotStart(was, old) {
 			continue

@@ -15,7 +15,7 @@ const warnJobSplit = "JOB_VOLUMES_SPLIT"
 
 // noteJobVolumes records the volumes that had their node before a job mounted them.
 func (r *Area) noteJobVolumes(ctx context.Context) {
-	for _, j := range state.Jobs.From(r.View(), "") {
+	for _, j := range state.Jobs.Tagged(r.View(), state.WithVolumes) {
 		for _, name := range volumes.NamesOf(j.Volumes) {
 			r.CommitIfChanged(ctx, func(v View, w *Writes) error {
 				volumes.ChangeRecord(v, w, name, "a job uses it",

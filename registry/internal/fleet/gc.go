@@ -83,8 +83,8 @@ func (r *Area) outlivedNodes(v View, now time.Time) (due []*model.Node) {
 // outlivedServices returns the removed services whose retention has ended. It leaves out services that are deleted with
 // their instances.
 func (r *Area) outlivedServices(v View, now time.Time) (due []*model.Service) {
-	for s := range v.Services() {
-		if s.RemovedAt == nil || now.Sub(*s.RemovedAt) < r.Opts.TerminatedTTL || r.PortRange().Rests(s, now) {
+	for s := range state.RemovedServices(v) {
+		if now.Sub(*s.RemovedAt) < r.Opts.TerminatedTTL || r.PortRange().Rests(s, now) {
 			continue
 		}
 		// An app finds a lease through the service, and has to see it end even if the clock jumps past the retention.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/network"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -58,7 +59,7 @@ func unreachable(out []model.NodeCondition, v View, n *model.Node) []model.NodeC
 // notice, because scripts rely on the exit code of muster cluster health, which has been 0 in this case since the first
 // release.
 func failedServices(out []model.NodeCondition, v View, n *model.Node) []model.NodeCondition {
-	for i := range v.InstancesOn(n.UID) {
+	for i := range state.InstancesThat(v, n.UID, state.HasFailedService) {
 		for _, s := range v.ServicesOf(i.ID) {
 			if s.Status == model.ServiceFailed && s.Desired == model.WantRunning {
 				out = append(out, model.NodeCondition{

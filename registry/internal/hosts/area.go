@@ -35,6 +35,10 @@ type Area struct {
 	agents   *agentcalls.Area
 	feed     feed
 	requests requestCounts
+	atRisk   struct {
+		sync.Mutex
+		nameQueue
+	}
 }
 
 // New returns the area. It starts nothing.

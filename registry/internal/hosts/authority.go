@@ -45,7 +45,7 @@ func (r *Area) replaceAccount(ctx context.Context, former string) error {
 	if err != nil {
 		return err
 	}
-	defer r.publishTable()
+	defer r.publishSites(nil)
 	return r.core.MutateAsSystem(ctx, func(v View, w *Writes) error {
 		if thumbprint(v) != former || r.now().Sub(accountReplacedAt(v)) < accountRest {
 			return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // ordersPerHour is the limit for one name. Let's Encrypt allows five failures.
@@ -72,6 +73,11 @@ func (c *certificate) validAt(t time.Time) bool {
 	return c != nil && c.NotAfter != nil && t.Before(*c.NotAfter)
 }
 
+// lapsesAt returns the time from which an issued certificate should have been replaced.
+func (c *certificate) lapsesAt() time.Time {
+	return c.NotAfter.Add(-min(expiryNotice, c.NotAfter.Sub(c.NotBefore)/6))
+}
+
 // isInterim reports whether a certificate of the user's serves only until the server has its successors.
 func (c *certificate) isInterim() bool {
 	return c != nil && c.Source == model.CertificateOwn && c.RenewAt != nil
@@ -125,9 +131,9 @@ type stock struct {
 
 func newStock(v View, now time.Time) stock {
 	s := stock{v, now, map[string]*certificate{}}
-	for _, c := range certificates.From(v, "") {
+	for _, c := range certificates.Tagged(v, state.UsersOwn) {
 		for _, name := range c.Names {
-			if c.Source == model.CertificateOwn && !s.own[name].validAt(*c.NotAfter) {
+			if !s.own[name].validAt(*c.NotAfter) {
 				s.own[name] = c
 			}
 		}

@@ -2,6 +2,7 @@ package hosts
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
@@ -48,7 +49,7 @@ func SettingSymptoms(r *Area, v View) []state.Symptom {
 func (r *Area) certificateSymptoms(s stock) (found []state.Symptom) {
 	edition, _ := r.feed.current()
 	seen := map[string]bool{}
-	for h := range liveHosts(s.view, "") {
+	for h := range liveNamed(s.view, r.namesAtRisk()) {
 		problem, _ := r.certificateProblem(s, h.Name)
 		if problem == "" || seen[h.Name] {
 			continue
@@ -76,4 +77,24 @@ func (r *Area) certificateSymptoms(s stock) (found []state.Symptom) {
 		found = append(found, symptom)
 	}
 	return found
+}
+
+// namesAtRisk returns the names whose certificates may have a problem: those that had one, and those that have changed.
+func (r *Area) namesAtRisk() map[string]bool {
+	if r.core.Hub == nil { // a past state
+		return allNames(r.core.View())
+	}
+	r.atRisk.Lock()
+	defer r.atRisk.Unlock()
+	v, work := r.atRisk.take(context.Background(), r)
+	s := newStock(v, r.atRisk.since)
+	for h := range liveNamed(v, work.Keys) {
+		c := s.best(h.Name)
+		if problem, _ := r.certificateProblem(s, h.Name); problem != "" || !c.validAt(s.now) {
+			r.atRisk.Add(h.Name)
+		} else {
+			r.atRisk.examineAllAt(c.lapsesAt())
+		}
+	}
+	return work.Keys
 }

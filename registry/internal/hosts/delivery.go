@@ -23,15 +23,12 @@ func StreamGrace(v View, a *model.App) time.Duration {
 	return drain + streamGrace
 }
 
-// RequestGraces returns the longest request grace of each app that sets one.
-func RequestGraces(v View) map[model.AppID]time.Duration {
-	graces := map[model.AppID]time.Duration{}
-	for _, h := range storedHosts.From(v, "") {
-		if h.RequestGrace > graces[h.AppID] {
-			graces[h.AppID] = h.RequestGrace
-		}
+// RequestGrace returns the longest request grace that the hosts of an app set.
+func RequestGrace(v View, app model.AppID) (longest time.Duration) {
+	for _, h := range Of(v, app) {
+		longest = max(longest, h.RequestGrace)
 	}
-	return graces
+	return longest
 }
 
 // ignoredSettings returns those of a host that a node would have to apply, and does not know.

@@ -19,6 +19,7 @@ const partBytes = 64 << 10
 type feed struct {
 	building   sync.Mutex        // held from taking a view until its table is published
 	challenges map[string]string // of TLS-ALPN-01, by name; guarded by building
+	unjudged   nameQueue         // for RecordStatuses; the feed adds the sites that it publishes
 
 	mu      sync.Mutex
 	latest  *edition
@@ -31,9 +32,12 @@ type feed struct {
 type edition struct {
 	table    *routing.Table
 	built    bool
-	state    int64 // the revision of the state from which it was built
+	state    int64 // it has the changes of the state up to this revision
 	versions map[string]siteVersion
-	complete func() []byte // the whole table, encoded once for all nodes
+	complete func() []byte  // the whole table, encoded once for all nodes
+	firstAt  time.Time      // since when the tables have had sites
+	former   *routing.Table // the table before this one
+	step     func() []byte  // the update from former, encoded once for all nodes
 }
 
 // siteVersion is the first table that had a site in its present form.
@@ -48,31 +52,61 @@ func (f *feed) current() (*edition, <-chan struct{}) {
 	return cmp.Or(f.latest, &edition{table: &routing.Table{}}), f.changed
 }
 
-// publish makes a table the newest. The caller holds f.building.
-func (f *feed) publish(v View, table *routing.Table, now time.Time) {
+// publish applies an update to the newest table, which then has all changes up to a revision. The caller holds
+// f.building.
+func (f *feed) publish(u *routing.Update, revision int64, now time.Time) {
 	before, _ := f.current()
 	e := new(*before)
 	e.built = true
-	e.state = v.Head().Revision
-	table.Revision = before.table.Revision
-	if u := table.Since(before.table); len(u.Sites)+len(u.Gone) > 0 || u.Settings != before.table.Settings {
-		u.Revision = max(u.Revision+1, e.state)
-		e.table = before.table.After(u)
-		e.complete = sync.OnceValue(func() []byte { return e.table.Since(nil).Encode() })
-		e.versions = map[string]siteVersion{}
-		for name, site := range e.table.Sites {
-			e.versions[name] = before.versions[name]
-			if site != before.table.Sites[name] {
-				e.versions[name] = siteVersion{u.Revision, now}
-			}
-		}
+	e.state = revision
+	settings := u.Settings
+	settings.Revision = before.table.Revision
+	if len(u.Sites)+len(u.Gone) > 0 || settings != before.table.Settings {
+		u.Revision = max(u.Revision, before.table.Revision+1)
+		e.applyUpdate(u, now)
 	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.latest = e
+	for _, site := range u.Sites {
+		f.unjudged.Add(site.Name)
+	}
+	if e.table != before.table || !before.built {
+		f.wakeStreams()
+	}
+}
+
+// applyUpdate changes a copy of an edition.
+func (e *edition) applyUpdate(u *routing.Update, now time.Time) {
+	e.former = e.table
+	e.table = e.former.After(u)
+	e.step = sync.OnceValue(u.Encode)
+	e.complete = sync.OnceValue(func() []byte { return e.table.Since(nil).Encode() })
+	e.versions = maps.Clone(e.versions)
+	for _, name := range u.Gone {
+		delete(e.versions, name)
+	}
+	if len(e.versions) == 0 {
+		e.versions = map[string]siteVersion{}
+		e.firstAt = now
+	}
+	for _, site := range u.Sites {
+		e.versions[site.Name] = siteVersion{u.Revision, now}
+	}
+}
+
+// reviewNodes has each stream check whether its node still takes part.
+func (f *feed) reviewNodes(v View) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	maps.DeleteFunc(f.reports, func(uid model.NodeUID, _ *model.ReportIngressInput) bool {
 		return v.NodeByUID(uid) == nil
 	})
-	f.latest = e
+	f.wakeStreams()
+}
+
+// wakeStreams needs f.mu.
+func (f *feed) wakeStreams() {
 	close(f.changed)
 	f.changed = make(chan struct{})
 }
@@ -116,7 +150,9 @@ func (r *Area) ServeNode(
 		}
 		if e.built && table != sent {
 			encode := e.complete
-			if sent != nil || table == empty {
+			if table != empty && sent == e.former {
+				encode = e.step
+			} else if sent != nil || table == empty {
 				encode = table.Since(sent).Encode
 			}
 			if err := sendParts(encode(), yield); err != nil {

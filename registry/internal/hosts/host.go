@@ -64,23 +64,15 @@ func anyHost(v View) bool {
 
 // Of returns the stored hosts of an app, sorted by name and path.
 func Of(v View, app model.AppID) (found []*model.Host) {
-	for _, h := range storedHosts.From(v, "") {
-		if h.AppID == app {
-			found = append(found, h)
-		}
+	for _, h := range storedHosts.Tagged(v, state.OfApp.Is(string(app))) {
+		found = append(found, h)
 	}
 	return found
 }
 
-// HostedApps returns the apps that have a host.
-func HostedApps(v View) map[model.AppID]bool {
-	apps := map[model.AppID]bool{}
-	for _, h := range storedHosts.From(v, "") {
-		if !isConsole(h) && !needsNoRoute(v, h) {
-			apps[h.AppID] = true
-		}
-	}
-	return apps
+// IsHosted reports whether the ingress gets a host of an app.
+func IsHosted(v View, app model.AppID) bool {
+	return slices.ContainsFunc(Of(v, app), func(h *model.Host) bool { return !needsNoRoute(v, h) })
 }
 
 // MayHaveRequests reports whether a service is a replica that an ingress may be using.
@@ -267,11 +259,10 @@ func describeSettings(h *model.Host) string {
 	return fmt.Sprintf("%s (%s)", keyOf(h), strings.Join(parts, ", "))
 }
 
-func deleteOrphanedHosts(v View, w *Writes) error {
-	for key, h := range storedHosts.From(v, "") {
+func deleteOrphanedHosts(v View, w *Writes, names map[string]bool) {
+	for h := range storedNamed(v, names) {
 		if !isLive(v, h) {
-			storedHosts.Delete(v, w, key, "its app was removed")
+			storedHosts.Delete(v, w, keyOf(h), "its app was removed")
 		}
 	}
-	return nil
 }

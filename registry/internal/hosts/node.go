@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 const (
@@ -22,7 +23,10 @@ func whyExcluded(v View, n *model.Node) string {
 	if n.Labels[model.IngressLabel] == model.IngressOff {
 		return "it has the label ingress=off"
 	}
-	for i := range v.InstancesOn(n.UID) {
+	for i := range state.InstancesThat(v, n.UID, state.HasPorts) {
+		if !v.Scope.SeesInstance(v, i) {
+			continue
+		}
 		for _, s := range v.ServicesOf(i.ID) {
 			if port := claimedPort(n, s); port != 0 && (!s.Gone() || awaitsReplacement(v, n, s)) {
 				return fmt.Sprintf("%s (%s) publishes its port %d", s.Name, s.ID, port)

@@ -87,7 +87,7 @@ func (r *Area) maintainName(ctx context.Context, name string) time.Time {
 // awaitDelivery waits until the nodes can answer the challenges of a name. It returns false if none does.
 func (r *Area) awaitDelivery(ctx context.Context, name string) bool {
 	if e, _ := r.feed.current(); e.table.Sites[name] == nil || !e.table.Sites[name].ACME {
-		r.publishTable()
+		r.publishSites(map[string]bool{name: true})
 	}
 	for pause := deliveryPoll; ctx.Err() == nil && pause < deliveryTime; pause += pause / 2 {
 		s := r.newSurvey(r.core.View())

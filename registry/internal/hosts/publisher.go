@@ -3,48 +3,61 @@ package hosts
 import (
 	"context"
 	"net/netip"
+	"reflect"
 	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/controller"
 )
 
 // publisher turns changes of the state into tables.
 type publisher struct {
 	*Area
-	queue controller.Queue[string]
-	due   time.Time // of the next table without a change
+	queue nameQueue
 }
 
 func (p *publisher) publishChanges(ctx context.Context) time.Duration {
-	work := p.queue.Take(ctx, p.core.Hub)
+	p.feed.building.Lock()
+	v, work := p.queue.take(ctx, p.Area)
 	published, _ := p.feed.current()
-	matters := func(c *model.Change) bool {
-		return isOwnKind(c) || len(published.table.Sites) > 0 &&
-			(c.App != nil || c.Node != nil || c.Service != nil && c.Service.RequestsFixedPort())
+	revision := published.state // the view may be ahead of the changes
+	concernsNodes := false
+	for _, c := range work.Changes {
+		revision = max(revision, c.Revision)
+		concernsNodes = concernsNodes || c.Node != nil || c.App != nil || c.Service != nil && c.Service.RequestsFixedPort()
 	}
-	now := p.now()
-	if work.All || !now.Before(p.due) || slices.ContainsFunc(work.Changes, matters) {
-		p.publishTable()
-		p.requests.forgetRemovedApps(p.core.View())
-		p.core.CommitIfChanged(ctx, deleteOrphanedHosts)
-		p.due = now.Add(controller.FullPassEvery)
-		for _, c := range newStock(p.core.View(), now).own { // at its end, another certificate may take its place
-			if c.validAt(now) && c.NotAfter.Before(p.due) {
-				p.due = *c.NotAfter
-			}
+	if work.All {
+		revision = v.Head().Revision
+		for name := range published.table.Sites {
+			work.Keys[name] = true
+		}
+		for _, c := range newStock(v, p.now()).own { // at its end, another certificate may take its place
+			p.queue.examineAllAt(*c.NotAfter)
 		}
 	}
-	return p.due.Sub(now)
+	p.feed.publish(p.buildUpdate(v, work.Keys), revision, p.now())
+	p.feed.building.Unlock()
+	if work.All || concernsNodes && len(published.table.Sites) > 0 {
+		p.feed.reviewNodes(v)
+	}
+	if work.All || slices.ContainsFunc(work.Changes, func(c *model.Change) bool { return c.App != nil && c.Deleted }) {
+		p.requests.forgetRemovedApps(v)
+	}
+	p.core.CommitIfChanged(ctx, func(v View, w *Writes) error {
+		deleteOrphanedHosts(v, w, work.Keys)
+		return nil
+	})
+	return p.queue.until.Sub(p.now())
 }
 
-func (r *Area) publishTable() {
+// publishSites publishes the settings of the table and some sites, ahead of the next pass.
+func (r *Area) publishSites(names map[string]bool) {
 	r.feed.building.Lock()
 	defer r.feed.building.Unlock()
-	v := r.core.View()
-	r.feed.publish(v, r.buildTable(v), r.now())
+	if published, _ := r.feed.current(); published.built { // a first table must have all sites
+		r.feed.publish(r.buildUpdate(r.core.View(), names), published.state, r.now())
+	}
 }
 
 // setChallenge publishes the certificate of a TLS-ALPN-01 challenge, or withdraws it if that is empty.
@@ -55,34 +68,49 @@ func (r *Area) setChallenge(name, challenge string) {
 		delete(r.feed.challenges, name)
 	}
 	r.feed.building.Unlock()
-	r.publishTable()
+	r.publishSites(map[string]bool{name: true})
 }
 
-func (r *Area) buildTable(v View) *routing.Table {
-	t := &routing.Table{Sites: map[string]*routing.Site{}}
-	t.Thumbprint = thumbprint(v)
+// buildUpdate returns the settings of the table, and those of some sites that differ from the published ones.
+func (r *Area) buildUpdate(v View, names map[string]bool) *routing.Update {
+	u := &routing.Update{}
+	u.Revision = v.Head().Revision
+	u.Thumbprint = thumbprint(v)
+	for _, h := range Of(v, "") {
+		if !r.core.Keyless {
+			u.ConsoleSecret = secretsOf(v, h.Name).Console
+		}
+	}
+	published, _ := r.feed.current()
 	stock := newStock(v, r.now())
-	for h := range liveHosts(v, "") {
-		if isConsole(h) {
-			if r.core.Keyless {
-				continue
-			}
-			t.ConsoleSecret = secretsOf(v, h.Name).Console
+	for name := range names {
+		switch site := r.buildSite(stock, name); {
+		case reflect.DeepEqual(site, published.table.Sites[name]):
+		case site == nil:
+			u.Gone = append(u.Gone, name)
+		default:
+			u.Sites = append(u.Sites, site)
 		}
-		site := t.Sites[h.Name]
-		if site == nil {
-			pair := pairOf(v, stock.best(h.Name))
-			site = &routing.Site{Name: h.Name, Chain: pair.Chain, Key: pair.Key}
-			site.Challenge = r.feed.challenges[h.Name]
-			site.ACME = t.Thumbprint != "" && stock.source(h.Name) == model.CertificateACME && r.refusal(h.Name) == ""
-			t.Sites[h.Name] = site
+	}
+	return u
+}
+
+// buildSite returns nil for a name without routes.
+func (r *Area) buildSite(s stock, name string) *routing.Site {
+	site := &routing.Site{Name: name, Challenge: r.feed.challenges[name]}
+	for _, h := range hostsNamed(s.view, name) {
+		if !isConsole(h) || !r.core.Keyless {
+			site.Routes = append(site.Routes, routeOf(s.view, h))
 		}
-		site.Routes = append(site.Routes, routeOf(v, h))
 	}
-	for _, site := range t.Sites {
-		slices.SortStableFunc(site.Routes, func(a, b routing.Route) int { return len(b.Path) - len(a.Path) })
+	if site.Routes == nil {
+		return nil
 	}
-	return t
+	slices.SortStableFunc(site.Routes, func(a, b routing.Route) int { return len(b.Path) - len(a.Path) })
+	pair := pairOf(s.view, s.best(name))
+	site.Chain, site.Key = pair.Chain, pair.Key
+	site.ACME = thumbprint(s.view) != "" && s.source(name) == model.CertificateACME && r.refusal(name) == ""
+	return site
 }
 
 func routeOf(v View, h *model.Host) routing.Route {

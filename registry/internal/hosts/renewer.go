@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/internal/hostcert"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/controller"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 const parallelNames = 8
@@ -18,7 +19,8 @@ const parallelNames = 8
 type renewer struct {
 	*Area
 	queue   controller.Queue[string] // the names whose workers have ended
-	due     time.Time                // of the next pass without a change
+	due     time.Time                // of the next pass over all names
+	waiting []string                 // names for which no worker was free
 	workers *sync.WaitGroup
 	wake    chan struct{}
 
@@ -47,9 +49,20 @@ func (n *renewer) renewCertificates(ctx context.Context) time.Duration {
 	if !work.All && len(work.Keys) == 0 && now.Before(n.due) && !slices.ContainsFunc(work.Changes, isOwnKind) {
 		return n.due.Sub(now)
 	}
-	n.due = now.Add(controller.FullPassEvery)
 	stock := newStock(n.core.View(), now)
-	internal, public := n.selectNames(stock)
+	if work.All || !now.Before(n.due) || slices.ContainsFunc(work.Changes, affectsAll) {
+		n.due = now.Add(controller.FullPassEvery)
+		n.forgetPauses(now)
+		work.Keys = allNames(stock.view)
+		for _, c := range certificates.From(stock.view, "") {
+			work.Keys[c.Name] = true
+		}
+	}
+	addChangedNames(stock.view, work.Changes, work.Keys)
+	for _, name := range n.waiting {
+		work.Keys[name] = true
+	}
+	internal, public := n.selectNames(stock, work.Keys)
 	err := n.issueInternal(ctx, internal)
 	if err == nil && len(public) > 0 {
 		err = n.ensureAccount(ctx)
@@ -60,7 +73,7 @@ func (n *renewer) renewCertificates(ctx context.Context) time.Duration {
 		n.core.Logger.Warn("cannot store certificates; retrying", "err", err)
 		n.schedulePass(now.Add(controller.RetryAfter))
 	}
-	n.core.CommitIfChanged(ctx, n.deleteExpired)
+	n.core.CommitIfChanged(ctx, func(v View, w *Writes) error { return n.deleteExpired(v, w, work.Keys) })
 	return n.due.Sub(now)
 }
 
@@ -71,10 +84,10 @@ func (n *renewer) schedulePass(at time.Time) {
 }
 
 // selectNames returns the internal names that are due, and all names for ACME: first those without a certificate.
-func (n *renewer) selectNames(s stock) (internal, public []string) {
+func (n *renewer) selectNames(s stock, names map[string]bool) (internal, public []string) {
 	var served []string
 	seen := map[string]bool{}
-	for h := range liveHosts(s.view, "") {
+	for h := range liveNamed(s.view, names) {
 		if seen[h.Name] {
 			continue
 		}
@@ -154,22 +167,30 @@ func (n *renewer) storeIssuer(ctx context.Context, key string, o *issuer, pair h
 	return unseal[hostcert.Pair](issuers.Row(n.core.View(), key)), err
 }
 
+func (n *renewer) forgetPauses(now time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	maps.DeleteFunc(n.pauses, func(_ string, p pause) bool { return !p.working && !now.Before(p.until) })
+}
+
 func (n *renewer) startWorkers(ctx context.Context, names []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	v := n.core.View()
 	now := n.now()
-	maps.DeleteFunc(n.pauses, func(_ string, p pause) bool { return !p.working && !now.Before(p.until) })
+	n.waiting = nil
 	for _, name := range names {
 		revision := revisionOf(certificates.Row(v, name))
 		switch p, paused := n.pauses[name]; {
 		case p.working:
-		case paused && p.revision == revision:
+		case paused && p.revision == revision && now.Before(p.until):
 			n.schedulePass(p.until)
 		case n.working < parallelNames:
 			n.working++
 			n.pauses[name] = pause{working: true}
 			n.workers.Go(func() { n.finishWork(name, pause{until: n.maintainName(ctx, name), revision: revision}) })
+		default:
+			n.waiting = append(n.waiting, name)
 		}
 	}
 }
@@ -187,13 +208,16 @@ func (n *renewer) finishWork(name string, p pause) {
 }
 
 // deleteExpired lets a certificate outlive its hosts while it is valid, so that they can return without an order.
-func (n *renewer) deleteExpired(v View, w *Writes) error {
+func (n *renewer) deleteExpired(v View, w *Writes, names map[string]bool) error {
 	now := n.now()
-	for key, c := range certificates.From(v, "") {
-		if c.Source != model.CertificateOwn && !c.validAt(now) && now.After(c.backOffEnds()) &&
-			len(hostsNamed(v, c.Name)) == 0 {
-			certificates.Delete(v, w, key, "no host needs it")
-		} else if c.isInterim() && !c.validAt(now) && !newStock(v, now).isUsed(key) {
+	for name := range names {
+		c := certificates.Get(v, name)
+		if c != nil && !c.validAt(now) && now.After(c.backOffEnds()) && len(hostsNamed(v, name)) == 0 {
+			certificates.Delete(v, w, name, "no host needs it")
+		}
+	}
+	for key, c := range certificates.Tagged(v, state.UsersOwn) {
+		if c.isInterim() && !c.validAt(now) && !newStock(v, now).isUsed(key) {
 			certificates.Delete(v, w, key, "it has expired, and its hosts have successors")
 		}
 	}

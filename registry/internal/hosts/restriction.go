@@ -10,18 +10,47 @@ import (
 	"github.com/muster-cloud/muster/internal/routing"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Routes has hosts by name and path, to compare who gets a page before and after a change.
 type Routes map[string]map[string]*model.Host
 
-// RoutesOf returns the hosts that the ingress knows.
-func RoutesOf(v View) Routes {
-	routes := Routes{}
-	for h := range liveHosts(v, "") {
+// RoutesOf returns the hosts that the ingress knows for the names in some keys NAME[/PATH], and for their wildcards.
+func RoutesOf(v View, keys []string) Routes {
+	routes, names := Routes{}, map[string]bool{}
+	for _, key := range keys {
+		name, _, _ := strings.Cut(key, "/")
+		names[name] = true
+		names[routing.Wildcard(name)] = true
+	}
+	for h := range liveNamed(v, names) {
 		routes.put(h)
 	}
 	return routes
+}
+
+// KeysOfProject returns the keys of the present and the former hosts of a project, and of those that its apps admit.
+func KeysOfProject(v View, project string) (keys []string) {
+	all := slices.Clone(formerHostsOf(v, project))
+	for a := range state.AppsIn(v, project) {
+		all = append(all, Of(v, a.ID)...)
+	}
+	for _, h := range all {
+		keys = append(keys, keyOf(h))
+	}
+	for key := range storedHosts.Tagged(v, state.AdmittedBy.Is(strings.ToLower(project))) {
+		keys = append(keys, key)
+	}
+	return keys
+}
+
+// KeysOf returns the keys of inputs.
+func KeysOf(lists ...[]model.HostInput) (keys []string) {
+	for _, in := range slices.Concat(lists...) {
+		keys = append(keys, in.Host)
+	}
+	return keys
 }
 
 func (r Routes) put(h *model.Host) {
@@ -209,7 +238,8 @@ func OpeningWarnings(v View, a *model.App, in *model.DeployAppInput) (all []mode
 	if len(in.Hosts) == 0 && !in.Replace {
 		return nil
 	}
-	after, own := RoutesOf(v), map[string]*model.Host{}
+	keys := KeysOf(in.Hosts, InputsOf(v, a.ID))
+	after, own := RoutesOf(v, keys), map[string]*model.Host{}
 	for _, h := range Of(v, a.ID) {
 		own[keyOf(h)] = h
 		if removes(in, h) {
@@ -222,7 +252,7 @@ func OpeningWarnings(v View, a *model.App, in *model.DeployAppInput) (all []mode
 		_ = applyWaiver(own[given.Host], h, given, in.Replace) // Apply has returned its error
 		after.put(h)
 	}
-	for _, o := range Openings(RoutesOf(v), after, in) {
+	for _, o := range Openings(RoutesOf(v, keys), after, in) {
 		all = append(all, o.Warning(false))
 	}
 	return all
@@ -237,8 +267,8 @@ type AuthGap struct {
 
 // AuthGaps returns those of all apps.
 func AuthGaps(v View) (all []AuthGap) {
-	for h := range liveHosts(v, "") {
-		if h.ForwardAuth == "" || len(h.Withheld) > 0 {
+	for _, h := range storedHosts.TaggedLike(v, state.AdmittedBy) {
+		if !isLive(v, h) || len(h.Withheld) > 0 {
 			continue
 		}
 		if a, name := authApp(v, h); isStopped(a) {

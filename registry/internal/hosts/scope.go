@@ -18,7 +18,7 @@ func IsOnlyServedBy(v View, scope state.Scope, address string) bool {
 		return false
 	}
 	name, err := routing.ParseName(u.Hostname())
-	site := RoutesOf(v).site(name)
+	site := RoutesOf(v, []string{name}).site(name)
 	for _, h := range site {
 		if !scope.SeesPath(h.AppName) {
 			return false

@@ -27,40 +27,59 @@ func RecordStatuses(ctx context.Context, r *Area) error {
 type statusRecorder struct {
 	*Area
 	started, judged time.Time
-	recorded        map[*model.Object]model.HostStatus // saves decoding the rows of the last pass again
+	ingress         ingressState // of the last pass
+}
+
+// ingressState has the facts about nodes on which the status of every host depends.
+type ingressState struct {
+	fails, lacksRules bool
+	newest            int64
 }
 
 func (s *statusRecorder) recordChanges(ctx context.Context) time.Duration {
 	if rest := judgeSoon - time.Since(s.judged); rest > 0 {
 		return rest
 	}
-	v := s.core.View()
-	all := s.describeHosts(v, slices.Collect(listedHosts(v, "")))
-	if len(all) == 0 {
+	if !anyListed(s.core.View()) {
 		return controller.FullPassEvery
 	}
 	s.judged = time.Now()
+	v, work := s.feed.unjudged.take(ctx, s.Area)
+	survey := s.newSurvey(v)
+	now := ingressState{survey.ingressProblem() != "", slices.ContainsFunc(survey.serving, lacksRules), survey.newest}
+	if now.fails != s.ingress.fails || now.lacksRules != s.ingress.lacksRules || now.newest < s.ingress.newest {
+		work.Keys = allNames(v)
+	}
+	s.ingress = now
 	next := judgeEvery
-	recorded := make(map[*model.Object]model.HostStatus, len(all))
 	var changed []*model.Host
-	for _, h := range all {
-		row := storedHosts.Row(v, keyOf(h))
-		recorded[row] = s.recorded[row]
-		if recorded[row] == "" {
-			recorded[row] = state.ObservationOf(row).Status
-		}
+	for stored := range state.Where(storedNamed(v, work.Keys), func(h *model.Host) bool { return isLive(v, h) }) {
+		h := survey.describeHost(stored)
+		differs := h.Status != state.ObservationOf(storedHosts.Row(v, keyOf(h))).Status
 		if h.Status == model.HostPending {
 			next = judgeSoon
 		}
+		if differs || h.Status == model.HostPending {
+			s.feed.unjudged.Add(h.Name)
+		}
+		if h.Certificate != nil && h.Certificate.NotAfter != nil {
+			s.feed.unjudged.examineAllAt(*h.Certificate.NotAfter)
+		}
 		// A new leader has no reports yet, while the ingress serves as before.
 		uninformed := h.Status == model.HostPending && time.Since(s.started) < startTime
-		if h.Status != recorded[row] && !uninformed {
+		if differs && !uninformed {
 			changed = append(changed, h)
 		}
 	}
-	s.recorded = recorded
 	s.core.CommitIfChanged(ctx, writeStatuses(v, changed))
 	return next
+}
+
+func anyListed(v View) bool {
+	for range listedHosts(v, "") {
+		return true
+	}
+	return false
 }
 
 // writeStatuses records the status of hosts, except of those that have changed since they were judged.

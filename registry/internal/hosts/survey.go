@@ -79,13 +79,10 @@ func (s *survey) ingressProblem() string {
 }
 
 func (s *survey) firstPublished() time.Time {
-	first := s.stock.now
-	for _, version := range s.edition.versions {
-		if version.at.Before(first) {
-			first = version.at
-		}
+	if first := s.edition.firstAt; len(s.edition.versions) > 0 && first.Before(s.stock.now) {
+		return first
 	}
-	return first
+	return s.stock.now
 }
 
 func joinSome(texts []string, separator string) string {
@@ -103,7 +100,7 @@ func (r *Area) certificateProblem(s stock, name string) (problem, advice string)
 	ordered := orderedCertificate(s.view, name)
 	const addOwn = "add a certificate of your own with muster cert add"
 	lapsing := ""
-	if c != nil && c.NotAfter != nil && c.NotAfter.Sub(s.now) < min(expiryNotice, c.NotAfter.Sub(c.NotBefore)/6) {
+	if c != nil && c.NotAfter != nil && !s.now.Before(c.lapsesAt()) {
 		lapsing = "its certificate is valid only until " + formatTime(*c.NotAfter)
 	}
 	switch {

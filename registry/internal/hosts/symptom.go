@@ -24,7 +24,15 @@ func Symptoms(r *Area, v View) (found []state.Symptom) {
 		return nil
 	}
 	s := r.newSurvey(v)
-	for h := range liveHosts(v, "") {
+	names := map[string]bool{}
+	if s.lacksHTTP() {
+		names = allNames(v)
+	}
+	for key := range s.outages {
+		name, _, _ := strings.Cut(key, "/")
+		names[name] = true
+	}
+	for h := range liveNamed(v, names) {
 		if outage := s.findOutage(h); outage != nil {
 			found = append(found, *outage)
 		}

@@ -2,6 +2,8 @@ package jobs
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -26,8 +28,7 @@ type Area struct {
 	core *core.Core
 	uses Areas
 	ages ages
-	// idle has the jobs that had no open run in the last pass. A new run replaces its job. Only Run uses it.
-	idle map[*state.Job]bool
+	open controller.Queue[string] // the keys of the jobs with open runs
 }
 
 // Areas are the other areas that this one calls.
@@ -50,19 +51,51 @@ func (r *Area) Run(ctx context.Context) error {
 }
 
 func (r *Area) advanceJobs(ctx context.Context) time.Duration {
-	v, next, idle := r.core.View(), controller.FullPassEvery, map[*state.Job]bool{}
-	for key, j := range state.Jobs.From(v, "") {
+	work := r.open.Take(ctx, r.core.Hub)
+	v, next := r.core.View(), controller.FullPassEvery
+	for key, j := range state.Jobs.TaggedLike(v, state.Scheduled) {
 		next = controller.RetryAfter // a longer timer would miss a step of the clock
+		if !isDue(j, r.now()) {
+			break
+		}
+		work.Keys[key] = true
+	}
+	for _, key := range dueJobs(v, work) {
+		j := state.Jobs.Get(v, key)
+		if j == nil {
+			continue
+		}
 		if isDue(j, r.now()) || hasLostApp(v, j) {
 			r.core.CommitIfChanged(ctx, func(v View, w *Writes) error {
 				return r.advanceSchedule(v, w, state.Jobs.Get(v, key))
 			})
 		}
-		idle[j] = r.idle[j] || r.advanceRuns(ctx, j) == 0
+		if r.advanceRuns(ctx, j) > 0 || hasLostApp(v, j) {
+			r.open.Add(key)
+			next = controller.RetryAfter
+		}
 	}
-	r.idle = idle
 	r.ages.forgetUnused()
 	return next
+}
+
+// dueJobs returns the keys of the jobs that a pass examines. A new run changes its job.
+func dueJobs(v View, work controller.Work[string]) []string {
+	if work.All {
+		for key := range state.Jobs.From(v, "") {
+			work.Keys[key] = true
+		}
+	}
+	for _, c := range work.Changes {
+		if j := state.Jobs.Changed(c); j != nil {
+			work.Keys[j.Key()] = true
+		} else if c.App != nil {
+			for key := range state.Jobs.Tagged(v, state.OfApp.Is(string(c.App.ID))) {
+				work.Keys[key] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(work.Keys))
 }
 
 // advanceRuns takes one step for each open run of a job, and returns their number.

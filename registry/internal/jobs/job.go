@@ -63,7 +63,7 @@ func (r *Area) writeSettings(v View, w *Writes, in model.JobInput, applied bool)
 	if before := state.Jobs.Get(v, state.JobKey(in.Path())); before != nil {
 		*j = *before
 		reason = "its settings were changed"
-	} else if len(jobsIn(v, "")) >= maxJobs {
+	} else if len(state.JobsIn(v, "")) >= maxJobs {
 		return nil, model.Errorf(model.Limit, "the cluster has %d jobs, which is the maximum: remove some", maxJobs)
 	}
 	keepsTimes := j.Schedule == in.Schedule && j.TimeZone == in.TimeZone

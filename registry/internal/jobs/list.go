@@ -12,16 +12,6 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// jobsIn returns the jobs of a project, or all for "", in the order of their keys.
-func jobsIn(v View, project string) (all []*state.Job) {
-	for _, j := range state.Jobs.From(v, "") {
-		if project == "" || strings.EqualFold(j.Project, project) {
-			all = append(all, j)
-		}
-	}
-	return all
-}
-
 // Find returns the job [PROJECT/]NAME, or else the only one with that name in any project. NOT_FOUND: there is none;
 // CONFLICT: there are several.
 func Find(v View, name string) (*state.Job, error) {
@@ -31,7 +21,7 @@ func Find(v View, name string) (*state.Job, error) {
 	if j := state.Jobs.Get(v, state.JobKey(name)); j != nil {
 		return j, nil
 	}
-	named := slices.DeleteFunc(jobsIn(v, ""), func(j *state.Job) bool { return !strings.EqualFold(j.Name, name) })
+	named := slices.DeleteFunc(state.JobsIn(v, ""), func(j *state.Job) bool { return !strings.EqualFold(j.Name, name) })
 	switch len(named) {
 	case 0:
 		return nil, model.Errorf(model.NotFound, "there is no job %.120q: see muster job list", model.Redacted(name))
@@ -78,7 +68,7 @@ func (r *Area) List(ctx context.Context, page model.PageInput) (*model.JobConnec
 		return nil, err
 	}
 	v := r.core.ViewFor(ctx)
-	all := jobsIn(v, "")
+	all := state.JobsIn(v, "")
 	id := func(j *state.Job) string { return state.Jobs.ID(j.Key()) }
 	rest := state.Where(slices.Values(all), func(j *state.Job) bool { return j.Key() > after })
 	taken, info := core.TakePage(rest, limit, after, id)

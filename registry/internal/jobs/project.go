@@ -29,7 +29,7 @@ func (r *Area) Apply(v View, w *Writes, given model.JobInput) (model.PlannedJob,
 
 // Prune deletes the selected jobs of a project.
 func (r *Area) Prune(v View, w *Writes, project string, selects func(*state.Job) bool) (removed []model.PlannedJob) {
-	for _, j := range jobsIn(v, project) {
+	for _, j := range state.JobsIn(v, project) {
 		if selects(j) {
 			r.deleteJob(v, w, j, "it is no longer a part of its project")
 			removed = append(removed, model.PlannedJob{Name: j.Name, Action: model.ActionRemove, TimeZone: j.TimeZone})
@@ -44,7 +44,7 @@ func planJob(j *state.Job, action model.AppAction) model.PlannedJob {
 
 // AppliedInputs returns the applied jobs of a project, with their variables.
 func AppliedInputs(v View, project string) (all []model.JobInput, err error) {
-	for _, j := range jobsIn(v, project) {
+	for _, j := range state.JobsIn(v, project) {
 		if j.Applied {
 			in, err := inputOf(v, j)
 			if err != nil {

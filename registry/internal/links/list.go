@@ -56,7 +56,8 @@ func (r *Area) Apps(v View, from model.LinkSource, page model.PageInput) (*model
 // Jobs returns a page of the jobs of a project or an app, or of those that use a secret, an image or a volume.
 func (r *Area) Jobs(v View, from model.LinkSource, page model.PageInput) (*model.JobConnection, error) {
 	var all []*state.Job
-	for _, j := range state.Jobs.From(v, "") {
+	project := cmp.Or(core.ValueOrZero(from.Project).Name, core.ValueOrZero(from.App).Project)
+	for _, j := range state.JobsIn(v, project) {
 		if r.hasJob(v, from, j) {
 			all = append(all, j)
 		}

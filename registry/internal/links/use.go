@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/projects"
@@ -32,10 +31,8 @@ func usesOf(v View, from model.LinkSource) (u uses) {
 		for _, a := range projects.AppsOf(v, from.Project.Name) {
 			u.addApp(v, a)
 		}
-		for _, j := range state.Jobs.From(v, "") {
-			if strings.EqualFold(j.Project, from.Project.Name) {
-				u.addJob(v, &j.Job)
-			}
+		for _, j := range state.JobsIn(v, from.Project.Name) {
+			u.addJob(v, &j.Job)
 		}
 	}
 	return u

@@ -91,19 +91,24 @@ func FreeAddressFor(r *Area, v View, n *model.Node, app string, others map[strin
 	if err != nil {
 		return ""
 	}
-	now, stale, taken := r.Opts.Now(), r.staleCopies(), map[string]bool{}
+	now, stale := r.Opts.Now(), r.staleCopies()
+	var taken [256]bool                             // by the last byte
 	for holder := range v.NodesInSubnet(n.Subnet) { // the node, and its records from before it was forgotten
 		for i := range v.InstancesOn(holder.UID) {
 			rested := i.TerminatedAt != nil && now.Sub(*i.TerminatedAt) >= r.Opts.AddressRest
-			if !rested || stale.hold(useBy(i), app) {
-				taken[i.Addr] = true
+			addr, _ := netip.ParseAddr(i.Addr) // no subnet contains an invalid one
+			if subnet.Contains(addr) && (!rested || stale.hold(useBy(i), app)) {
+				taken[addr.As4()[3]] = true
 			}
 		}
 	}
 	addr := subnet.Addr().Next() // the node's own
 	for range AddressesPerNode {
 		addr = addr.Next()
-		if text := addr.String(); !taken[text] && !others[text] && !stale.hold(storedUse(v, text), app) {
+		if taken[addr.As4()[3]] {
+			continue
+		}
+		if text := addr.String(); !others[text] && !stale.hold(storedUse(v, text), app) {
 			return text
 		}
 	}

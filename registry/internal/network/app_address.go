@@ -50,25 +50,17 @@ func belongsToNode(v View, block netip.Prefix) bool {
 
 // AppAddresses hands out the stable addresses that are free in a view.
 type AppAddresses struct {
-	area   *Area
-	view   View
-	stale  staleCopies
-	taken  map[string]bool
-	full   map[netip.Prefix]bool
-	former map[string]string // addresses of removed apps, by their paths
+	area  *Area
+	view  View
+	stale staleCopies
+	taken map[string]bool
+	full  map[netip.Prefix]bool
 }
 
 // AppAddresses returns the free addresses, for use within one mutation.
 func (r *Area) AppAddresses(v View) *AppAddresses {
 	free := &AppAddresses{area: r, view: v, taken: map[string]bool{}, full: map[netip.Prefix]bool{}}
-	for a := range v.Apps() {
-		free.taken[a.Address] = true
-	}
 	free.stale = r.staleCopies()
-	free.former = map[string]string{}
-	for addr, freed := range freedAddresses.From(v, "") {
-		free.former[freed.App] = addr
-	}
 	return free
 }
 
@@ -76,19 +68,24 @@ func (r *Area) AppAddresses(v View) *AppAddresses {
 // so a new app with that name gets its address. For other apps, the search within a block begins at their number, which
 // leaves freed addresses unused for long.
 func (f *AppAddresses) Take(a *model.App) string {
-	if addr := f.former[core.AppPath(a)]; !f.taken[addr] && f.area.isUsable(f.view, addr) {
-		f.taken[addr] = true
-		return addr
+	former := ""
+	for addr := range freedAddresses.Tagged(f.view, state.OfApp.Is(core.AppPath(a))) {
+		former = addr
+	}
+	if !f.isTaken(former) && f.area.isUsable(f.view, former) {
+		f.taken[former] = true
+		return former
 	}
 	start := state.SequenceNumber(string(a.ID)) - 1
 	for block := range blocksFromTop(f.area.Opts.InstanceNetwork) {
-		if f.full[block] || belongsToNode(f.view, block) {
+		if f.full[block] || state.AppsInBlock(f.view, block.Addr().String()) >= appsPerBlock ||
+			belongsToNode(f.view, block) {
 			continue
 		}
 		raw := block.Addr().As4()
 		for k := range int64(appsPerBlock) {
 			raw[3] = byte(1 + (start+k)%appsPerBlock)
-			if addr := netip.AddrFrom4(raw).String(); !f.taken[addr] && !f.rests(addr) {
+			if addr := netip.AddrFrom4(raw).String(); !f.isTaken(addr) && !f.rests(addr) {
 				f.taken[addr] = true
 				return addr
 			}
@@ -96,6 +93,10 @@ func (f *AppAddresses) Take(a *model.App) string {
 		f.full[block] = true
 	}
 	return ""
+}
+
+func (f *AppAddresses) isTaken(addr string) bool {
+	return f.taken[addr] || state.IsAppAddress(f.view, addr)
 }
 
 func (f *AppAddresses) rests(addr string) bool {

@@ -64,7 +64,7 @@ func KeepHeldAddresses(r *Area, v View, w *state.Writes, instances []*model.Inst
 		freed := &freedAddress{Instances: held[addr]}
 		_ = freedAddresses.Put(w, addr, freed, nil, "a node may still know it") // stored times can be encoded
 	}
-	for addr, freed := range freedAddresses.From(v, "") {
+	for addr, freed := range freedAddresses.Tagged(v, state.Held) {
 		if freed.Instances != nil && held[addr] == nil && !stale.hold(freed.Instances, "") {
 			freedAddresses.Delete(v, w, addr, "no node knows it any more")
 		}

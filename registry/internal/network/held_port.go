@@ -53,7 +53,7 @@ func (r *Area) heldPorts(v View, node model.NodeUID, s *model.Service) (held []m
 	if s.Replica != nil && v.App(s.Replica.AppID) != nil {
 		app = core.AppPath(v.App(s.Replica.AppID))
 	}
-	for i := range v.InstancesOn(node) {
+	for i := range state.InstancesThat(v, node, state.HasPorts) {
 		for _, former := range v.ServicesOf(i.ID) {
 			if freed := FreedPorts(former); freed != nil && stale.hold(portUseBy(i, former), app) {
 				held = append(held, freed...)

@@ -38,8 +38,7 @@ func SettingsOf(v View, name string) *model.Project {
 
 // AppsOf returns the apps of a project, oldest first.
 func AppsOf(v View, project string) []*model.App {
-	within := func(a *model.App) bool { return strings.EqualFold(a.Project, project) }
-	return slices.AppendSeq([]*model.App{}, state.Where(v.Apps(), within))
+	return slices.AppendSeq([]*model.App{}, state.AppsIn(v, project))
 }
 
 // projectNames returns the names of the default project and of those with apps, jobs or settings, sorted.
@@ -63,10 +62,19 @@ func projectNames(v View) []string {
 	return normalized(names)
 }
 
+// isListed reports whether projectNames has a name.
+func isListed(v View, name string) bool {
+	if name == "" {
+		return false
+	}
+	return v.Scope.All() && name == model.DefaultProject ||
+		core.Projects.Get(v, name) != nil || len(AppsOf(v, name))+len(state.JobsIn(v, name)) > 0
+}
+
 // Get returns a project, or nil if it has no apps, jobs or settings.
 func (r *Area) Get(ctx context.Context, name string) *model.Project {
 	v := r.core.ViewFor(ctx)
-	if !slices.Contains(projectNames(v), strings.ToLower(name)) {
+	if !isListed(v, strings.ToLower(name)) {
 		return nil
 	}
 	return SettingsOf(v, name)

@@ -102,7 +102,7 @@ func maskNetworks(callers []string) []string {
 }
 
 func requireProject(v View, name string) error {
-	if !slices.Contains(projectNames(v), name) {
+	if !isListed(v, name) {
 		return model.Errorf(model.NotFound, "there is no project %q: see muster project list", name)
 	}
 	return nil

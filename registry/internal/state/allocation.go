@@ -21,7 +21,8 @@ type Allocation struct {
 	// The newest applied report. Older ones are ignored.
 	ReportIncarnation, ReportSequence int64
 
-	rank []byte // key of the index byFree; nil: the node takes no new instances
+	rank       []byte // key of the index byFree; nil: the node takes no new instances
+	lostChange int64  // the newest revision for which ChangedOn lacks the instance
 }
 
 // Allocation returns the Allocation of a node. It is never nil.

@@ -26,10 +26,13 @@ func apps() kind[model.AppID, model.App] {
 		saved:  func(b *model.Batch) (*[]*model.App, *[]model.AppID) { return &b.Apps, &b.DeletedApps },
 		logged: func(c *model.Change) **model.App { return &c.App },
 
-		indexes:  func() []*tableIndex { return []*tableIndex{index(byName, appPath, text)} },
+		indexes:  appIndexes,
 		sequence: model.AppSequence,
 		status:   func(a *model.App) (string, string) { return string(a.Status), a.StatusReason },
-		changed:  (*Batch).appChanged,
+		changed: func(b *Batch, c change[model.App]) {
+			b.countAddress(c.before, c.after)
+			b.appChanged(c)
+		},
 	}
 }
 

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"iter"
 
 	"github.com/muster-cloud/muster/model"
@@ -53,6 +54,10 @@ func (b *Batch) instanceChanged(c change[model.Instance]) {
 		b.Nudges[i.NodeUID] = Nudge{Instance: i.ID, DesiredRevision: i.Revision}
 	}
 	b.account(c.before, c.after)
+	if NodeOf(c.before) != "" && NodeOf(c.before) != NodeOf(c.after) {
+		b.deleteResident(c.before)
+	}
+	b.indexResident(cmp.Or(c.after, c.before).ID)
 	b.follow(c)
 }
 

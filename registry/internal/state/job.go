@@ -116,3 +116,18 @@ func ProblemRun(runs []*Run, now time.Time) *Run {
 	}
 	return nil
 }
+
+// JobsIn returns the jobs of a project, or all for "", in the order of their keys.
+func JobsIn(v View, project string) (all []*Job) {
+	prefix := ""
+	if project != "" {
+		prefix = JobKey(project + "/")
+	}
+	for key, j := range Jobs.From(v, prefix) {
+		if !strings.HasPrefix(key, prefix) {
+			break
+		}
+		all = append(all, j)
+	}
+	return all
+}

@@ -26,7 +26,7 @@ func (c *Committer) Load(s *model.State, at time.Time) error {
 	return nil
 }
 
-// derive fills in what follows from the objects: the free subnets, the sum of the peers and the allocations.
+// derive fills in what follows from the objects: the free subnets, the sum of the peers, and the other tables.
 func (b *Batch) derive(s *model.State) {
 	uses := map[model.NodeUID]*Allocation{}
 	tableGap.put(b, &gap{to: subnets})
@@ -36,6 +36,7 @@ func (b *Batch) derive(s *model.State) {
 		uses[n.UID] = &Allocation{uid: n.UID, DesiredRevision: n.DesiredRevision}
 	}
 	for _, i := range s.Instances {
+		b.indexResident(i.ID)
 		if u := uses[i.NodeUID]; u != nil {
 			u.add(i)
 		}
@@ -44,6 +45,9 @@ func (b *Batch) derive(s *model.State) {
 		if u := uses[NodeOf(b.View.AnyInstance(o.InstanceID))]; u != nil {
 			u.DesiredRevision = max(u.DesiredRevision, o.DesiredRevision)
 		}
+	}
+	for _, a := range s.Apps {
+		b.countAddress(nil, a)
 	}
 	for _, j := range s.VolumeJobs {
 		if u := uses[j.NodeUID]; u != nil {

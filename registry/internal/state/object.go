@@ -32,6 +32,7 @@ func objects(name model.ChangeKind) kind[string, model.Object] {
 		saved:  func(b *model.Batch) (*[]*model.Object, *[]string) { return &b.Objects, &b.DeletedObjects },
 		logged: func(c *model.Change) **model.Object { return &c.Stored },
 
+		indexes:      func() []*tableIndex { return []*tableIndex{listIndex(byTag, objectTags)} },
 		status:       objectStatus,
 		facets:       objectFacets,
 		uses:         objectUses,

@@ -51,7 +51,7 @@ func NoPort(s *model.Service, p PortRange) string {
 // portsOn yields each port of the node that a selected service has, or had until its removal.
 func (v View) portsOn(node model.NodeUID, of func(*model.Service) bool) iter.Seq2[*model.Service, model.PortMapping] {
 	return func(yield func(*model.Service, model.PortMapping) bool) {
-		for i := range tableInstance.all(v, byNode, node) {
+		for i := range InstancesThat(v, node, HasPorts) {
 			for s := range Where(slices.Values(v.ServicesOf(i.ID)), of) {
 				for m := range model.EachPort(s.Ports()...) {
 					if !yield(s, m) {

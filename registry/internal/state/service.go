@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 
@@ -11,6 +12,7 @@ const (
 	tableService table[model.Service] = "service"
 
 	byInstance = "instance"
+	byExpiry   = "expiry"
 )
 
 func services() kind[model.ServiceID, model.Service] {
@@ -31,6 +33,7 @@ func services() kind[model.ServiceID, model.Service] {
 				index(byInstance, func(s *model.Service) model.InstanceID { return s.InstanceID }, InstanceNumber),
 				index(byName, serviceName, text),
 				index(byApp, appOf, optional),
+				index(byExpiry, expiryOf, optional),
 			}
 		},
 		sequence:  model.ServiceSequence,
@@ -44,6 +47,7 @@ func services() kind[model.ServiceID, model.Service] {
 
 // serviceChanged raises the desired revision of the service's node when its agent has to apply the change.
 func (b *Batch) serviceChanged(c change[model.Service]) {
+	b.indexResident(cmp.Or(c.after, c.before).InstanceID)
 	if c.before != nil && c.after != nil { // a mutation's second write was copied before its first one was applied
 		c.after.DesiredRevision = max(c.after.DesiredRevision, c.before.DesiredRevision)
 	}
@@ -87,6 +91,29 @@ func (v View) Services() iter.Seq[*model.Service] {
 		return all
 	}
 	return Where(all, v.SeesService)
+}
+
+// The keys of byExpiry.
+const removedService, oneOffService = "removed", "one-off"
+
+func expiryOf(s *model.Service) string {
+	switch {
+	case s.RemovedAt != nil:
+		return removedService
+	case s.OneOff():
+		return oneOffService
+	}
+	return ""
+}
+
+// RemovedServices walks the removed services in order of their number. It ignores the scope.
+func RemovedServices(v View) iter.Seq[*model.Service] {
+	return tableService.all(v, byExpiry, removedService)
+}
+
+// OneOffServices is RemovedServices for the one-off services that are not removed.
+func OneOffServices(v View) iter.Seq[*model.Service] {
+	return tableService.all(v, byExpiry, oneOffService)
 }
 
 // SeesService reports whether the service is in the scope.

@@ -32,6 +32,8 @@ func schemas() []*tableSchema {
 		),
 		tableGap.schema(primary(func(g *gap) uint32 { return g.from }, gapKey)),
 		userSchema(),
+		residentSchema(),
+		tableBlock.schema(primaryText(func(b *addressBlock) string { return b.prefix })),
 	}
 	for _, k := range kinds() {
 		all = append(all, k.schema())

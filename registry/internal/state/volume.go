@@ -25,8 +25,9 @@ func volumeRecords() kind[string, model.VolumeRecord] {
 		},
 		logged: func(c *model.Change) **model.VolumeRecord { return &c.VolumeRecord },
 
-		id:   func(r *model.VolumeRecord) string { return "volume/" + r.Name },
-		name: func(r *model.VolumeRecord) string { return r.Name },
+		indexes: volumeRecordIndexes,
+		id:      func(r *model.VolumeRecord) string { return "volume/" + r.Name },
+		name:    func(r *model.VolumeRecord) string { return r.Name },
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/discovery"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/network"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // publisher turns changes of the state into updates. As the only writer of the directory, it reads it without a lock.
@@ -21,11 +22,9 @@ type publisher struct {
 	*Area
 	queue    controller.Queue[model.InstanceID]
 	fallback map[model.AppID]int  // the fallbackRelease with which the replicas of each app were evaluated
-	hosted   map[model.AppID]bool // the apps with hosts
 	blocks   map[netip.Prefix]int // the number of apps in each block; at the zero prefix, of those without an address
 
-	requestGraces map[model.AppID]time.Duration
-	hostNames     map[string]bool
+	hostNames map[string]bool
 }
 
 func (p *publisher) publishChanges(ctx context.Context) time.Duration {
@@ -68,7 +67,7 @@ func (p *publisher) affectsAll(c *model.Change) bool {
 func (p *publisher) evaluateAll(v View) *directory.Update {
 	p.fallback = map[model.AppID]int{}
 	p.blocks = map[netip.Prefix]int{}
-	p.readHosts(v)
+	p.hostNames = hosts.DetourNames(v, p.core.Opts.InstanceNetwork)
 	u := &directory.Update{Complete: true}
 	for a := range v.Apps() {
 		p.addApp(v, u, a)
@@ -82,17 +81,11 @@ func (p *publisher) evaluateAll(v View) *directory.Update {
 	return u
 }
 
-func (p *publisher) readHosts(v View) {
-	p.hosted = hosts.HostedApps(v)
-	p.requestGraces = hosts.RequestGraces(v)
-	p.hostNames = hosts.DetourNames(v, p.core.Opts.InstanceNetwork)
-}
-
 func (p *publisher) addApp(v View, u *directory.Update, a *model.App) {
 	record := p.appRecord(v, a)
-	record.Hosted = p.hosted[a.ID]
+	record.Hosted = hosts.IsHosted(v, a.ID)
 	if record.Hosted {
-		record.RequestGrace = p.requestGraces[a.ID]
+		record.RequestGrace = hosts.RequestGrace(v, a.ID)
 		record.StreamGrace = hosts.StreamGrace(v, a)
 	}
 	u.Apps = append(u.Apps, record)
@@ -109,11 +102,7 @@ func (p *publisher) evaluateChanges(v View, changes []*model.Change) *directory.
 		}
 		p.addAffected(v, c, instances)
 	}
-	if slices.ContainsFunc(changes, func(c *model.Change) bool { return c.Kind == model.KindHost }) {
-		maps.Copy(apps, p.hosted)
-		p.readHosts(v)
-		maps.Copy(apps, p.hosted)
-	}
+	p.hostNames = hosts.FollowChanges(v, p.core.Opts.InstanceNetwork, p.hostNames, changes, apps)
 	u := &directory.Update{}
 	for id := range apps {
 		if before := p.stream.directory.App(string(id)); before != nil {
@@ -179,11 +168,9 @@ func (p *publisher) clusterRecord(v View) *directory.Cluster {
 		}
 	}
 	c.Filtered = core.IsDrill(v)
-	for _, project := range core.Projects.From(v, "") {
-		if project.Closed || project.Isolated {
-			c.Filtered = true
-			break
-		}
+	for range core.Projects.Tagged(v, state.Filtered) {
+		c.Filtered = true
+		break
 	}
 	forwarding := core.ForwardingOf(v)
 	c.Guarded, c.GuardsOpen = forwarding.Mode != model.ForwardAll, forwarding.Mode == model.ForwardPublished

@@ -3,6 +3,8 @@ package versions
 import (
 	"context"
 	"fmt"
+	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/internal/volumefill"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -28,7 +31,7 @@ func (r *Area) comparePaths(ctx context.Context, t *target) {
 	if len(t.Checkout.Paths) == 0 {
 		return
 	}
-	for _, other := range core.Projects.From(r.core.ViewFor(ctx), "") {
+	for _, other := range projectsToCompare(r.core.ViewFor(ctx), t.Checkout.Paths) {
 		if other.Applied == nil || strings.EqualFold(other.Name, t.Name) {
 			continue
 		}
@@ -38,6 +41,22 @@ func (r *Area) comparePaths(ctx context.Context, t *target) {
 			}
 		}
 	}
+}
+
+// projectsToCompare returns the projects that may have copied one of the paths, sorted by name.
+func projectsToCompare(v View, paths []model.CheckoutPath) []*model.Project {
+	found := maps.Collect(core.Projects.Tagged(v, state.Removed))
+	for _, p := range paths {
+		maps.Insert(found, core.Projects.Tagged(v, state.CopiesPath.Is(p.Identity)))
+		if p.Location == "" {
+			continue
+		}
+		maps.Insert(found, core.Projects.TaggedLike(v, state.CopiesPath.Is(p.Location)))
+		for dir := p.Location; dir != path.Dir(dir); dir = path.Dir(dir) {
+			maps.Insert(found, core.Projects.Tagged(v, state.CopiesPath.Is(path.Dir(dir))))
+		}
+	}
+	return slices.SortedFunc(maps.Values(found), func(a, b *model.Project) int { return strings.Compare(a.Name, b.Name) })
 }
 
 // pathsOf returns the sources of another project. Version 0.3 recorded none, so for a removed project it asks the nodes

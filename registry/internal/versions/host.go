@@ -148,8 +148,8 @@ func (t *target) restoreHosts(v View, version *model.ProjectVersion, encoded []b
 			}
 		}
 	}
-	routes := hosts.RoutesOf(v)
 	for _, m := range t.members {
+		routes := hosts.RoutesOf(v, hosts.KeysOf(former[m.App.Name]))
 		appPath := model.AppPath(t.Name, m.App.Name)
 		exists := v.AppAt(appPath) != nil
 		for _, h := range former[m.App.Name] {

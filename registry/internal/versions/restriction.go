@@ -11,7 +11,14 @@ import (
 // reviewRestrictions returns the step that warns of opened paths and of hosts that lose their authentication app. It
 // refuses a rollback, which asks no questions. Call it before the change forgets removed apps.
 func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
-	routes, gaps := hosts.RoutesOf(before), hosts.AuthGaps(before)
+	keys := hosts.KeysOfProject(before, c.Name)
+	for _, m := range c.members {
+		keys = append(keys, hosts.KeysOf(m.App.Hosts)...)
+	}
+	for _, app := range c.remembered {
+		keys = append(keys, hosts.KeysOf(app.Hosts, app.FileHosts)...)
+	}
+	routes, gaps := hosts.RoutesOf(before, keys), hosts.AuthGaps(before)
 	var inputs []*model.DeployAppInput
 	if c.rollbackOf == 0 {
 		for _, m := range c.members {
@@ -27,7 +34,7 @@ func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
 		routes.AddForgotten(before, c.Name)
 	}
 	return func(v View, w *Writes) error {
-		for _, o := range hosts.Openings(routes, hosts.RoutesOf(v), inputs...) {
+		for _, o := range hosts.Openings(routes, hosts.RoutesOf(v, keys), inputs...) {
 			if c.rollbackOf > 0 {
 				return refuseRollback(o.Warning(true), "if that is intended, first run "+o.Removal())
 			}
@@ -47,7 +54,7 @@ func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
 		if c.rollbackOf > 0 {
 			return nil
 		}
-		return routes.RecordFormer(v, w, c.Name, hosts.RoutesOf(v))
+		return routes.RecordFormer(v, w, c.Name, hosts.RoutesOf(v, keys))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // HasIDs reports whether the agent of a node stores and checks the ids of volumes.
@@ -15,6 +16,10 @@ func HasIDs(n *model.Node) bool { return slices.Contains(n.Features, model.Featu
 // knownVolumes returns the names of a node's volumes, including the missing ones, sorted.
 func knownVolumes(n *model.Node) []string {
 	names := slices.Clone(n.Volumes)
+	describes := func(o model.VolumeIdentity, name string) bool { return o.Name == name }
+	if len(n.VolumeIdentities) == 0 || slices.EqualFunc(n.VolumeIdentities, names, describes) {
+		return names
+	}
 	for _, o := range n.VolumeIdentities {
 		names = append(names, o.Name)
 	}
@@ -84,8 +89,8 @@ func expectedIdentities(v View, n *model.Node) map[string]model.VolumeIdentity {
 	for _, name := range n.Volumes {
 		all[name] = model.VolumeIdentity{Used: true}
 	}
-	for i := range v.InstancesOn(n.UID) {
-		if len(i.Volumes) == 0 || !core.WasRunning(i) || core.EndsWithService(v, i.ID) {
+	for i := range state.InstancesThat(v, n.UID, state.HasVolumes) {
+		if !core.WasRunning(i) || core.EndsWithService(v, i.ID) {
 			continue
 		}
 		for _, name := range NamesOf(i.Volumes) {

@@ -55,24 +55,12 @@ func (r *Area) Volumes(scope state.Scope, nodeID *string, page model.PageInput) 
 	if err != nil {
 		return nil, err
 	}
-	var all []*model.Volume
-	for n := range NodesWithVolumes(v) {
-		if uid == "" || uid == n.UID {
-			all = slices.AppendSeq(all, volumesOf(v, n))
-		}
-	}
-	for o := range v.VolumeRecords() {
-		if uid == "" && isUnplaced(v, o) {
-			all = append(all, unplacedVolume(o.Name))
-		}
-	}
-	slices.SortFunc(all, func(a, b *model.Volume) int { return strings.Compare(volumeKey(a), volumeKey(b)) })
-	past := state.Where(slices.Values(all), func(o *model.Volume) bool { return volumeKey(o) > after })
-	volumes, info := core.TakePage(past, limit, after, volumeKey)
+	all := listVolumes(v, uid)
+	volumes, info := core.TakePage(firstVolumes(v, all, after, limit+1), limit, after, volumeKey)
 	c := &model.VolumeConnection{
 		Edges:    make([]*model.VolumeEdge, 0, len(volumes)),
 		PageInfo: info,
-		Count:    func() int { return len(all) },
+		Count:    func() int { return core.Count(all) },
 	}
 	for _, o := range volumes {
 		c.Edges = append(c.Edges, &model.VolumeEdge{Cursor: core.EdgeCursor(volumeKey(o)), Node: o})

@@ -202,9 +202,9 @@ func (c *Review) warnOfPredecessor() {
 		return
 	}
 	var left []string
-	for o := range c.v.VolumeRecords() {
+	for o := range state.RecordsOwnedBy(c.v, core.AppPath(c.app)) {
 		mounted := slices.ContainsFunc(c.after, func(m replicaMount) bool { return m.Name == o.Name })
-		if o.Owner == core.AppPath(c.app) && o.Home != "" && !mounted {
+		if o.Home != "" && !mounted {
 			left = append(left, o.Name)
 		}
 	}

@@ -28,7 +28,8 @@ type Area struct {
 	fleet      *fleet.Area
 
 	Stopwatches core.Stopwatches
-	unsettled   controller.Queue[model.AppID] // apps that are not as they should be
+	queue       controller.Queue[model.AppID]
+	waiting     waitingApps // only Run uses it
 	oneOffs     oneOffUses
 }
 
@@ -50,5 +51,6 @@ func New(c *core.Core, uses Areas) *Area {
 		catalog:    uses.Catalog,
 		agentcalls: uses.AgentCalls,
 		fleet:      uses.Fleet,
+		waiting:    waitingApps{},
 	}
 }

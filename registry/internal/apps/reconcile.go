@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Run takes the steps of all apps until ctx ends.
@@ -21,16 +22,23 @@ func (r *Area) Run(ctx context.Context) error {
 	return controller.Loop{Hub: r.Hub, Pass: r.reconcileDueApps, LongestRest: controller.RetryAfter / 4}.Run(ctx)
 }
 
+const (
+	mostSteps     = 16 // of an app in one pass; then apps with newer changes have their turn
+	appsPerCommit = 64
+)
+
 func (r *Area) reconcileDueApps(ctx context.Context) time.Duration {
-	next := controller.FullPassEvery
-	work := r.unsettled.Take(ctx, r.Hub)
-	for _, id := range dueApps(r.View(), work) {
-		if wait, settled := r.reconcileApp(ctx, id); !settled {
-			r.unsettled.Add(id)
-			next = min(next, wait)
+	work := r.queue.Take(ctx, r.Hub)
+	r.waiting.addDue(work)
+	for due := range slices.Chunk(dueApps(r.View(), work), appsPerCommit) {
+		for range mostSteps {
+			due = r.stepApps(ctx, due)
+		}
+		for _, id := range due {
+			r.waiting[id] = wait{until: time.Now()}
 		}
 	}
-	return next
+	return r.waiting.shortest()
 }
 
 // dueApps returns the apps that a pass examines.
@@ -72,49 +80,91 @@ func dueApps(v View, work controller.Work[model.AppID]) []model.AppID {
 	return slices.Sorted(maps.Keys(ids))
 }
 
-// reconcileApp commits the steps that an app can take now. It reports whether the app is as it should be, and otherwise
-// when to examine it again at the latest.
-func (r *Area) reconcileApp(ctx context.Context, id model.AppID) (wait time.Duration, settled bool) {
-	const mostSteps = 16 // then other apps have their turn
-	for range mostSteps {
-		v := r.View()
-		a := v.App(id)
-		if a == nil {
-			return 0, true
-		}
-		// A trial on the snapshot keeps apps that only wait out of the committer.
-		o, trial, output := r.observeApp(v, a), &Writes{}, ""
-		kind := r.stepApp(v, trial, o, "")
-		if trial.Empty() {
-			wait = min(controller.RetryAfter, cmp.Or(o.due, controller.RetryAfter))
-			ended := a.Status == model.AppStopped || a.Status == model.AppFailed
-			return wait, o.due == 0 && !o.moves() && (isSettled(a) || ended)
-		}
-		if kind == rollout.Fail {
-			output = r.failureOutput(ctx, o)
-		}
-		tried := kind
-		err := r.MutateAsSystem(ctx, func(v View, w *Writes) error {
-			if now := v.App(id); now == nil || now.TargetRelease != a.TargetRelease {
-				return errOutdated
-			}
-			if kind = r.stepApp(v, w, r.observeApp(v, v.App(id)), output); kind == rollout.Fail && tried != kind {
-				return errOutdated // the output has not been collected
-			}
-			return nil
-		})
-		switch {
-		case err == nil && kind != "" && r.RolloutStep != nil:
-			r.RolloutStep(string(kind), a.Name)
-		case err != nil && err != error(errOutdated):
-			if ctx.Err() == nil {
-				r.Logger.Warn("cannot commit the next step of an app; retrying", "app", a.Name, "err", err)
-			}
-			r.Stopwatches.Restart(id, string(id)) // the reports of nodes cannot be stored either
-			return controller.RetryAfter, false
+// plannedStep is the next step of an app according to a snapshot.
+type plannedStep struct {
+	app     *model.App
+	kind    rollout.Kind
+	output  string       // of the replica that fails the release
+	taken   rollout.Kind // by the commit, which decides again
+	applied bool
+}
+
+// stepApps commits the next step of each app that can take one, and returns these apps.
+func (r *Area) stepApps(ctx context.Context, ids []model.AppID) (advanced []model.AppID) {
+	var steps []*plannedStep
+	for _, id := range ids {
+		if s := r.planStep(ctx, id); s != nil {
+			steps = append(steps, s)
 		}
 	}
-	return 0, false
+	together := len(steps) > 1 && r.commitSteps(ctx, steps) == nil
+	for _, s := range steps {
+		var err error
+		if !together || !s.applied { // alone, it gets its own error and holds up no other
+			err = r.MutateAsSystem(ctx, r.takeStep(s))
+		}
+		switch id := s.app.ID; {
+		case err == nil && s.taken != "" && r.RolloutStep != nil:
+			r.RolloutStep(string(s.taken), s.app.Name)
+		case err != nil && err != error(errOutdated):
+			if ctx.Err() == nil {
+				r.Logger.Warn("cannot commit the next step of an app; retrying", "app", s.app.Name, "err", err)
+			}
+			r.Stopwatches.Restart(id, string(id)) // the reports of nodes cannot be stored either
+			r.waiting[id] = wait{until: time.Now().Add(controller.RetryAfter), eager: true}
+			continue
+		}
+		advanced = append(advanced, s.app.ID)
+	}
+	return advanced
+}
+
+// planStep returns nil for an app without a step, which keeps it out of the committer. It records whether it waits.
+func (r *Area) planStep(ctx context.Context, id model.AppID) *plannedStep {
+	delete(r.waiting, id)
+	v := r.View()
+	a := v.App(id)
+	if a == nil {
+		return nil
+	}
+	o, trial := r.observeApp(v, a), &Writes{}
+	s := &plannedStep{app: a, kind: r.stepApp(v, trial, o, "")}
+	if trial.Empty() {
+		r.waiting.addUnlessSettled(o)
+		return nil
+	}
+	if s.kind == rollout.Fail {
+		s.output = r.failureOutput(ctx, o)
+	}
+	return s
+}
+
+func (r *Area) commitSteps(ctx context.Context, steps []*plannedStep) error {
+	return r.MutateAsSystem(ctx, func(_ View, w *Writes) error {
+		for _, s := range steps {
+			w.Then(r.takeStep(s))
+		}
+		return nil
+	})
+}
+
+func (r *Area) takeStep(s *plannedStep) state.Mutation {
+	return func(v View, w *Writes) error {
+		s.applied = false
+		a := v.App(s.app.ID)
+		if a == nil || a.TargetRelease != s.app.TargetRelease {
+			return errOutdated
+		}
+		s.taken = r.stepApp(v, w, r.observeApp(v, a), s.output)
+		if s.taken == rollout.Fail && s.kind != s.taken {
+			return errOutdated // the output has not been collected
+		}
+		w.Then(func(View, *Writes) error {
+			s.applied = true
+			return nil
+		})
+		return nil
+	}
 }
 
 var errOutdated = model.Errorf(model.Conflict, "the app has changed")

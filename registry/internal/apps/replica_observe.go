@@ -54,7 +54,8 @@ func (r *Area) observeApp(v View, a *model.App) *observedApp {
 		}
 	}
 	r.Stopwatches.Observe(a.ID, func(l *core.Laps) {
-		counts := a.RollsOut() && !a.Paused && !volumes.IsRecovering(v, a)
+		dormant := a.Replicas == 0 && a.Status == model.AppRunning // its rollout begins when it is scaled up
+		counts := a.RollsOut() && !dormant && !a.Paused && !volumes.IsRecovering(v, a)
 		o.state.Overdue = counts && l.Attended(string(a.ID), a.ProgressAt, a.Rollout.Deadline)
 		for s := range v.ReplicasOf(a.ID) {
 			i := v.AnyInstance(s.InstanceID)

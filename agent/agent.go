@@ -143,7 +143,7 @@ type state struct {
 	looking      bool                        // lookAgain runs
 	disks        map[string]diskFigure       // of running machines
 	accepted     *model.ReportInstancesInput // the last report that the registry accepted; nil: unknown
-	reportedAt   time.Time                   // when the last report was sent
+	reportedAt   time.Time                   // when a report last had the newest runs of all checks
 	sequence     int64
 	taken        int64             // sequence of accepted; 0: it came with a registration
 	usage        *model.UsageInput // the last measurement; nil: none yet

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"reflect"
 	"time"
 )
 
@@ -24,12 +25,18 @@ func (a *Agent) reportOnce(ctx context.Context) error {
 	report.UID, report.Incarnation = is.UID, is.Incarnation
 	refresh := refreshBeats * a.interval()
 	a.mu.Lock()
-	if !isNews(a.state.accepted, report, time.Since(a.state.reportedAt) >= refresh) {
+	refreshes := a.state.accepted == nil || time.Since(a.state.reportedAt) >= refresh
+	if !refreshes {
+		keepPassedRuns(a.state.accepted, report)
+	}
+	if reflect.DeepEqual(a.state.accepted, report) {
 		a.mu.Unlock()
 		return nil
 	}
 	a.state.sequence++
-	a.state.reportedAt = time.Now()
+	if refreshes {
+		a.state.reportedAt = time.Now()
+	}
 	sent := *report
 	sent.Sequence = a.state.sequence
 	a.mu.Unlock()

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/Khan/genqlient/graphql"
 
@@ -19,6 +20,9 @@ type Registration = operations.Registration
 // RegisterNode registers a node with its complete inventory.
 func (c *Client) RegisterNode(ctx context.Context, input model.RegisterNodeInput) (*Registration, error) {
 	c.advertising(input.Features)
+	if input.UID != nil {
+		c.reported.Delete(*input.UID)
+	}
 	registration, err := c.registerNode(ctx, input)
 	if lacksField(err) && hasReasonCodes(input.Instances) {
 		input.Instances = withoutReasonCodes(input.Instances)
@@ -88,6 +92,7 @@ func usageForOlderServers(usage model.UsageInput) *model.UsageInput {
 func (c *Client) advertising(features []string) {
 	if len(features) > 0 {
 		c.documents.restore(operations.ReadAssignments_Operation)
+		c.documents.restore(operations.ReadAssignmentChanges_Operation)
 	}
 }
 
@@ -136,8 +141,12 @@ func (c *Client) heartbeat(ctx context.Context, input model.HeartbeatInput) (*mo
 	})
 }
 
-// Assignments returns everything that the node should run.
+// Assignments returns everything that the node should run. Only the changes since the last call are transferred, so
+// results share the maps and lists of unchanged instances: do not modify those.
 func (c *Client) Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error) {
+	if all, err := c.followAssignments(ctx, uid, incarnation); !model.ServerLacks(err, "assignmentChanges") {
+		return all, err
+	}
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*model.Assignments, error) {
 		answer, err := operations.ReadAssignments(ctx, api, string(uid), incarnation)
 		if err != nil {
@@ -178,12 +187,33 @@ func (c *Client) PeerChanges(ctx context.Context, uid model.NodeUID, incarnation
 }
 
 // ReportInstances reports the complete inventory of a node. It returns the reported machines that the server has
-// recorded as terminated.
+// recorded as terminated. Only the changes since the last accepted report are transferred.
 func (c *Client) ReportInstances(ctx context.Context, input model.ReportInstancesInput) (remove []string, err error) {
 	if input.Instances == nil {
 		input.Instances = []model.InstanceReportInput{} // the schema does not accept null
 	}
 	c.advertising(input.Features)
+	stored, _ := c.reported.LoadAndDelete(input.UID) // after a failure, it is unknown what the server has
+	last, _ := stored.(*knownReport)
+	next, changes := last.compare(input)
+	if changes != nil {
+		remove, err = c.reportInstances(ctx, *changes)
+	}
+	if lacksField(err) || model.CodeOf(err) == model.Conflict {
+		next.refusedAt = time.Now()
+		changes = nil
+	}
+	if changes == nil {
+		remove, err = c.reportAll(ctx, input)
+	}
+	if err == nil {
+		c.reported.Store(input.UID, next)
+	}
+	return remove, err
+}
+
+// reportAll leaves out the fields that an older server refuses.
+func (c *Client) reportAll(ctx context.Context, input model.ReportInstancesInput) (remove []string, err error) {
 	remove, err = c.reportInstances(ctx, input)
 	if lacksField(err) && hasReasonCodes(input.Instances) {
 		input.Instances = withoutReasonCodes(input.Instances)

@@ -69,6 +69,8 @@ type Client struct {
 	replaced  replacedGroups
 
 	beatSockets sync.Map // of *beatSocket, by the uid of their node
+	assigned    sync.Map // of *knownAssignments, likewise
+	reported    sync.Map // of *knownReport, likewise
 }
 
 // New returns a client without connecting. It returns INVALID for an invalid URL.

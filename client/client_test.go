@@ -275,8 +275,8 @@ func TestClient_ReadsTheAgentsAnswers(t *testing.T) {
 		answers := map[string]string{
 			"Heartbeat": `{"data":{"heartbeat":{"nextBeatIn":"10s","epoch":"e","desiredRevision":7,"reportSequence":3,"peers":"p"}}}`,
 			"ReadPeers": `{"data":{"peers":{"tag":"p","network":"10.213.0.0/16","subnet":"10.213.1.0/24","nodes":[{"id":"b","addr":"192.0.2.8","subnet":"10.213.2.0/24"}]}}}`,
-			"ReadAssignments": `{"data":{"assignments":{"epoch":"e","desiredRevision":7,"subnet":"10.213.1.0/24","instances":[
-				{"id":"i-1","generation":2,"machine":"c-i-1-2","desired":"RUNNING","ended":true,"cpuLimit":25,"memLimitMb":128,"env":{"A":"b"},"command":["x"]}]}}}`,
+			"ReadAssignmentChanges": `{"data":{"assignmentChanges":{"complete":true,"assignments":{"epoch":"e","desiredRevision":7,"subnet":"10.213.1.0/24","instances":[
+				{"id":"i-1","generation":2,"machine":"c-i-1-2","desired":"RUNNING","ended":true,"cpuLimit":25,"memLimitMb":128,"env":{"A":"b"},"command":["x"]}]}}}}`,
 			"ReportInstances": `{"data":{"reportInstances":{"remove":["c-i-9-1"],"revision":9}}}`,
 			"RegisterNode":    `{"data":{"registerNode":{"node":{"id":"a","uid":"n-1"},"server":{"epoch":"e","heartbeatInterval":"10s"},"remove":[]}}}`,
 		}

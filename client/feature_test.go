@@ -45,7 +45,7 @@ func (s *upgradable) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	text, _ := json.Marshal(in)
 	s.accepted.Store(string(text))
-	_, _ = w.Write([]byte(`{"data":{"registerNode":{},"reportInstances":{},"assignments":{}}}`))
+	_, _ = w.Write([]byte(`{"data":{"registerNode":{},"reportInstances":{},"assignments":{},"assignmentChanges":{}}}`))
 }
 
 func TestClient_UsesFeaturesAsSoonAsTheServerIsUpgraded(t *testing.T) {

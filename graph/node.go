@@ -23,6 +23,12 @@ func (r *queryResolver) Assignments(ctx context.Context, uid string, incarnation
 	return r.registry.Assignments(ctx, model.NodeUID(uid), incarnation)
 }
 
+func (r *queryResolver) AssignmentChanges(
+	ctx context.Context, uid string, incarnation int64, since string,
+) (*model.AssignmentChanges, error) {
+	return r.registry.AssignmentChanges(ctx, model.NodeUID(uid), incarnation, since)
+}
+
 func (r *queryResolver) Peers(ctx context.Context, uid string, incarnation int64) (*model.Peers, error) {
 	return r.registry.Peers(ctx, model.NodeUID(uid), incarnation)
 }

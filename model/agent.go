@@ -93,6 +93,14 @@ type Assignments struct {
 	Volumes []*VolumeAssignment
 }
 
+// AssignmentChanges is the difference between the assignments of a node and an earlier answer.
+type AssignmentChanges struct {
+	Tag         string // identifies this answer
+	Complete    bool   // otherwise Assignments may omit the instances that have not changed
+	Assignments *Assignments
+	Gone        []InstanceID // no longer assigned
+}
+
 // Assignment is the requested state of an instance.
 type Assignment struct {
 	ID         InstanceID
@@ -171,6 +179,10 @@ type ReportInstancesInput struct {
 	VolumeTasks []VolumeTaskResult `json:"volumeTasks,omitempty"`
 	// VolumeDirectories describes those of Volumes that the agent could examine.
 	VolumeDirectories []VolumeDirectory `json:"volumeDirectories,omitempty"`
+	// Since is the Sequence of the last accepted report, if Instances has only the machines that differ from it in more
+	// than their Epoch. Gone then names those that no longer exist. The client sets both.
+	Since int64    `json:"since,omitempty"`
+	Gone  []string `json:"gone,omitempty"`
 }
 
 // Validate refuses invalid reports.
@@ -182,6 +194,7 @@ func (in *ReportInstancesInput) Validate() error {
 		checkVolumeDirectories(in.VolumeDirectories),
 		checkFeatures(in.Features),
 		checkReports(in.Instances),
+		checkRange("gone", int64(len(in.Gone)), MaxReported),
 		checkTaskResults(in.VolumeTasks),
 	)
 }

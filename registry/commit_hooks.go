@@ -57,6 +57,7 @@ func (h commitHooks) Committed(b *state.Batch) {
 	for _, uid := range b.ForgottenNodes() {
 		r.heartbeats.ForgetNode(uid)
 		r.volumes.ForgetNode(uid)
+		r.nodesync.ForgetNode(uid)
 	}
 	for _, id := range b.ForgottenKeys() {
 		r.core.KeyUses.Forget(id)

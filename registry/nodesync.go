@@ -17,6 +17,13 @@ func (r *Registry) Assignments(ctx context.Context, uid model.NodeUID, incarnati
 	return r.nodesync.Assignments(ctx, uid, incarnation)
 }
 
+// AssignmentChanges returns how the assignments of a node differ from the answer with the tag since.
+func (r *Registry) AssignmentChanges(
+	ctx context.Context, uid model.NodeUID, incarnation int64, since string,
+) (*model.AssignmentChanges, error) {
+	return r.nodesync.AssignmentChanges(ctx, uid, incarnation, since)
+}
+
 // RegisterNode registers a new or returning node with its inventory in one commit.
 func (r *Registry) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*Registered, error) {
 	return r.nodesync.RegisterNode(ctx, in)

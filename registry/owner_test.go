@@ -37,6 +37,10 @@ func agentCalls() map[string]func(w *world, a agent) error {
 			_, err := w.Assignments(a.ctx, a.uid, 1)
 			return err
 		},
+		"assignmentChanges": func(w *world, a agent) error {
+			_, err := w.AssignmentChanges(a.ctx, a.uid, 1, "")
+			return err
+		},
 		"peers": func(w *world, a agent) error {
 			_, err := w.Peers(a.ctx, a.uid, 1)
 			return err

@@ -8,7 +8,7 @@ import (
 )
 
 // mostRecent limits the changes that are followed one by one. After more, visiting all objects is cheaper.
-const mostRecent = 1000
+const mostRecent = 2000
 
 // Changes returns committed changes to one consumer, each of them once. The zero value is ready to use.
 type Changes struct {

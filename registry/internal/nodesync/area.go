@@ -1,6 +1,7 @@
 package nodesync
 
 import (
+	"sync"
 	"sync/atomic"
 
 	"github.com/muster-cloud/muster/model"
@@ -31,6 +32,8 @@ type Area struct {
 	participants []Participant
 	start        *model.ServerStart // the start of this server; nil: the store does not record starts
 	Ignored      atomic.Int64       // counts the ignored parts of reports
+	answers      sync.Map           // of *lastAnswer, by the uid of their node
+	inventories  sync.Map           // of *inventory, likewise
 }
 
 // Areas are the other areas that this one calls.
@@ -58,3 +61,9 @@ func New(c *core.Core, uses Areas, participants ...Participant) *Area {
 
 // LoadStart reads the record of this server's start, against which reports reveal a restored database.
 func (r *Area) LoadStart() { r.start = r.View().Meta().Lineage.Newest() }
+
+// ForgetNode deletes the last answer to a node, and its last report.
+func (r *Area) ForgetNode(uid model.NodeUID) {
+	r.answers.Delete(uid)
+	r.inventories.Delete(uid)
+}

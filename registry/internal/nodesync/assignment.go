@@ -13,22 +13,35 @@ import (
 // Assignments returns everything that a node should run. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it
 // must stop.
 func (r *Area) Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error) {
-	v := r.View()
-	n, err := r.CallingNode(ctx, v, uid, incarnation)
+	v, n, err := r.beginFetch(ctx, uid, incarnation)
 	if err != nil {
 		return nil, err
 	}
+	return r.assign(v, n, slices.Collect(v.InstancesOn(uid))), nil
+}
+
+// beginFetch renews the leases of a node, and returns the state from which its assignments are made.
+func (r *Area) beginFetch(ctx context.Context, uid model.NodeUID, incarnation int64) (View, *model.Node, error) {
+	v := r.View()
+	n, err := r.CallingNode(ctx, v, uid, incarnation)
+	if err != nil {
+		return v, nil, err
+	}
 	if r.heartbeats.Beats.OwesReport(uid) {
 		// After a restore from a backup, the node may have machines whose names now belong to other instances.
-		return nil, model.Errorf(model.UnknownNode,
+		return v, nil, model.Errorf(model.UnknownNode,
 			"node %s has not reported its instances since the server started: register the node again", n.ID)
 	}
 	r.heartbeats.Leases.Renew(uid)
 	v = r.View()
-	if n, err = r.CallingNode(ctx, v, uid, incarnation); err != nil {
-		return nil, err
-	}
-	desired := v.Allocation(uid).DesiredRevision
+	n, err = r.CallingNode(ctx, v, uid, incarnation)
+	return v, n, err
+}
+
+// assign returns the assignments of a node with some of its instances, among which must be all that mount volumes.
+// If an assignment can change without a change of its instance or its services, isVolatile must know it.
+func (r *Area) assign(v View, n *model.Node, instances []*model.Instance) *model.Assignments {
+	desired := v.Allocation(n.UID).DesiredRevision
 	a := &model.Assignments{
 		Epoch:           v.Meta().Lineage.Label(desired),
 		DesiredRevision: desired,
@@ -36,7 +49,7 @@ func (r *Area) Assignments(ctx context.Context, uid model.NodeUID, incarnation i
 		Instances:       []*model.Assignment{},
 	}
 	now := r.Opts.Now()
-	for i := range v.InstancesOn(uid) {
+	for _, i := range instances {
 		// The services of an UNKNOWN instance continue until an operator adopts or terminates the instance.
 		if i.Status != model.Terminated && (i.Status != model.Unknown || len(v.ServicesOf(i.ID)) > 0) {
 			a.Instances = append(a.Instances, withIsolation(v, n, withJobRun(v, i, assignment(v, i, now))))
@@ -45,7 +58,7 @@ func (r *Area) Assignments(ctx context.Context, uid model.NodeUID, incarnation i
 	for _, p := range r.participants {
 		p.Assign(v, n, a)
 	}
-	return a, nil
+	return a
 }
 
 func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {

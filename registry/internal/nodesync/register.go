@@ -52,13 +52,13 @@ func (r *Area) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*R
 	if err := r.checkIdentity(ctx, &in); err != nil {
 		return nil, err
 	}
-	inventory := model.ReportInstancesInput{
+	report := model.ReportInstancesInput{
 		Epoch:           in.Epoch,
 		AppliedRevision: in.AppliedRevision,
 		Instances:       in.Instances,
 	}
 	if n := r.View().NodeByUID(core.ValueOrZero(in.UID)); n != nil {
-		if err := r.checkHistory(ctx, n, &inventory); err != nil {
+		if err := r.checkHistory(ctx, n, &report); err != nil {
 			return nil, err
 		}
 	}
@@ -88,7 +88,7 @@ func (r *Area) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*R
 			out.Node = before
 		}
 		w.Reported(state.ReportMark{UID: after.UID, Incarnation: in.Incarnation})
-		out.Remove = r.applyReport(v, w, after, &inventory, agentRestarted(before, &in))
+		out.Remove = r.applyReport(v, w, after, wholeNode(v, after, &report), agentRestarted(before, &in))
 		return nil
 	})
 	if err != nil {

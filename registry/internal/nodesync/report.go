@@ -24,18 +24,23 @@ func (r *Area) ReportInstances(ctx context.Context, in model.ReportInstancesInpu
 		return nil, 0, err
 	}
 	var remove []string
+	var accepted *inventory
 	revision, err := r.MutateAsNode(ctx, known.ID, func(v View, w *Writes) error {
 		n, err := r.CallingNode(ctx, v, in.UID, in.Incarnation)
 		if err != nil {
 			return err
 		}
 		if u := v.Allocation(n.UID); u.ReportIncarnation == in.Incarnation && in.Sequence <= u.ReportSequence {
-			remove = []string{}
+			remove, accepted = []string{}, nil
 			return nil // a newer report has been applied
 		}
+		var part excerpt
+		if accepted, part, err = r.mergeReport(v, n, &in); err != nil {
+			return err
+		}
 		n = reportedNode(v, w, n, &in)
-		w.Reported(state.ReportMark{UID: n.UID, Incarnation: in.Incarnation, Sequence: in.Sequence})
-		remove = r.applyReport(v, w, n, &in, false)
+		w.Reported(accepted.mark)
+		remove = r.applyReport(v, w, n, part, false)
 		for _, p := range r.participants {
 			p.ApplyReport(w, n, &in)
 		}
@@ -43,6 +48,10 @@ func (r *Area) ReportInstances(ctx context.Context, in model.ReportInstancesInpu
 	})
 	if err != nil {
 		return nil, 0, err
+	}
+	if accepted != nil && !hasLostHistory(r.View(), &in) {
+		accepted.unwanted = remove
+		r.inventories.Store(in.UID, accepted)
 	}
 	r.heartbeats.MarkAlive(in.UID)
 	r.heartbeats.Beats.MarkReported(in.UID)
@@ -74,12 +83,11 @@ func reportedNode(v View, w *Writes, n *model.Node, in *model.ReportInstancesInp
 // applyReport updates a node's instances from a report. It matches a machine by its disk, which all generations of an
 // instance share, or else by the instance's id. restarted: the agent has just started. If it lacks an instance that
 // ran, its state directory is an older copy, and it must not launch the instance with an empty disk.
-func (r *Area) applyReport(
-	v View, w *Writes, n *model.Node, in *model.ReportInstancesInput, restarted bool,
-) (remove []string) {
+func (r *Area) applyReport(v View, w *Writes, n *model.Node, part excerpt, restarted bool) (remove []string) {
+	in := part.report
 	remove = []string{}
 	here := map[string]*model.Instance{}
-	for i := range v.InstancesOn(n.UID) {
+	for _, i := range part.instances {
 		if !writtenOff(i) {
 			here[core.DiskName(i.Machine)] = i
 		}
@@ -87,7 +95,7 @@ func (r *Area) applyReport(
 	reported := map[model.InstanceID]bool{}
 	next := v.Meta().Sequences[model.InstanceSequence]
 	var found []*model.Instance
-	services := r.newFinder(v, w, n)
+	services := r.newFinder(v, w, n, part.instances)
 	for k := range in.Instances {
 		m := &in.Instances[k]
 		i, known := r.recognised(v, n, here, m)
@@ -111,9 +119,11 @@ func (r *Area) applyReport(
 			services.missRemoved(i, m, in)
 		}
 	}
-	r.makeRoom(v, w, n, found, reported)
+	if len(found) > 0 {
+		r.makeRoom(v, w, n, found, reported)
+	}
 	applied, there := r.applied(v, n, in), servicesIn(in)
-	for i := range v.InstancesOn(n.UID) {
+	for _, i := range part.instances {
 		ends := r.endServices(v, w, i,
 			func(s *model.Service) bool { return !there[s.ProcessID()] && applied(s.DesiredRevision) })
 		expected := applied(i.DesiredRevision) || i.Status == model.Unknown || restarted && core.WasRunning(i)

@@ -22,7 +22,7 @@ type finder struct {
 	present map[model.ServiceID]*model.Service
 }
 
-func (r *Area) newFinder(v View, w *Writes, n *model.Node) *finder {
+func (r *Area) newFinder(v View, w *Writes, n *model.Node, instances []*model.Instance) *finder {
 	f := &finder{
 		r:       r,
 		v:       v,
@@ -31,7 +31,7 @@ func (r *Area) newFinder(v View, w *Writes, n *model.Node) *finder {
 		last:    v.Meta().Sequences[model.ServiceSequence],
 		present: map[model.ServiceID]*model.Service{},
 	}
-	for i := range v.InstancesOn(n.UID) {
+	for _, i := range instances {
 		for _, s := range v.ServicesOf(i.ID) {
 			if !s.Gone() {
 				f.present[s.ProcessID()] = s

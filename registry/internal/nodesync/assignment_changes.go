@@ -1,0 +1,103 @@
+package nodesync
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/controller"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// lastAnswer describes the assignments that a node got last. It is never modified.
+type lastAnswer struct {
+	tag        string
+	revision   int64
+	completeAt time.Time
+	volatile   map[model.InstanceID]*model.Assignment
+	// Every assignment depends on these.
+	lineage  *state.Lineage // another one after the state was loaded again
+	features []string
+	drill    bool
+}
+
+// AssignmentChanges returns how the assignments of a node differ from the answer with the tag since. Unless that was
+// the last one, it returns all. Its errors are those of Assignments.
+func (r *Area) AssignmentChanges(
+	ctx context.Context, uid model.NodeUID, incarnation int64, since string,
+) (*model.AssignmentChanges, error) {
+	v, n, err := r.beginFetch(ctx, uid, incarnation)
+	if err != nil {
+		return nil, err
+	}
+	stored, _ := r.answers.Load(uid)
+	last, _ := stored.(*lastAnswer)
+	instances, known := last.outdated(v, n, since)
+	if !known {
+		last = &lastAnswer{completeAt: time.Now()}
+		instances = slices.Collect(v.InstancesOn(uid))
+	}
+	next := &lastAnswer{
+		tag:        rand.Text(),
+		revision:   v.Head().Revision,
+		completeAt: last.completeAt,
+		volatile:   map[model.InstanceID]*model.Assignment{},
+		lineage:    v.Meta().Lineage,
+		features:   n.Features,
+		drill:      core.IsDrill(v),
+	}
+	a, assigned := r.assign(v, n, instances), map[model.InstanceID]bool{}
+	for _, wanted := range a.Instances {
+		assigned[wanted.ID] = true
+		if isVolatile(v, wanted) {
+			next.volatile[wanted.ID] = wanted
+		}
+	}
+	a.Instances = slices.DeleteFunc(a.Instances, func(wanted *model.Assignment) bool {
+		return reflect.DeepEqual(wanted, last.volatile[wanted.ID])
+	})
+	out := &model.AssignmentChanges{Tag: next.tag, Complete: !known, Assignments: a, Gone: []model.InstanceID{}}
+	for _, i := range instances {
+		if known && !assigned[i.ID] {
+			out.Gone = append(out.Gone, i.ID)
+		}
+	}
+	r.answers.Store(uid, next)
+	return out, nil
+}
+
+// outdated returns the instances whose assignments may differ by now, if that is known. last may be nil.
+func (last *lastAnswer) outdated(v View, n *model.Node, tag string) (_ []*model.Instance, known bool) {
+	if last == nil || last.tag != tag || time.Since(last.completeAt) >= controller.FullPassEvery ||
+		last.lineage != v.Meta().Lineage || last.drill != core.IsDrill(v) || !slices.Equal(last.features, n.Features) {
+		return nil, false
+	}
+	ids, known := state.ChangedOn(v, n.UID, last.revision)
+	return instancesWithIDs(v, slices.AppendSeq(ids, maps.Keys(last.volatile))), known
+}
+
+// isVolatile reports whether an assignment also depends on the time, on volumes or on a job.
+func isVolatile(v View, a *model.Assignment) bool {
+	drains := func(s *model.ServiceAssignment) bool { return s.Drain > 0 }
+	return len(a.Volumes) > 0 || a.Drain > 0 || slices.ContainsFunc(a.Services, drains) ||
+		v.RunIn(v.AnyInstance(a.ID)) != nil
+}
+
+// instancesWithIDs returns those that exist, each once and in order of their number.
+func instancesWithIDs(v View, ids []model.InstanceID) (all []*model.Instance) {
+	slices.SortFunc(ids, func(a, b model.InstanceID) int {
+		return cmp.Compare(state.SequenceNumber(string(a)), state.SequenceNumber(string(b)))
+	})
+	for _, id := range slices.Compact(ids) {
+		if i := v.AnyInstance(id); i != nil {
+			all = append(all, i)
+		}
+	}
+	return all
+}

@@ -179,7 +179,11 @@ func (d *database) findsDamage(target string) {
 	d.t.Log(d.prints("cannot be restored", "cluster", "health"))
 	d.mustCLI("deploy", "db", "--verify-every", "0s")
 	until(d.t, "the temporary volumes are gone", func() bool {
-		left, _ := filepath.Glob(filepath.Join(d.host().state, "volumes", "*-job-*"))
+		var left []string
+		for _, l := range d.light {
+			found, _ := filepath.Glob(filepath.Join(l.state, "volumes", "*-job-*"))
+			left = append(left, found...)
+		}
 		return len(left) == 0
 	})
 }

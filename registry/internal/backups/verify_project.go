@@ -51,6 +51,7 @@ func testedWith(v View, app *model.App) (tested []*model.App) {
 			slices.ContainsFunc(refused, needs):
 			refused = append(refused, a.Name)
 		case isOneShot(a), a.Replicas == 0, a.Desired != model.WantRunning:
+		case len(volumes.SetsOf(v, a)) > 1: // a copy would run only the first replica on its backup
 		case a.Backup.Policy().VerifyEvery > 0, app.Backup.Policy().VerifyEvery == 0:
 			tested = append(tested, a)
 		}

@@ -102,6 +102,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Fleet:      r.fleet,
 		Apps:       r.apps,
 	})
+	backups.SetCopier(r.backups, versions.TestCopier{Area: r.versions})
 	r.nodesync = nodesync.New(c, nodesync.Areas{
 		Network:    r.network,
 		Volumes:    r.volumes,

@@ -30,7 +30,7 @@ func (r *Area) Apps(scope state.Scope, f *model.AppFilter, page model.PageInput)
 		return nil, err
 	}
 	v := r.ViewOf(scope)
-	all := v.Apps()
+	all := state.Where(v.Apps(), func(a *model.App) bool { return !state.IsOfTestRestore(v, a.Project) })
 	if f != nil && f.Project != nil {
 		all = state.AppsIn(v, model.ProjectName(*f.Project))
 	}

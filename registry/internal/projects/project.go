@@ -91,7 +91,7 @@ func (r *Area) List(ctx context.Context, page model.PageInput) (*model.ProjectCo
 		return nil, err
 	}
 	v := r.core.ViewFor(ctx)
-	all := projectNames(v)
+	all := slices.DeleteFunc(projectNames(v), func(name string) bool { return state.IsOfTestRestore(v, name) })
 	rest := state.Where(slices.Values(all), func(name string) bool { return name > after })
 	names, info := core.TakePage(rest, limit, after, func(name string) string { return edgePrefix + name })
 	c := &model.ProjectConnection{Edges: []*model.ProjectEdge{}, PageInfo: info, TotalCount: len(all)}

@@ -53,11 +53,11 @@ func OrderCopy(ctx context.Context, r *Area, order CopyOrder) (*model.CopyPlan, 
 // AsCopy returns the copy that a project is, or nil.
 func (r *Area) AsCopy(p *model.Project) *model.ProjectCopy { return state.CopyNamed(r.core.View(), p.Name) }
 
-// CopiesOf returns the copies of a project, sorted by name.
+// CopiesOf returns the copies of a project, sorted by name, without those of test restores.
 func (r *Area) CopiesOf(p *model.Project) []*model.ProjectCopy {
 	all := []*model.ProjectCopy{}
 	for _, o := range state.Copies.From(r.core.View(), "") {
-		if o.CopyOf == p.Name {
+		if o.CopyOf == p.Name && o.Purpose != model.CopyForTestRestore {
 			all = append(all, o)
 		}
 	}

@@ -181,3 +181,21 @@ func (s *shop) listed() string {
 	return fmt.Sprintln(apps.Count(), instances.Count(), services.Count(), volumes.Count(), records.Count(),
 		projects.TotalCount, s.WhyCluster(ctx).Summary)
 }
+
+func TestVerify_RestoresTheVolumesOfImages(t *testing.T) {
+	t.Parallel()
+	withTestedShop(t, []string{"files @rows"}, func(t *testing.T, s *shop) {
+		s.putOCI(t, "app", "a", s.nodes[0].Architecture())
+		in := shopFile("files @rows", "db", "api db:HEALTHY", "shard")
+		in.Apps[1].App.Image = new("app")
+		in.Apps[3].App.Image, in.Apps[3].App.Replicas = new("app"), new(2)
+		s.up(in)
+		s.disks.volumes[s.nodes[0].UID]["shop.db-1-data"] = "saved"
+		s.backUpShop(t)
+		for volume, want := range map[string]int{"shop.db-1-data": 2, "shop.shard-2-data": 1} {
+			j := s.verifyBackup(volume)
+			same(t, "the volumes and the remark", fmt.Sprint(want), fmt.Sprint(len(j.Volumes), j.StatusReason))
+			s.verified(volume, "true true")
+		}
+	})
+}

@@ -24,15 +24,15 @@ func (c *Client) CopyProject(ctx context.Context, input model.CopyProjectInput) 
 	return repeat(ctx, c, newCall(operations.CopyProject, input, pick))
 }
 
-// WaitForCopy returns a copy once it has started or failed, or nil once it is gone. WaitForProject then waits for its
-// apps. It also waits while no server answers.
+// WaitForCopy returns a copy once it has started or failed, or nil once the key sees none. WaitForProject then
+// waits for its apps. It also waits while no server answers.
 func (c *Client) WaitForCopy(ctx context.Context, name string) (*model.ProjectCopy, error) {
 	// A project's key gets no event for the end of a copy, which is then outside of its scope.
 	tick := time.NewTicker(time.Second / 2)
 	defer tick.Stop()
 	for {
 		switch p, err := c.Project(ctx, name); {
-		case model.CodeOf(err) == model.NotFound:
+		case model.CodeOf(err) == model.NotFound, model.CodeOf(err) == model.Forbidden:
 			return nil, nil
 		case model.CodeOf(err) == model.Unavailable:
 		case err != nil:

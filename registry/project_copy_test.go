@@ -37,13 +37,13 @@ func inCopiedShop(t *testing.T, test func(*testing.T, *shop)) {
 			wantCode(t, err, "")
 		}
 		s.up(copiedFile("shop", "web"))
-		s.backUpShop("saved")
+		s.backUpRows("saved")
 		s.starts = nil
 		test(t, s)
 	})
 }
 
-func (s *shop) backUpShop(data string) {
+func (s *shop) backUpRows(data string) {
 	s.t.Helper()
 	s.disks.volumes[s.nodes[0].UID]["shop.data"] = data
 	_, err := s.Backups().BackUpProject(ctx, "shop")
@@ -137,7 +137,7 @@ func TestCopy_HasTheVersionOfItsBackup(t *testing.T) {
 		then := time.Now()
 		wantCode(t, s.setVariables(model.Map{"PW": "two"}), "")
 		s.up(copiedFile("shop", "web2"))
-		s.backUpShop("later")
+		s.backUpRows("later")
 		same(t, "the version", 1, s.orderTry(model.CopyProjectInput{At: &then, Without: []string{"media"}}).Copy.Version)
 		s.awaitTry("RUNNING")
 		s.running("db n1, db n1, web n1, web2 n1")
@@ -191,7 +191,7 @@ func TestCopy_RefusesWhatReachesBeyondIt(t *testing.T) {
 			"no alerts":          deploy(func(in *input) { in.Alerts = new(true) }),
 			"without a schedule": deploy(func(in *input) { in.BackupEvery = new(time.Hour) }),
 			"has shop.data":      failure(s.LaunchOneOffWith(ctx, "try/web", &oneOff)),
-			"on a schedule":      failure(s.Jobs().Set(ctx, job)),
+			"on a schedule":      failure(s.Jobs().Create(ctx, job, false)),
 			"volume export":      failure(s.BackUpVolume(ctx, "try.data")),
 			"stays isolated":     failure(s.Projects().Open(ctx, "try")),
 			"muster forward":     failure(s.Projects().Allow(ctx, model.AllowProjectInput{Name: "try", Add: []string{"shop"}})),
@@ -308,9 +308,9 @@ func TestCopy_IsCoveredByTheKeyOfItsProject(t *testing.T) {
 	inCopiedShop(t, func(t *testing.T, s *shop) {
 		keyOf := func(project string) context.Context {
 			scope := model.KeyScope{Project: project, Grants: []string{"system-images"}}
-			made, err := s.CreateAccessKey(ctx, model.CreateAccessKeyInput{Name: project, Role: model.Deployer, Scope: &scope})
+			_, text, _, err := s.CreateAccessKey(ctx, model.CreateAccessKeyInput{Name: project, Role: model.Deployer, Scope: &scope})
 			wantCode(t, err, "")
-			p, err := s.Authenticate(made.Secret, "")
+			p, err := s.Authenticate(text, "")
 			wantCode(t, err, "")
 			return model.WithPrincipal(ctx, p)
 		}
@@ -324,7 +324,7 @@ func TestCopy_IsCoveredByTheKeyOfItsProject(t *testing.T) {
 			return in
 		}
 		s.up(file("shop", "web"))
-		s.backUpShop("saved")
+		s.backUpRows("saved")
 		_, _, err = s.Versions().Copy(other, in)
 		wantCode(t, err, model.Forbidden)
 		s.must(s.Versions().Copy(own, in))

@@ -141,7 +141,8 @@ func (b *book) judgeStepLocked(row, before *model.Change) {
 	case model.KindService:
 		legal = legal || model.ServiceStatus(status).MayBecome(row.Service.Status)
 	case model.KindRegistration, model.KindApp, model.KindRelease, model.KindImage, model.KindVolume, model.KindVolumeJob,
-		model.KindProjectVersion, model.KindAddress, model.KindProjectMove, model.KindJob, model.KindJobRun:
+		model.KindProjectVersion, model.KindAddress, model.KindProjectMove, model.KindJob, model.KindJobRun,
+		model.KindProjectCopy:
 		legal = true
 	case model.KindCluster, model.KindProblem:
 		legal = status != row.Status

@@ -24,5 +24,7 @@ func PrincipalFor(v View, d state.Delegate, now time.Time) (model.Principal, err
 	if k == nil || k.StatusAt(now) != model.KeyActive {
 		return model.Principal{}, model.Errorf(model.Unauthenticated, "the key %s was revoked or has expired", d.Name)
 	}
-	return principalOf(k, k.Secret, ""), nil
+	p := principalOf(k, k.Secret, "")
+	p.HasCopy = func(project string) bool { return state.IsCopyOf(v, project, k.Scope.Project) }
+	return p, nil
 }

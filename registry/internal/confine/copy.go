@@ -57,7 +57,7 @@ func (r copyReview) checkChange(c *model.Change) error {
 	case c.Kind == model.KindHost:
 		if h := hosts.Changed(c); len(h.Users) == 0 {
 			return refuseInCopy(state.CopyAt(v, h.AppName), "has real data, so its host %s needs a login: give it "+
-				"the option logins=FILE", h.Name+h.Path)
+				"the key logins=FILE", h.Name+h.Path)
 		}
 	case c.Kind == model.KindProject:
 		if p := state.Projects.Get(v, key); p == nil || !p.Isolated || len(p.Allowed) > 0 || r.wasOpened(p) {

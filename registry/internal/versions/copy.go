@@ -51,7 +51,9 @@ func OrderCopy(ctx context.Context, r *Area, order CopyOrder) (*model.CopyPlan, 
 }
 
 // AsCopy returns the copy that a project is, or nil.
-func (r *Area) AsCopy(p *model.Project) *model.ProjectCopy { return state.CopyNamed(r.core.View(), p.Name) }
+func (r *Area) AsCopy(p *model.Project) *model.ProjectCopy {
+	return state.CopyNamed(r.core.View(), p.Name)
+}
 
 // CopiesOf returns the copies of a project, sorted by name, without those of test restores.
 func (r *Area) CopiesOf(p *model.Project) []*model.ProjectCopy {
@@ -140,7 +142,7 @@ func PlanCopyOrder(ctx context.Context, r *Area, order CopyOrder) (*model.CopyPl
 			return nil, err
 		}
 	}
-	plan.Dropped = describeDropped(v, t)
+	plan.Dropped = describeDropped(v, plan.Copy, t)
 	if err := r.chooseCopyData(v, order, t, plan); err != nil {
 		return nil, err
 	}

@@ -51,7 +51,7 @@ func (c *change) adaptToCopy(v View, w *Writes) error {
 	if err := confine.CheckCopyStarted(o); err != nil {
 		return err
 	}
-	if dropped := describeDropped(v, c.target); len(dropped) > 0 && c.rollbackOf == 0 {
+	if dropped := describeDropped(v, o, c.target); len(dropped) > 0 && c.rollbackOf == 0 {
 		c.plan.Warnings = append(c.plan.Warnings, model.Warning{
 			Code:        model.WarnCopyDropped,
 			Message:     o.Name + " is a copy of " + o.CopyOf + ", and runs without " + core.JoinFirst(dropped, "; "),
@@ -69,7 +69,7 @@ func (c *change) adaptToCopy(v View, w *Writes) error {
 }
 
 // describeDropped lists the settings of a target that a copy does not get.
-func describeDropped(v View, t *target) []string {
+func describeDropped(v View, o *model.ProjectCopy, t *target) []string {
 	all := []string{}
 	for _, m := range t.members {
 		in := m.App
@@ -81,7 +81,9 @@ func describeDropped(v View, t *target) []string {
 			all = append(all, "the published ports of "+in.Name)
 		}
 		for _, h := range in.Hosts {
-			all = append(all, "the host "+h.Host)
+			if !isHostForCopy(o, in.Project, h) {
+				all = append(all, "the host "+h.Host)
+			}
 		}
 		if len(in.RegisterWhenStable) > 0 {
 			all = append(all, "the discovery entries of "+in.Name)
@@ -106,7 +108,8 @@ func volumeInCopy(o *model.ProjectCopy, name string) string {
 			return own.Name
 		}
 	}
-	if project, rest, found := strings.Cut(name, "."); found && (project == o.Name || strings.EqualFold(project, o.CopyOf)) {
+	project, rest, found := strings.Cut(name, ".")
+	if found && (project == o.Name || strings.EqualFold(project, o.CopyOf)) {
 		return model.ProjectVolumeName(o.Name, rest)
 	}
 	return model.ProjectVolumeName(o.Name, "/"+name)
@@ -151,28 +154,40 @@ func (r copyRewrite) rewriteTarget(t target) *target {
 	}
 	rewrite := func(m **member) { *m = r.rewriteMember(**m) }
 	t.members, t.skipped = edited(t.members, rewrite), edited(t.skipped, rewrite)
-	t.Jobs = edited(t.Jobs, func(j *model.JobInput) {
-		j.Project = r.copy.Name
-		j.Schedule, j.TimeZone, j.StartWithin = "", "", 0
-		j.Env = r.rewriteEnv(j.Env)
-	})
+	t.Jobs = edited(t.Jobs, r.rewriteJob)
 	return &t
 }
 
+func (r copyRewrite) rewriteJob(j *model.JobInput) {
+	j.Project = r.copy.Name
+	j.Schedule, j.TimeZone, j.StartWithin = "", "", 0
+	j.Env = r.rewriteEnv(j.Env)
+}
+
 func (r copyRewrite) rewriteMember(m member) *member {
-	in := &m.App
 	if m.restores != nil {
 		m.restores = r.rewriteRelease(m.restores.Clone())
 		r.mountBorrowed(&m)
 	}
-	in.Project = r.copy.Name
-	in.IfVersion = ""
-	in.Hosts, in.RemoveHosts = nil, nil
+	r.rewriteInput(&m.App, r.resolveInput(&m.App))
+	return &m
+}
+
+// isHostForCopy reports whether a person has given a host for the copy itself. Those of a file are the original's.
+func isHostForCopy(o *model.ProjectCopy, project string, h model.HostInput) bool {
+	return project == o.Name && core.ValueOrZero(h.Pinned)
+}
+
+func (r copyRewrite) rewriteInput(in *model.DeployAppInput, resolved *model.DeployServiceInput) {
+	in.Hosts = slices.DeleteFunc(slices.Clone(in.Hosts),
+		func(h model.HostInput) bool { return !isHostForCopy(r.copy, in.Project, h) })
+	if in.Project != r.copy.Name {
+		in.Project, in.IfVersion, in.RemoveHosts = r.copy.Name, "", nil
+	}
 	in.BackupSettings = model.BackupSettings{BackupEvery: new(time.Duration)}
 	in.AlertSettings = model.AlertSettings{Alerts: new(false)}
-	in.AppSettings = r.rewriteSettings(in.AppSettings, r.resolveInput(in))
+	in.AppSettings = r.rewriteSettings(in.AppSettings, resolved)
 	in.Env = r.rewriteEnv(in.Env)
-	return &m
 }
 
 // resolveInput returns the service that an input describes, or nil if that is invalid or only a part of one.
@@ -203,7 +218,8 @@ func (r copyRewrite) mountBorrowed(m *member) {
 	for number := range max(a.Replicas, 1) {
 		var borrowed []model.VolumeMount
 		for _, mount := range volumes.OwnMounts(a, m.restores, number+1) {
-			if slices.ContainsFunc(r.copy.Volumes, func(o model.CopiedVolume) bool { return o.Borrowed && o.From == mount.Name }) {
+			replaces := func(o model.CopiedVolume) bool { return o.Borrowed && o.From == mount.Name }
+			if slices.ContainsFunc(r.copy.Volumes, replaces) {
 				r.renameVolume(&mount.Name)
 				borrowed = append(borrowed, mount)
 			}

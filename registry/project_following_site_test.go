@@ -2,7 +2,6 @@ package registry_test
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -64,7 +63,7 @@ func withFollower(t *testing.T, test func(*testing.T, *follower)) {
 	inShop(t, nil, func(t *testing.T, s *shop) {
 		f.shop = s
 		f.restart()
-		f.addImageNode()
+		f.addDataNode(t, 8192)
 		f.addTarget(model.AddAlertTargetInput{Name: "hook", URL: f.hook.URL})
 		_, _, err := f.SetVolumeBackupKey(ctx, "", false)
 		wantCode(t, err, "")
@@ -80,15 +79,6 @@ func withFollower(t *testing.T, test func(*testing.T, *follower)) {
 		f.deploy("shop")
 		test(t, f)
 	})
-}
-
-func (s *shop) addImageNode() {
-	in := nodeInput(fmt.Sprint("n", len(s.nodes)+1), 64, 8192)
-	in.Features = append(model.Features(), model.FeatureRestic, model.FeatureProjectData, model.FeatureNames,
-		model.FeatureFilter, model.FeatureIsolation, "arch:amd64")
-	out, err := s.RegisterNode(ctx, in)
-	wantCode(s.t, err, "")
-	s.nodes = append(s.nodes, out.Node)
 }
 
 func lastDigit(sum string) string { return sum[len(sum)-1:] }
@@ -160,11 +150,6 @@ func (f *follower) lookNow(apply bool, want model.Code) {
 	wantCode(f.t, err, want)
 }
 
-func (f *follower) succeeds(_ any, _ int64, err error) {
-	f.t.Helper()
-	wantCode(f.t, err, "")
-}
-
 func plantFollowingFailed(p *troubled, on bool) {
 	if !on {
 		p.ImageSource.(*movingTags).digits.Store(webTag, "1")
@@ -174,7 +159,7 @@ func plantFollowingFailed(p *troubled, on bool) {
 	tags := &movingTags{}
 	tags.digits.Store(webTag, "1")
 	p.attach(tags.attach)
-	p.addImageNode()
+	p.addDataNode(p.t, 8192)
 	in := shopFile("web")
 	in.Apps[0].App.Image = new(webTag)
 	p.up(in)
@@ -209,9 +194,9 @@ func (f *follower) reaches(status model.FollowingStatus) {
 }
 
 func (f *follower) projectKey() context.Context {
-	made, err := f.CreateAccessKey(ctx, model.CreateAccessKeyInput{Name: "ci", Role: model.Deployer, Scope: &model.KeyScope{Project: "shop"}})
+	_, text, _, err := f.CreateAccessKey(ctx, model.CreateAccessKeyInput{Name: "ci", Role: model.Deployer, Scope: &model.KeyScope{Project: "shop"}})
 	wantCode(f.t, err, "")
-	p, err := f.Authenticate(made.Text, "")
+	p, err := f.Authenticate(text, "")
 	wantCode(f.t, err, "")
 	return model.WithPrincipal(ctx, p)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/disaster"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/following"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/insight"
@@ -57,6 +58,7 @@ type Registry struct {
 	jobs       *jobs.Area
 	versions   *versions.Area
 	rehearsals *rehearsals.Area
+	following  *following.Area
 }
 
 // connectAreas creates the areas. Each calls only areas that are created before it.
@@ -112,6 +114,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		AgentCalls: r.agentcalls,
 		Fleet:      r.fleet,
 	}, r.volumes, r.backups)
+	r.following = following.New(c, following.Areas{Catalog: r.catalog, Backups: r.backups, Rehearsals: r.rehearsals})
 	r.alerts = alerts.New(c)
 	r.insight = insight.New(c, insight.Areas{
 		Network:    r.network,
@@ -212,7 +215,7 @@ func (r *Registry) Run(ctx context.Context) error {
 	recordHosts := func(ctx context.Context) error { return hosts.RecordStatuses(ctx, r.hosts) }
 	err := core.RunAll(ctx, r.core.Commits.Run, r.core.WriteRefusals, r.collectGarbage, r.heartbeats.Run, r.catalog.Run,
 		r.agentcalls.Run, r.discovery.Run, r.apps.Run, r.jobs.Run, r.versions.Run, recordHosts,
-		r.backups.Run, r.rehearsals.Run, r.disaster.Run, r.insight.Run, r.traffic.Run, r.hosts.Run)
+		r.backups.Run, r.rehearsals.Run, r.following.Run, r.disaster.Run, r.insight.Run, r.traffic.Run, r.hosts.Run)
 	flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 	r.core.FlushLastRefusals(flush)

@@ -166,7 +166,7 @@ func areaLayers() (rows []layer) {
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
 	}
 	for area := range strings.FieldsSeq(`controller confine core network volumes heartbeats access catalog agentcalls hosts
-		fleet discovery projects traffic apps backups disaster jobs links versions rehearsals
+		fleet discovery projects traffic apps backups disaster jobs links versions rehearsals following
 		nodesync problems alerts insight`) {
 		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})
 		below = append(below, "registry/internal/"+area)

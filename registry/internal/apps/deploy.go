@@ -178,6 +178,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 		return nil, review.Refusal
 	}
 	review.Warnings = append(review.Warnings, networkWarnings(v, a, base, release, from.project)...)
+	review.Warnings = append(review.Warnings, r.followWarnings(v, a, in, release)...)
 	if !from.project { // a project compares the hosts of all its apps at once
 		review.Warnings = append(review.Warnings, hosts.OpeningWarnings(v, a, in)...)
 	}
@@ -259,7 +260,11 @@ func (r *Area) merge(
 		if settings.Image != nil {
 			launch.Image = *settings.Image
 		}
-		if image = r.catalog.FindImage(v, launch.Image); image == nil {
+		var err error
+		if image, err = state.FollowedImage(v, a.Project, r.catalog.FindImage(v, launch.Image)); err != nil {
+			return nil, err
+		}
+		if image == nil {
 			if err := catalog.CheckImage(v, &launch); err != nil {
 				return nil, err
 			}

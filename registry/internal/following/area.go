@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/rehearsals"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 

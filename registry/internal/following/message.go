@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/rehearsals"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 

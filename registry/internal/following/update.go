@@ -82,7 +82,7 @@ func (r *Area) requestRehearsal(ctx context.Context, v View, f *state.Following)
 	return r.uses.Rehearsals.RehearseImages(ctx, f.Project, images, f.Look.Apply, f.Look.ID)
 }
 
-// checkReady refuses an update that would also start an app, or discard a change that a person has made to one.
+// checkReady refuses to update a project that a person is changing, or has to repair.
 func checkReady(v View, f *state.Following) error {
 	switch applied := appliedOf(v, f.Project); {
 	case f.Look.Stopped:

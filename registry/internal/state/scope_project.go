@@ -90,7 +90,7 @@ func (s Scope) seesObject(v View, o *model.Object) bool {
 		return s.All()
 	}
 	switch _, key, _ := strings.Cut(o.ID, ":"); o.Kind {
-	case model.KindProject, model.KindProjectMove:
+	case model.KindProject, model.KindProjectMove, model.KindProjectFollowing:
 		return s.SeesProject(key)
 	case model.KindProjectVersion, model.KindJob, model.KindJobRun, model.KindSecret, model.KindProjectVariable,
 		model.KindRehearsal:

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -76,7 +77,8 @@ func (c *change) withImageCheck(v View, in *model.DeployAppInput, pinned *model.
 		return in.Checks
 	}
 	checks := slices.Clone(in.Checks)
-	image := cmp.Or(pinned, c.uses.Catalog.FindImage(v, *in.Image))
+	named, _ := state.FollowedImage(v, c.Name, c.uses.Catalog.FindImage(v, *in.Image)) // the deployment has its error
+	image := cmp.Or(pinned, named)
 	if image == nil || image.OCI == nil || image.OCI.Config.Check == nil {
 		return slices.Delete(checks, k, k+1)
 	}

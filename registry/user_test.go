@@ -86,6 +86,14 @@ func userCases() map[state.UserKind]userCase {
 			s.setJob(in)
 			s.runJob()
 		}, "removeVolume down owner warning drain move backUp recover prune removeImage removeSecret"},
+		state.RehearsalUser: {"an update in a rehearsal", func(s *shop) {
+			i := s.launch(s.t, model.LaunchInstanceInput{Type: model.Nano, Volumes: dataMount()})
+			s.pass(5 * time.Second)
+			s.must(s.TerminateInstance(ctx, i.ID))
+			s.pass(5 * time.Second)
+			s.holdControls()
+			s.rehearse(usingFile())
+		}, "prune removeImage files"},
 		state.InstanceUser: {"an instance", func(s *shop) {
 			s.launch(s.t, model.LaunchInstanceInput{Type: model.Nano, Image: "web:1", Volumes: dataMount()})
 		}, "removeVolume down restore warning drain prune removeImage"},

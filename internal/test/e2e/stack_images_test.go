@@ -84,7 +84,7 @@ func stackImages() map[string]stackImage {
 }
 
 // stackLayout builds an image of stackImages. If TEST_KEEP_IMAGES names a directory, it also writes an archive there.
-func stackLayout(t *testing.T, name string) string {
+func stackLayout(t *testing.T, name string, edits ...func(root string)) string {
 	image, root := stackImages()[name], t.TempDir()
 	for pattern := range strings.FieldsSeq("/bin/busybox " + image.paths) {
 		copyInto(t, root, newestMatch(pattern))
@@ -92,6 +92,9 @@ func stackLayout(t *testing.T, name string) string {
 	files, err := filepath.Abs("testdata/stacks/images")
 	check(t, err)
 	command(t, "sh", "-ec", stackBase+image.script, root, files)
+	for _, edit := range edits {
+		edit(root)
+	}
 	dir, _ := ocitest.Layout(t, ocitest.Image{
 		Layers: [][]byte{[]byte(command(t, "tar", "-C", root, "-cf", "-", "."))},
 		Config: image.config,

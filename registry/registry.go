@@ -107,6 +107,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		Apps:       r.apps,
 	})
 	r.rehearsals = rehearsals.New(c, rehearsals.Areas{AgentCalls: r.agentcalls, Backups: r.backups, Versions: r.versions})
+	backups.SetCopier(r.backups, versions.TestCopier{Area: r.versions})
 	r.nodesync = nodesync.New(c, nodesync.Areas{
 		Network:    r.network,
 		Volumes:    r.volumes,

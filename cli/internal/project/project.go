@@ -41,7 +41,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 		backupCommand(cli), recoverCommand(cli), moveCommand(cli),
 		closing,
 		verbCommand(cli, "open", "Accept connections from every instance again", (*client.Client).OpenProject),
-		allowCommand(cli), isolateCommand(cli), rehearsalCommand(cli), followCommand(cli))
+		allowCommand(cli), isolateCommand(cli), copyCommand(cli), rehearsalCommand(cli), followCommand(cli))
 }
 
 func completeProjects(
@@ -73,6 +73,9 @@ func listCommand(cli *kit.CLI) *cobra.Command {
 				open := readProblems(c.Context(), api)
 				for _, p := range all {
 					status := open.stateOf(p)
+					if p.Copy != nil && p.Applied == nil {
+						status = string(p.Copy.Status)
+					}
 					t.AddRow(p.Name, describeAccess(p), strconv.Itoa(len(p.Apps)), status, strings.Join(p.Allowed, ", "))
 				}
 				t.Print(w)
@@ -156,6 +159,9 @@ func isUnknownCaller(ctx context.Context, api *client.Client, caller string) boo
 }
 
 func describeAccess(p *client.Project) string {
+	if p.Copy != nil {
+		return "copy of " + p.Copy.CopyOf
+	}
 	if p.Isolated {
 		return "isolated"
 	}
@@ -166,6 +172,9 @@ func describeAccess(p *client.Project) string {
 }
 
 func printAccess(w io.Writer, p *client.Project) {
+	if p.Copy != nil {
+		printCopy(w, p.Copy)
+	}
 	if p.Isolated {
 		_, _ = fmt.Fprintf(w, "%s is isolated. Its apps connect only to each other; reach them with muster forward "+
 			"and muster exec.\n", p.Name)

@@ -53,6 +53,7 @@ func requestCases() map[string][2]string {
 		"rehearseCompose":      {`update: {name: "blog", takeOver: true, file: "services: {a: {image: shop, command: serve}}"}`, "rehearsal { id }"},
 		"rollbackProject":      {`name: "blog", version: 1`, "plan { version }"},
 		"removeProject":        {`name: "blog"`, "__typename"},
+		"copyProject":          {`name: "shop", as: "try", without: "shop-data"`, "plan { copy { name } }"},
 		"stopProject":          {`name: "blog"`, "apps"},
 		"startProject":         {`name: "blog"`, "apps"},
 		"restartProject":       {`name: "blog"`, "apps"},

@@ -55,6 +55,9 @@ func (r *Area) reconcileProject(ctx context.Context, name string) (settled bool)
 	if p.Applied == nil || p.Applied.Status == model.ProjectRemoved || volumes.RunningUndo(v, name) != nil {
 		return true
 	}
+	if isEndingCopy(v, name) { // runCopies completes its removal
+		return true
+	}
 	renewed := volumes.PendingUndoPoint(v, name) == nil && r.deleteRenewedVolumes(ctx, name)
 	emptied := p.Applied.Status == model.ProjectRemoving && len(projects.MembersOf(v, name)) == 0
 	awaited := ""

@@ -214,7 +214,7 @@ func TestFollowing_Refusals(t *testing.T) {
 	t.Parallel()
 	withFollower(t, func(t *testing.T, f *follower) {
 		f.backUpShop(t)
-		f.must(f.CopyProject(ctx, model.CopyProjectInput{Name: "shop", As: "try"}))
+		f.orderTry(model.CopyProjectInput{})
 		pinned := shopFile("web")
 		pinned.Name, pinned.Apps[0].App.Image = "pinned", new(webTag+"@"+digest("1"))
 		f.must(f.Versions().Apply(ctx, pinned))

@@ -374,7 +374,7 @@ func TestRehearsal_HasTheRightsOfItsKey(t *testing.T) {
 		}{
 			{file("web2"), func() {}, ""},
 			{file("web3", "NET_ADMIN"), func() {
-				s.must(s.GrantAccessKey(ctx, model.GrantAccessKeyInput{ID: id, Remove: []string{grant}}))
+				s.must(s.GrantAccessKey(ctx, model.GrantAccessKeyInput{ID: string(id), Remove: []string{grant}}))
 				p := model.PrincipalOf(own)
 				p.Scope.Grants = nil
 				own = model.WithPrincipal(ctx, p)

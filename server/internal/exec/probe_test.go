@@ -1,0 +1,44 @@
+package exec
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+func TestRequestStatus_AsksAsTheIngressDoes(t *testing.T) {
+	for want, h := range map[string]model.Host{
+		"HTTP/1.1 shop.test/api https": {Name: "shop.test", Path: "/api", Protocol: model.HostHTTP},
+		"HTTP/2.0 shop.test/ https":    {Name: "shop.test", Path: "/api", StripPath: true, Protocol: model.HostH2C},
+		"HTTP/1.1 shop.test/ https":    {Name: "shop.test", Protocol: model.HostHTTPS},
+	} {
+		app := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if got := fmt.Sprint(r.Proto, " ", r.Host, r.URL.Path, " ", r.Header.Get("X-Forwarded-Proto")); got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+			http.Redirect(w, r, "/install", http.StatusFound)
+		}))
+		app.Config.Protocols = new(http.Protocols)
+		app.Config.Protocols.SetHTTP1(true)
+		app.Config.Protocols.SetUnencryptedHTTP2(true)
+		if h.Protocol == model.HostHTTPS {
+			app.StartTLS()
+		} else {
+			app.Start()
+		}
+		conn, err := net.Dial("tcp", app.Listener.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		answered := requestStatus(t.Context(), conn, h)
+		_ = conn.Close()
+		if silent := requestStatus(t.Context(), conn, h); answered != http.StatusFound || silent != 0 {
+			t.Errorf("%s: got the statuses %d and %d", want, answered, silent)
+		}
+		app.Close()
+	}
+}

@@ -157,7 +157,9 @@ func TestCopy_RefusesWhatReachesBeyondIt(t *testing.T) {
 	t.Parallel()
 	inCopiedShop(t, func(t *testing.T, s *shop) {
 		s.orderTry(model.CopyProjectInput{})
-		s.refuses(copiedFile("try", "web"), model.Conflict, "RESTORING")
+		early := shopFile("web")
+		early.Name = "try"
+		s.refuses(early, model.Conflict, "RESTORING")
 		s.awaitTry("RUNNING")
 		s.must(s.CreateVolume(ctx, model.CreateVolumeInput{Name: "try.mine"}))
 		type input = model.DeployAppInput

@@ -4,3 +4,4 @@
     type: github.com/muster-cloud/muster/model.CopyPlan
   CopyProjectInput:
     type: github.com/muster-cloud/muster/model.CopyProjectInput
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalCopyProjectInput

@@ -178,7 +178,14 @@ func (d *database) findsDamage(target string) {
 	}
 	d.t.Log(d.prints("cannot be restored", "cluster", "health"))
 	d.mustCLI("deploy", "db", "--verify-every", "0s")
-	until(d.t, "the temporary volumes are gone", func() bool { return !strings.Contains(d.mustCLI("volume", "list"), "-job-") })
+	until(d.t, "the temporary volumes are gone", func() bool {
+		var left []string
+		for _, l := range d.light {
+			found, _ := filepath.Glob(filepath.Join(l.state, "volumes", "*-job-*"))
+			left = append(left, found...)
+		}
+		return len(left) == 0
+	})
 }
 
 // TestOCI_VolumeBackupsInS3 restores a volume from a real S3 server, after the server has lost its database.

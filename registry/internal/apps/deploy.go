@@ -125,7 +125,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 		Project: cmp.Or(in.Project, model.DefaultProject), CreatedAt: state.Stamp(r.Opts.Now()),
 		DefaultsVersion: model.CurrentDefaults,
 	}
-	if err := cmp.Or(checkVersion(v, before, in), volumes.CheckNotMoving(v, before)); err != nil {
+	if err := cmp.Or(checkVersion(v, before, in), from.checkUnlocked(v, before)); err != nil {
 		return nil, err
 	}
 	base := &model.Release{}
@@ -154,12 +154,15 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	if from.project {
 		a.EditMember()
 	}
-	release, err := r.merge(v, a, cmp.Or(from.restores, base), in)
+	release, err := r.merge(v, a, cmp.Or(from.restores, base), in, from.image)
 	if err == nil && !from.project {
 		err = projects.CheckNames(v, a, release)
 	}
 	if err != nil {
 		return nil, err
+	}
+	if from.undo != nil {
+		catalog.RestoreSecrets(v, a.Project, &release.Spec.Runtime, from.undo.Secrets)
 	}
 	a.Desired = model.WantRunning
 	changes, err := hosts.Apply(v, w, a, release, in)
@@ -175,6 +178,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 		return nil, review.Refusal
 	}
 	review.Warnings = append(review.Warnings, networkWarnings(v, a, base, release, from.project)...)
+	review.Warnings = append(review.Warnings, r.followWarnings(v, a, in, release)...)
 	if !from.project { // a project compares the hosts of all its apps at once
 		review.Warnings = append(review.Warnings, hosts.OpeningWarnings(v, a, in)...)
 	}
@@ -239,18 +243,28 @@ func checkFeedName(v View, a *model.App) error {
 	return nil
 }
 
-// merge applies the input to a, and returns the release that results from base and the input.
+// merge applies the input to a, and returns the release that results from base and the input. pinned, unless
+// nil, replaces the image that these name.
 func (r *Area) merge(
-	v View, a *model.App, base *model.Release, in *model.DeployAppInput,
+	v View, a *model.App, base *model.Release, in *model.DeployAppInput, pinned *model.Image,
 ) (*model.Release, error) {
 	settings, requested, env := in.Onto(base.Settings, a.Requested, base.Env)
+	if settings.RegisterWhenStable == nil && state.CopyNamed(v, a.Project) != nil {
+		settings.RegisterWhenStable = []model.RegistrationSpec{} // a copy gets no default entry
+	}
 	image := base.Image()
-	if in.Image != nil || settings.Image == nil { // otherwise the image stays pinned
+	if pinned != nil {
+		image = pinned
+	} else if in.Image != nil || settings.Image == nil { // otherwise the image stays pinned
 		launch := model.LaunchInstanceInput{Image: model.DefaultImage}
 		if settings.Image != nil {
 			launch.Image = *settings.Image
 		}
-		if image = r.catalog.FindImage(v, launch.Image); image == nil {
+		var err error
+		if image, err = state.FollowedImage(v, a.Project, r.catalog.FindImage(v, launch.Image)); err != nil {
+			return nil, err
+		}
+		if image == nil {
 			if err := catalog.CheckImage(v, &launch); err != nil {
 				return nil, err
 			}

@@ -7,6 +7,7 @@ import { Banners } from './parts/connection';
 import { Page } from './parts/page';
 import { Sidebar } from './parts/sidebar';
 import { Toast, type Message } from './parts/toast';
+import { Originals } from './project/originals';
 import { useRoute } from './route';
 import { sections } from './sections';
 
@@ -58,15 +59,21 @@ export function Shell(entry: Entry): ReactNode {
 
   return (
     <ConsoleContext value={value}>
-      <div className="shell">
-        <Sidebar page={section?.under ?? route.page} onSkip={() => main.current?.focus()} onSignOut={entry.onSignOut} />
-        <main ref={main} tabIndex={-1}>
-          <Banners />
-          <Ready key={at}>{section?.render(route) ?? <Page title="There is no such page" />}</Ready>
-          <Toast message={message} onClose={closeToast} />
-        </main>
-      </div>
-      {dialog}
+      <Originals>
+        <div className="shell">
+          <Sidebar
+            page={section?.under ?? route.page}
+            onSkip={() => main.current?.focus()}
+            onSignOut={entry.onSignOut}
+          />
+          <main ref={main} tabIndex={-1}>
+            <Banners />
+            <Ready key={at}>{section?.render(route) ?? <Page title="There is no such page" />}</Ready>
+            <Toast message={message} onClose={closeToast} />
+          </main>
+        </div>
+        {dialog}
+      </Originals>
     </ConsoleContext>
   );
 }

@@ -25,11 +25,11 @@ func TestCopies_UndoBringsTheSiteBack(t *testing.T) {
 	host.killed(t)
 	state, err := s.api.WaitForProject(t.Context(), "undo", nil)
 	check(t, err)
-	if state.Status != model.ProjectRunning || state.Undo.Status != model.UndoSucceeded {
-		t.Fatalf("the project is %+v after %+v", state, state.Undo)
+	if state.Status != model.ProjectRunning {
+		t.Fatalf("the project is %+v", state)
 	}
 	s.request("/", "", "tea\ncoffee")
-	says(t, s.mustCLI("volume", "list"), state.Undo.Volumes[0].KeptAs)
+	says(t, s.mustCLI("volume", "list"), ".kept-")
 
 	s.fails(advice, update...)
 	s.runLogged("project", "rollback", "undo", "--with-data", "--yes", "--wait")

@@ -272,7 +272,7 @@ func TestUndoPoint_PinsBackupVersionImageAndSecret(t *testing.T) {
 			for k := range model.KeptVersions + 2 {
 				same(t, "the backups for a new command", 0, len(s.up(file(2, k+1)).BacksUp))
 			}
-			s.must(s.PruneImages(ctx, model.PruneImagesInput{}))
+			s.must(s.PruneImages(ctx, model.PruneImagesInput{Imported: true}))
 		}
 		setSecret(t, s.Registry, "shop/pw", "of the version")
 		s.up(file(1, 0))
@@ -301,6 +301,7 @@ func TestUndoPoint_PinsBackupVersionImageAndSecret(t *testing.T) {
 
 		s.up(file(2, 0))
 		s.skipHours(8 * 24)
+		s.pass(10 * time.Minute) // until the next full pass
 		same(t, "the values", []string{"new"}, s.storedValues())
 		bury()
 		same(t, "whether backup and image stay", []bool{false, false}, []bool{retains(), s.Image("db:1") != nil})

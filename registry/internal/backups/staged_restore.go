@@ -93,8 +93,10 @@ func DiscardStaged(r *Area, v View, w *Writes, ids []string) {
 
 // pinnedBackups returns the ids of the backups of a volume that undo points need.
 func pinnedBackups(v View, name string) (ids []string) {
-	for point := range state.UndoPoints(v) {
+	for point := range state.UndoPoints(v, name) {
 		ids = append(ids, point.Backups[name])
+	}
+	for point := range state.UndoPoints(v, state.PendingPoint) {
 		for _, job := range point.Jobs { // it may have ended a moment ago
 			for _, o := range core.ValueOrZero(v.VolumeJob(job)).Volumes {
 				if o.Name == name {

@@ -41,7 +41,7 @@ func ChangedSecrets(v View, ids model.Map) (changed, lost []string) {
 }
 
 func isInUndoPoint(v View, secret, id string) bool {
-	for point := range state.UndoPoints(v) {
+	for point := range state.UndoPoints(v, id) {
 		if point.Secrets[secret] == id {
 			return true
 		}

@@ -27,6 +27,7 @@ const (
 	WithVolumes Tag = "volumes"   // jobs
 	Filtered    Tag = "filtered"  // closed and isolated projects
 	Removed     Tag = "removed"   // projects, from the beginning of their removal
+	PinsForUndo Tag = "undo/"     // projects, by the volumes and the values of secrets of their undo points
 	CopiesPath  Tag = "path/"     // projects, by the locations and the identities of their local paths
 )
 
@@ -81,6 +82,9 @@ func objectTags(o *model.Object) (keys []string) {
 		applied := cmp.Or(p.Applied, &model.AppliedProject{})
 		add(p.Closed || p.Isolated, Filtered)
 		add(applied.Status == model.ProjectRemoved || applied.Status == model.ProjectRemoving, Removed)
+		for _, name := range pinnedNames(applied) {
+			add(true, PinsForUndo.Is(name))
+		}
 		for _, path := range cmp.Or(applied.Checkout, &model.Checkout{}).Paths {
 			add(path.Location != "", CopiesPath.Is(path.Location))
 			add(path.Identity != "", CopiesPath.Is(path.Identity))

@@ -11,14 +11,15 @@ func TestCopies_UndoBringsTheSiteBack(t *testing.T) {
 	s := startRealStack(t, "undo", "web", "toolbox", "postgres")
 	s.request("/", "", "tea")
 	host := s.host()
-	s.in("undo/web", `psql -c "INSERT INTO orders VALUES ('coffee')"`)
+	s.in("undo/web", `PGPASSWORD=only-for-this-test psql -h db -U postgres -c "INSERT INTO orders VALUES ('coffee')"`)
 
 	update := []string{"up", "-f", s.source + "/compose.yaml", "-f", s.source + "/rename.yaml", "--backup", "--wait"}
 	const advice = "muster project rollback undo --with-data"
 	s.fails(advice, update...)
 	s.fails(advice, "project", "rollback", "undo", "--wait")
 	s.fails(advice, update...)
-	s.fails(advice, "why", "undo")
+	why, _ := s.cli("why", "undo")
+	says(t, why, advice)
 	s.fails("add --yes", "project", "rollback", "undo", "--with-data")
 
 	s.runLogged("project", "rollback", "undo", "--with-data", "--yes")

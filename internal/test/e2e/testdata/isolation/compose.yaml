@@ -22,7 +22,7 @@ services:
     x-muster:
       stable_for: 1s
       drain_for: 0s
-      hosts: ["shop.internal,allow-http"]
+      hosts: [{host: shop.internal, allow_http: true}]
       jobs:
         bill: {schedule: "@yearly", command: sh /call.sh job}
   migrate:

@@ -37,6 +37,7 @@ func onStage(t *testing.T, test func(*testing.T, *stage)) {
 	inShop(t, []int{8192}, func(t *testing.T, base *shop) {
 		s := &stage{shop: base}
 		s.acts["index"], s.acts["broken"] = "exit 0", "fail"
+		s.pass(time.Second)
 		s.reopen()
 		s.must(s.SetVolumeBackupKey(ctx, "", false))
 		s.putPulled(t, 1)
@@ -362,7 +363,7 @@ func TestRehearsal_HasTheRightsOfItsKey(t *testing.T) {
 			wantCode(t, err, "")
 			return k.ID, model.WithPrincipal(ctx, p)
 		}
-		const grant = "capability:NET_ADMIN"
+		const grant = "capability=NET_ADMIN"
 		id, own := newKey("shop", grant)
 		_, foreign := newKey("blog")
 		wantCode(t, s.tryRehearsal(foreign, file("web2"), model.RehearsalOptions{}), model.Forbidden)

@@ -87,7 +87,7 @@ func userCases() map[state.UserKind]userCase {
 			s.runJob()
 		}, "removeVolume down owner warning drain move backUp recover prune removeImage removeSecret"},
 		state.RehearsalUser: {"an update in a rehearsal", func(s *shop) {
-			i := s.launch(s.t, model.LaunchInstanceInput{Type: model.Nano, Volumes: dataMount()})
+			i := s.launch(s.t, model.LaunchInstanceInput{Type: model.Nano, Image: model.DefaultImage, Volumes: dataMount()})
 			s.pass(5 * time.Second)
 			s.must(s.TerminateInstance(ctx, i.ID))
 			s.pass(5 * time.Second)

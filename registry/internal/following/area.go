@@ -48,6 +48,8 @@ type runner struct {
 	*Area
 	searches map[string]search // by project
 	running  sync.WaitGroup
+	// settled has the idle records that need no step until they are due, with their projects at that time.
+	settled map[*state.Following]*model.Project
 }
 
 // search is the part of a look that waits for registries.
@@ -76,13 +78,18 @@ func (r *runner) advanceAll(ctx context.Context) time.Duration {
 			delete(r.searches, name)
 		}
 	}
+	settled := map[*state.Following]*model.Project{}
 	for name, f := range state.Followings.From(v, "") {
 		if f.NextAt != nil || f.Status != model.FollowingIdle {
 			next = controller.RetryAfter // a longer timer would miss a step of the clock
 		}
 		switch f.Status {
 		case model.FollowingIdle:
-			r.commitStep(ctx, f, r.observeIdle)
+			if p := state.Projects.Get(v, name); r.isSettled(v, f, p) {
+				settled[f] = p
+			} else {
+				r.commitStep(ctx, f, r.observeIdle)
+			}
 		case model.FollowingLooking:
 			r.startSearch(ctx, name, f)
 		case model.FollowingRehearsing:
@@ -91,7 +98,17 @@ func (r *runner) advanceAll(ctx context.Context) time.Duration {
 			r.commitStep(ctx, f, r.observeRollout)
 		}
 	}
+	r.settled = settled
 	return next
+}
+
+// isSettled reports whether an idle record needs no step. It runs after each commit of the cluster.
+func (r *runner) isSettled(v View, f *state.Following, p *model.Project) bool {
+	if now := r.now(); p == nil || f.NextAt != nil && (!f.NextAt.After(now) || isAhead(f, now)) {
+		return false
+	}
+	trial := new(Writes)
+	return r.settled[f] == p || r.observeIdle(v, trial, f.Clone()) == nil && trial.Empty()
 }
 
 func (r *runner) startSearch(ctx context.Context, name string, f *state.Following) {

@@ -42,14 +42,14 @@ func newMessage(v View, f *state.Following) notify.Message {
 		remedy = "to apply it: muster project follow " + f.Project + " --now --apply"
 	case u.Outcome == model.TagUpdateInconclusive:
 		m.Summary = "muster could not tell whether an update of " + f.Project + " works, and has not applied it"
-		remedy = "each look tries again. To update without a rehearsal: muster up --pull always"
+		remedy = "each look tries again. To update without a rehearsal: muster up --pull"
 	case u.Version > 0:
 		m.Severity = model.SeverityCritical
 		m.Summary = "an update of " + f.Project + " has passed its rehearsal, but its rollout has failed"
 		remedy = "see muster why " + f.Project + ". To take it back: " + rollback
 	default:
 		m.Summary = "an update of " + f.Project + " has failed its rehearsal, and was not applied"
-		remedy = "these images are not tried again. To try them yourself: muster up --pull always --rehearse"
+		remedy = "these images are not tried again. To try them yourself: muster up --pull --rehearse"
 	}
 	m.Remedies = []string{remedy}
 	if number, ok := strings.CutPrefix(u.RehearsalID, f.Project+"."); ok {

@@ -26,6 +26,11 @@ func nextTime(f *state.Following, after time.Time) *time.Time {
 	return new(state.Stamp(s.Next(after)))
 }
 
+// isAhead reports whether the last look had a clock that was far ahead.
+func isAhead(f *state.Following, now time.Time) bool {
+	return f.LookedAt != nil && f.LookedAt.Sub(now) > lateAfter
+}
+
 // observeIdle begins a look that is due. Otherwise it notes what people have done to the project.
 func (r *Area) observeIdle(v View, w *Writes, f *state.Following) error {
 	now := r.now()
@@ -38,7 +43,7 @@ func (r *Area) observeIdle(v View, w *Writes, f *state.Following) error {
 	case status == model.ProjectRemoving || status == model.ProjectRemoved:
 		endSchedule(f)
 		return put(w, f, "its project was removed")
-	case f.LookedAt != nil && f.LookedAt.Sub(now) > lateAfter:
+	case isAhead(f, now):
 		f.LookedAt, f.NextAt = &now, nextTime(f, now)
 		return put(w, f, "the clock was set back")
 	case !f.NextAt.After(now):

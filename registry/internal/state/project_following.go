@@ -64,8 +64,8 @@ func (f *Following) Clone() *Following {
 
 // ReleasesOfTag returns the target releases of a project's apps whose images were pulled from a reference.
 func ReleasesOfTag(v View, project, reference string) (all []*model.Release) {
-	for a := range v.Apps() {
-		if !strings.EqualFold(a.Project, project) || a.Desired == model.WantTerminated {
+	for a := range AppsIn(v, project) {
+		if a.Desired == model.WantTerminated {
 			continue
 		}
 		if r := v.Release(a.ID, a.TargetRelease); r != nil && r.OCI != nil && r.OCI.Reference == reference {

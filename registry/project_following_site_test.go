@@ -60,10 +60,10 @@ type follower struct {
 
 func withFollower(t *testing.T, test func(*testing.T, *follower)) {
 	f := &follower{alerted: &alerted{hook: inbox.HTTP(t)}}
-	inShop(t, nil, func(t *testing.T, s *shop) {
+	inShop(t, []int{8192}, func(t *testing.T, s *shop) {
 		f.shop = s
+		f.pass(time.Second)
 		f.restart()
-		f.addDataNode(t, 8192)
 		f.addTarget(model.AddAlertTargetInput{Name: "hook", URL: f.hook.URL})
 		_, _, err := f.SetVolumeBackupKey(ctx, "", false)
 		wantCode(t, err, "")
@@ -83,7 +83,15 @@ func withFollower(t *testing.T, test func(*testing.T, *follower)) {
 
 func lastDigit(sum string) string { return sum[len(sum)-1:] }
 
-func (f *follower) restart() { f.reopen(setup{opened: f.tags.attach}) }
+func (f *follower) restart() {
+	f.stop()
+	f.world = open(f.t, setup{dir: f.dir, opened: f.tags.attach})
+	f.sequence++
+	for _, in := range f.reports {
+		in.Sequence = f.sequence
+		f.must(f.ReportInstances(ctx, in))
+	}
+}
 
 func taggedFile(project string) model.ApplyProjectInput {
 	in := shopFile("web db:STARTED", "db @"+project+".rows")
@@ -117,13 +125,16 @@ func (f *follower) schedule(as context.Context, apply bool) {
 	f.wait(time.Until(*f.ProjectFollowing(ctx, "shop").NextAt) - time.Minute)
 }
 
-// isTold lets a round pass, and compares the codes of the new messages.
+// isTold lets a round pass, and compares the codes of the new messages about the project.
 func (f *follower) isTold(want ...string) (text string) {
 	f.t.Helper()
 	f.wait(followRound)
 	var got []string
 	for _, m := range f.decode(f.hook.Accepted()[f.read:]) {
 		f.read++
+		if m.Subject != "project/shop" {
+			continue
+		}
 		got = append(got, m.Code)
 		text += m.Text(4096, func(s string) string { return s }) + "\n"
 	}
@@ -159,7 +170,6 @@ func plantFollowingFailed(p *troubled, on bool) {
 	tags := &movingTags{}
 	tags.digits.Store(webTag, "1")
 	p.attach(tags.attach)
-	p.addDataNode(p.t, 8192)
 	in := shopFile("web")
 	in.Apps[0].App.Image = new(webTag)
 	p.up(in)

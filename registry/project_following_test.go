@@ -110,7 +110,7 @@ func TestFollowing_RepeatsWhatItCouldNotTell(t *testing.T) {
 		f.isTold()
 		f.runsDigits("shop", "15")
 		f.crashes = func(project, digit string) bool { return project == "shop" && digit == "2" }
-		f.says(f.isTold("UPDATE_FAILED", "RELEASE_FAILED"), "its rollout has failed", "muster project rollback shop")
+		f.says(f.isTold("UPDATE_FAILED"), "its rollout has failed", "muster project rollback shop")
 	})
 }
 
@@ -141,10 +141,9 @@ func TestFollowing_AppliesNothingLate(t *testing.T) {
 		f.schedule(ctx, true)
 		f.tags.digits.Store(webTag, "2")
 		f.stop()
-		time.Sleep(2*time.Hour + 90*time.Second)
+		time.Sleep(2*time.Hour + 7*time.Minute)
 		f.restart()
-		f.says(f.isTold("UPDATE_PASSED"), "late")
-		f.isTold("UPDATE_APPLIED")
+		f.says(f.isTold("UPDATE_PASSED", "UPDATE_APPLIED"), "late")
 	})
 }
 

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/Khan/genqlient/graphql"
 
@@ -21,7 +20,7 @@ type Registration = operations.Registration
 func (c *Client) RegisterNode(ctx context.Context, input model.RegisterNodeInput) (*Registration, error) {
 	c.advertising(input.Features)
 	if input.UID != nil {
-		c.reported.Delete(*input.UID)
+		c.links.Delete(*input.UID)
 	}
 	registration, err := c.registerNode(ctx, input)
 	if lacksField(err) && hasReasonCodes(input.Instances) {
@@ -193,23 +192,12 @@ func (c *Client) ReportInstances(ctx context.Context, input model.ReportInstance
 		input.Instances = []model.InstanceReportInput{} // the schema does not accept null
 	}
 	c.advertising(input.Features)
-	stored, _ := c.reported.LoadAndDelete(input.UID) // after a failure, it is unknown what the server has
-	last, _ := stored.(*knownReport)
-	next, changes := last.compare(input)
-	if changes != nil {
-		remove, err = c.reportInstances(ctx, *changes)
-	}
-	if lacksField(err) || model.CodeOf(err) == model.Conflict {
-		next.refusedAt = time.Now()
-		changes = nil
-	}
-	if changes == nil {
-		remove, err = c.reportAll(ctx, input)
-	}
-	if err == nil {
-		c.reported.Store(input.UID, next)
-	}
-	return remove, err
+	return c.linkOf(input.UID).Report(input, func(report model.ReportInstancesInput) ([]string, error) {
+		if report.Since != 0 {
+			return c.reportInstances(ctx, report)
+		}
+		return c.reportAll(ctx, report)
+	})
 }
 
 // reportAll leaves out the fields that an older server refuses.

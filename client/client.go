@@ -69,8 +69,7 @@ type Client struct {
 	replaced  replacedGroups
 
 	beatSockets sync.Map // of *beatSocket, by the uid of their node
-	assigned    sync.Map // of *knownAssignments, likewise
-	reported    sync.Map // of *knownReport, likewise
+	links       sync.Map // of *nodelink.Link, likewise
 }
 
 // New returns a client without connecting. It returns INVALID for an invalid URL.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/muster-cloud/muster/internal/nodelink"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/watch"
@@ -27,6 +28,7 @@ type farm struct {
 	dir      string
 	alter    func(*model.Node, *model.InstanceReportInput) // changes a report; may be nil
 	reports  []model.ReportInstancesInput                  // of the last round
+	links    map[model.NodeUID]*nodelink.Link
 }
 
 // newFarm joins one node for each amount of memory.
@@ -60,7 +62,7 @@ func (f *farm) reportAll() {
 		if f.silent[n.UID] || !f.View().NodeByUID(n.UID).Live() {
 			continue
 		}
-		wanted, err := f.Assignments(ctx, n.UID, n.Incarnation)
+		wanted, err := f.fetchBothWays(n)
 		if err != nil {
 			f.t.Fatal(err)
 		}
@@ -101,7 +103,7 @@ func (f *farm) reportAll() {
 		f.disks.work(wanted, &in)
 		in.Volumes = slices.DeleteFunc(in.Volumes, func(name string) bool { return name == "" }) // of host paths
 		f.reports = append(f.reports, in)
-		if _, _, err := f.ReportInstances(ctx, in); err != nil {
+		if err := f.reportChanges(f.linkOf(n), in); err != nil {
 			f.t.Fatal(err)
 		}
 	}

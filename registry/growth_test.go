@@ -108,13 +108,16 @@ func grown(t testing.TB, nodes int, s setup) (*world, map[string]func() error) {
 	}
 }
 
+// sizedCluster opens a cluster of some size, and returns its operations.
+type sizedCluster func(testing.TB, int, setup) (*world, map[string]func() error)
+
 // costs returns the rows that each operation reads and its allocations, with the background work that it causes.
-func costs(t *testing.T, nodes int) map[string]int64 {
-	const times = 20
+func costs(t *testing.T, cluster sizedCluster, size int) map[string]int64 {
+	const times = 10
 	all := map[string]int64{}
 	synctest.Test(t, func(t *testing.T) {
 		var rows atomic.Int64
-		w, operations := grown(t, nodes, setup{opened: func(r *registry.Registry) { registry.CountRows(r, &rows) }})
+		w, operations := cluster(t, size, setup{opened: func(r *registry.Registry) { registry.CountRows(r, &rows) }})
 		defer w.stop()
 		for _, name := range slices.Sorted(maps.Keys(operations)) {
 			repeat := func(n int) {
@@ -142,9 +145,13 @@ func costs(t *testing.T, nodes int) map[string]int64 {
 func manyNodes() int { return load.Size(1000, 10_000) }
 
 func TestGrowth_NoOperationCostsMoreInALargeCluster(t *testing.T) {
-	small, large := costs(t, 100), costs(t, manyNodes())
+	compareCosts(t, grown, manyNodes())
+}
+
+func compareCosts(t *testing.T, cluster sizedCluster, size int) {
+	small, large := costs(t, cluster, 100), costs(t, cluster, size)
 	for _, name := range slices.Sorted(maps.Keys(small)) {
-		t.Logf("%s: %d among 100 nodes, %d among %d", name, small[name], large[name], manyNodes())
+		t.Logf("%s: %d among 100, %d among %d", name, small[name], large[name], size)
 		if large[name]*2 > small[name]*3 {
 			t.Errorf("%s has grown by more than 1.5 times", name)
 		}

@@ -136,6 +136,7 @@ func queries() map[string]rule {
 		"fillManifest":           only(admin+operator, plain(`fillManifest(volume: "none")`)),
 		"fillState":              only(admin+operator, plain(`fillState(volume: "none") { obstacle }`)),
 		"fillConflicts":          only(admin+operator, plain(`fillConflicts(input: {volume: "none", files: []})`)),
+		"assignmentChanges":      ofAgents(`assignmentChanges(uid: %q, incarnation: 1, since: "") { tag }`),
 		"peerChanges":            ofAgents(`peerChanges(uid: %q, incarnation: 1, since: "") { tag }`),
 	}
 }

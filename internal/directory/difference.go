@@ -17,6 +17,7 @@ func (d *Directory) Difference(u *Update) *Update {
 	}
 	out.Apps, out.GoneApps = difference(d.apps, u.Apps, u.GoneApps, u.Complete)
 	out.Members, out.GoneMembers = difference(d.members, u.Members, u.GoneMembers, u.Complete)
+	out.Hosts, out.GoneHosts = d.hostDifference(u)
 	return out
 }
 

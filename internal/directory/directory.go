@@ -14,6 +14,7 @@ type Directory struct {
 	cluster Cluster
 	apps    map[string]*App
 	members map[string]*Member
+	hosts   map[string]bool
 
 	appsByName       index[fullName, App]
 	appsByAddress    index[netip.Addr, App]
@@ -70,11 +71,15 @@ func preferActiveMember(a, b *Member) int {
 // Apply changes the directory. It retains the records of the update.
 func (d *Directory) Apply(u *Update) {
 	if u.Complete || d.apps == nil {
-		*d = Directory{apps: map[string]*App{}, members: map[string]*Member{}}
+		*d = Directory{apps: map[string]*App{}, members: map[string]*Member{}, hosts: map[string]bool{}}
 	}
 	if u.Cluster != nil {
 		d.cluster = *u.Cluster
 	}
+	for _, name := range u.GoneHosts {
+		delete(d.hosts, name)
+	}
+	maps.Copy(d.hosts, u.Hosts)
 	for _, id := range u.GoneApps {
 		d.indexApp(d.apps[id], false)
 		delete(d.apps, id)
@@ -135,6 +140,7 @@ func (d *Directory) Snapshot() *Update {
 		Cluster:  new(d.cluster),
 		Apps:     slices.SortedFunc(d.Apps(), func(a, b *App) int { return compareIDs(a.ID, b.ID) }),
 		Members:  sortedMembers(d.Members()),
+		Hosts:    maps.Clone(d.hosts),
 	}
 }
 

@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -14,15 +15,35 @@ type Detour struct {
 
 // Detour returns nil unless a name in lower case belongs to a host to which the asker may be led.
 func (d *Directory) Detour(asker *Member, name string) *Detour {
-	if _, exact := d.cluster.Hosts[name]; !exact {
+	if _, exact := d.hosts[name]; !exact {
 		_, parent, _ := strings.Cut(name, ".")
 		name = "*." + parent
 	}
-	if !d.cluster.Hosts[name] || asker == nil || !asker.Address.Is4() || asker.IsInternal() {
+	if !d.hosts[name] || asker == nil || !asker.Address.Is4() || asker.IsInternal() {
 		return nil
 	}
 	const subnetBits = 24
 	gateway := netip.PrefixFrom(asker.Address, subnetBits).Masked().Addr().Next()
 	others := slices.DeleteFunc(slices.Clone(d.cluster.Ingresses), func(at netip.Addr) bool { return at == gateway })
 	return &Detour{name, append([]netip.Addr{gateway}, others...)}
+}
+
+// hostDifference returns the hosts of an update that would change the directory.
+func (d *Directory) hostDifference(u *Update) (changed map[string]bool, gone []string) {
+	changed = maps.Clone(u.Hosts)
+	maps.DeleteFunc(changed, func(name string, allowed bool) bool {
+		before, known := d.hosts[name]
+		return known && before == allowed
+	})
+	candidates := slices.Values(u.GoneHosts)
+	if u.Complete {
+		candidates = maps.Keys(d.hosts)
+	}
+	for name := range candidates {
+		_, known := d.hosts[name]
+		if _, stays := u.Hosts[name]; known && !stays {
+			gone = append(gone, name)
+		}
+	}
+	return changed, gone
 }

@@ -95,8 +95,6 @@ type Cluster struct {
 	GuardsOpen bool `json:"guardsOpen,omitempty"`
 	// Routers has the uids of the nodes that forward between their networks nevertheless.
 	Routers []string `json:"routers,omitempty"`
-	// Hosts has the names of all hosts, and whether instances may be led to an ingress for them.
-	Hosts map[string]bool `json:"hosts,omitempty"`
 	// Ingresses has the bridge addresses of a few nodes that answer for hosts at port 443.
 	Ingresses []netip.Addr `json:"ingresses,omitempty"`
 }
@@ -110,13 +108,16 @@ type Update struct {
 	Members     []*Member `json:"members,omitempty"`
 	GoneApps    []string  `json:"goneApps,omitempty"`
 	GoneMembers []string  `json:"goneMembers,omitempty"`
+	// Hosts has names of hosts, and whether instances may be led to an ingress for them.
+	Hosts     map[string]bool `json:"hosts,omitempty"`
+	GoneHosts []string        `json:"goneHosts,omitempty"`
 	// Mark is set if the server waits to reuse addresses. A node reports it once it has stored and applied the update.
 	Mark string `json:"mark,omitempty"`
 }
 
 // Len returns the number of records in the update. Cluster counts as one.
 func (u *Update) Len() int {
-	n := len(u.Apps) + len(u.Members) + len(u.GoneApps) + len(u.GoneMembers)
+	n := len(u.Apps) + len(u.Members) + len(u.GoneApps) + len(u.GoneMembers) + len(u.Hosts) + len(u.GoneHosts)
 	if u.Cluster != nil {
 		n++
 	}

@@ -79,9 +79,8 @@ func TestDetour(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			d := newDirectory()
 			d.Apply(&directory.Update{Cluster: &directory.Cluster{
-				Hosts:     map[string]bool{shop: true, wild: true, "shop.internal": true, "admin.w.example": false},
 				Ingresses: []netip.Addr{netip.MustParseAddr(edge)},
-			}})
+			}, Hosts: map[string]bool{shop: true, wild: true, "shop.internal": true, "admin.w.example": false}})
 			asker := *d.Member("i-3")
 			asker.Groups = []string{c.group}
 			near, far := net.Pipe()

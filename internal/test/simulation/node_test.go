@@ -18,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/nodelink"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
@@ -267,8 +268,9 @@ func (n *node) identity() (model.NodeUID, int64, error) {
 
 // caller is the registry as one run of an agent reaches it.
 type caller struct {
-	n *node
-	p *process
+	n       *node
+	p       *process
+	changes nodelink.Link
 }
 
 func overWire[T any](ctx context.Context, a *caller, kind string, do func(context.Context, *life) (T, error)) (T, error) {
@@ -312,7 +314,9 @@ func (a *caller) Heartbeat(ctx context.Context, input model.HeartbeatInput) (*mo
 
 func (a *caller) Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error) {
 	return overWire(ctx, a, "fetch", func(_ context.Context, l *life) (*model.Assignments, error) {
-		out, err := l.Assignments(ctx, uid, incarnation)
+		out, err := a.changes.Assignments(func(since string) (*model.AssignmentChanges, error) {
+			return l.AssignmentChanges(ctx, uid, incarnation, since)
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -337,6 +341,10 @@ func (a *caller) Peers(ctx context.Context, uid model.NodeUID, incarnation int64
 }
 
 func (a *caller) ReportInstances(ctx context.Context, input model.ReportInstancesInput) ([]string, error) {
+	return a.changes.Report(input, func(in model.ReportInstancesInput) ([]string, error) { return a.report(ctx, in) })
+}
+
+func (a *caller) report(ctx context.Context, input model.ReportInstancesInput) ([]string, error) {
 	sent := copied[model.ReportInstancesInput](input)
 	return overWire(ctx, a, "report", func(ctx context.Context, l *life) ([]string, error) {
 		remove, _, err := l.ReportInstances(ctx, copied[model.ReportInstancesInput](sent))

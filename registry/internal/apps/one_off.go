@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -153,8 +154,8 @@ func (r *Area) CollectGarbage(v View, w *Writes, now time.Time) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	idle := map[model.ServiceID]time.Time{}
-	for s := range v.Services() {
-		if !s.OneOff() || s.Status == model.ServiceUnknown || u.sessions[s.ID] > 0 {
+	for s := range state.OneOffServices(v) {
+		if s.Status == model.ServiceUnknown || u.sessions[s.ID] > 0 {
 			continue
 		}
 		if i := v.AnyInstance(s.InstanceID); core.IsEnding(s, i) || i.Status == model.Provisioning {

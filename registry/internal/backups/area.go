@@ -23,6 +23,7 @@ type (
 // Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
 type Area struct {
 	*core.Core
+	pace       schedulePace
 	heartbeats *heartbeats.Area
 	volumes    *volumes.Area
 	fleet      *fleet.Area

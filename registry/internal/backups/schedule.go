@@ -29,23 +29,26 @@ func (r *Area) Run(ctx context.Context) error {
 
 func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {
 	r.forgetLocations()
-	r.noteJobVolumes(ctx)
+	all := r.pace.takeTurn(r.View())
+	if all {
+		r.noteJobVolumes(ctx)
+	}
 	work := r.withVolumes.Take(ctx, r.Hub)
 	v := r.View()
 	for j := range v.VolumeJobs() {
 		r.advanceJob(ctx, j)
 	}
 	ofApps := map[string]bool{}
-	for _, a := range appsToExamine(v, work) {
+	for _, a := range appsToExamine(v, r.pace.addApps(v, work, all)) {
 		for _, set := range volumes.SetsOf(v, a) {
-			r.withVolumes.Add(a.ID) // its backups become due by time alone
+			r.pace.apps[a.ID] = true // its backups become due by time alone
 			for _, name := range set.BackedUp {
 				ofApps[name] = true
 			}
 			r.reconcileSet(ctx, set)
 		}
 	}
-	for o := range v.VolumeRecords() {
+	for o := range recordsToExamine(v, all) {
 		if len(o.Superseded) > 0 {
 			r.CommitIfChanged(ctx, func(v View, w *Writes) error { return r.setAsideReturned(v, w, o.Name) })
 		}
@@ -53,7 +56,9 @@ func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {
 			r.reconcileSet(ctx, volumes.SingleSet(o.Name))
 		}
 	}
-	r.reconcileDaily(ctx)
+	if all {
+		r.reconcileDaily(ctx)
+	}
 	if v.Meta().Sequences[model.VolumeJobSequence] > 0 {
 		r.CommitIfChanged(ctx, removeTemporaries)
 	}

@@ -18,11 +18,10 @@ func DetourNames(v View, instances netip.Prefix) map[string]bool {
 	return detoursOf(v, instances, allNames(v))
 }
 
-// FollowChanges returns DetourNames after some changes, and adds the apps whose hosts they affect. It does not modify
-// the former result, and returns it if nothing differs.
+// FollowChanges returns the part of DetourNames that some changes affect, and adds the apps with these names.
 func FollowChanges(
-	v View, instances netip.Prefix, former map[string]bool, changes []*model.Change, apps map[model.AppID]bool,
-) map[string]bool {
+	v View, instances netip.Prefix, changes []*model.Change, apps map[model.AppID]bool,
+) (present map[string]bool, gone []string) {
 	names := map[string]bool{}
 	for _, c := range changes {
 		h := storedHosts.Changed(c)
@@ -39,24 +38,11 @@ func FollowChanges(
 			apps[h.AppID] = true
 		}
 	}
-	present, before := detoursOf(v, instances, names), map[string]bool{}
-	for name := range names {
-		if allowed, known := former[name]; known {
-			before[name] = allowed
-		}
+	present = detoursOf(v, instances, names)
+	for name := range present {
+		delete(names, name)
 	}
-	if maps.Equal(before, present) {
-		return former
-	}
-	if len(before) == len(former) {
-		return present
-	}
-	next := maps.Clone(former)
-	for name := range before {
-		delete(next, name)
-	}
-	maps.Copy(next, present)
-	return next
+	return present, slices.Collect(maps.Keys(names))
 }
 
 func detoursOf(v View, instances netip.Prefix, selected map[string]bool) (names map[string]bool) {
@@ -78,6 +64,9 @@ func detoursOf(v View, instances netip.Prefix, selected map[string]bool) (names 
 // DetourIngresses returns the bridge addresses of a few nodes for the instances whose own node has no ingress. Towards
 // a node's other addresses, an instance would be masqueraded, and pass as a machine of the local network.
 func DetourIngresses(v View) (found []netip.Addr) {
+	if !anyStored(v) {
+		return nil
+	}
 	for n := range v.LiveNodes() {
 		if _, https := n.IngressPorts(); https != 443 || n.Labels[model.IngressLabel] == model.IngressOff {
 			continue

@@ -40,7 +40,7 @@ func (s *statusRecorder) recordChanges(ctx context.Context) time.Duration {
 	if rest := judgeSoon - time.Since(s.judged); rest > 0 {
 		return rest
 	}
-	if !anyListed(s.core.View()) {
+	if !anyStored(s.core.View()) {
 		return controller.FullPassEvery
 	}
 	s.judged = time.Now()
@@ -75,8 +75,8 @@ func (s *statusRecorder) recordChanges(ctx context.Context) time.Duration {
 	return next
 }
 
-func anyListed(v View) bool {
-	for range listedHosts(v, "") {
+func anyStored(v View) bool {
+	for range storedHosts.From(v, "") {
 		return true
 	}
 	return false

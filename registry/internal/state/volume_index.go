@@ -6,29 +6,40 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const byDeclared = "declared"
+// RecordTrait is a property of the record of a volume.
+type RecordTrait string
+
+// The traits of records.
+const (
+	IsDeclared        RecordTrait = "declared"
+	HasSupersededCopy RecordTrait = "superseded"
+	IsBackedUp        RecordTrait = "backed up" // by a schedule, or once with a pause
+)
+
+// OwnedBy is the trait of the records that name an owner.
+func OwnedBy(owner string) RecordTrait { return "owner/" + RecordTrait(owner) }
+
+// AtHomeOn is the trait of the records that name a node as their home.
+func AtHomeOn(uid model.NodeUID) RecordTrait { return "home/" + RecordTrait(uid) }
 
 func volumeRecordIndexes() []*tableIndex {
-	declared := func(o *model.VolumeRecord) string {
-		if o.Declared {
-			return byDeclared
+	return []*tableIndex{listIndex(byTrait, func(o *model.VolumeRecord) (keys []string) {
+		add := func(applies bool, t RecordTrait) {
+			if applies {
+				keys = append(keys, string(t))
+			}
 		}
-		return ""
-	}
-	return []*tableIndex{
-		index(byOwner, func(o *model.VolumeRecord) string { return o.Owner }, text),
-		index(byDeclared, declared, optional),
-	}
+		add(o.Declared, IsDeclared)
+		add(len(o.Superseded) > 0, HasSupersededCopy)
+		add(o.Every > 0 || o.Paused > 0, IsBackedUp)
+		add(o.Owner != "", OwnedBy(o.Owner))
+		add(o.Home != "", AtHomeOn(o.Home))
+		return keys
+	})}
 }
 
-// RecordsOwnedBy walks the records of volumes that name an owner, in order of their names.
-func RecordsOwnedBy(v View, owner string) iter.Seq[*model.VolumeRecord] {
-	return Where(tableVolumeRecord.all(v, byOwner, owner), v.seesRecord)
+// RecordsThat walks the records of volumes that have a trait, in order of their names.
+func RecordsThat(v View, t RecordTrait) iter.Seq[*model.VolumeRecord] {
+	seen := func(o *model.VolumeRecord) bool { return v.Scope.SeesVolume(v, o.Name) }
+	return Where(tableVolumeRecord.all(v, byTrait, string(t)), seen)
 }
-
-// DeclaredRecords walks the records of the volumes that were created before their first use, in order of their names.
-func DeclaredRecords(v View) iter.Seq[*model.VolumeRecord] {
-	return Where(tableVolumeRecord.all(v, byDeclared), v.seesRecord)
-}
-
-func (v View) seesRecord(o *model.VolumeRecord) bool { return v.Scope.SeesVolume(v, o.Name) }

@@ -23,8 +23,6 @@ type publisher struct {
 	queue    controller.Queue[model.InstanceID]
 	fallback map[model.AppID]int  // the fallbackRelease with which the replicas of each app were evaluated
 	blocks   map[netip.Prefix]int // the number of apps in each block; at the zero prefix, of those without an address
-
-	hostNames map[string]bool
 }
 
 func (p *publisher) publishChanges(ctx context.Context) time.Duration {
@@ -67,8 +65,7 @@ func (p *publisher) affectsAll(c *model.Change) bool {
 func (p *publisher) evaluateAll(v View) *directory.Update {
 	p.fallback = map[model.AppID]int{}
 	p.blocks = map[netip.Prefix]int{}
-	p.hostNames = hosts.DetourNames(v, p.core.Opts.InstanceNetwork)
-	u := &directory.Update{Complete: true}
+	u := &directory.Update{Complete: true, Hosts: hosts.DetourNames(v, p.core.Opts.InstanceNetwork)}
 	for a := range v.Apps() {
 		p.addApp(v, u, a)
 	}
@@ -102,8 +99,8 @@ func (p *publisher) evaluateChanges(v View, changes []*model.Change) *directory.
 		}
 		p.addAffected(v, c, instances)
 	}
-	p.hostNames = hosts.FollowChanges(v, p.core.Opts.InstanceNetwork, p.hostNames, changes, apps)
 	u := &directory.Update{}
+	u.Hosts, u.GoneHosts = hosts.FollowChanges(v, p.core.Opts.InstanceNetwork, changes, apps)
 	for id := range apps {
 		if before := p.stream.directory.App(string(id)); before != nil {
 			p.blocks[network.BlockOf(before.Address)]--
@@ -158,10 +155,7 @@ func (p *publisher) addAffected(v View, c *model.Change, to map[model.InstanceID
 }
 
 func (p *publisher) clusterRecord(v View) *directory.Cluster {
-	c := &directory.Cluster{Network: p.core.Opts.InstanceNetwork, Hosts: p.hostNames}
-	if len(c.Hosts) > 0 {
-		c.Ingresses = hosts.DetourIngresses(v)
-	}
+	c := &directory.Cluster{Network: p.core.Opts.InstanceNetwork, Ingresses: hosts.DetourIngresses(v)}
 	for _, block := range slices.SortedFunc(maps.Keys(p.blocks), netip.Prefix.Compare) {
 		if block.IsValid() && p.blocks[block] > 0 {
 			c.Blocks = append(c.Blocks, block)

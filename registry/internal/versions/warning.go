@@ -25,7 +25,12 @@ func (c *change) warnOfBackups(v View) {
 		return
 	}
 	decided, expected := map[string]bool{}, false
-	for a := range v.Apps() {
+	own := projects.AppsOf(v, c.Name)
+	var mounted []string
+	for _, a := range own {
+		mounted = append(mounted, projects.VolumesOf(v, a)...)
+	}
+	for _, a := range append(own, volumes.AppsOf(v, mounted...)...) {
 		if every := a.Backup.BackupEvery; every != nil && a.Desired != model.WantTerminated {
 			for _, name := range projects.VolumesOf(v, a) {
 				decided[name] = true

@@ -19,7 +19,7 @@ func BackupSymptoms(v View, now time.Time, hasKey bool) (found []state.Symptom) 
 	if core.IsDrill(v) { // which makes no backups
 		return nil
 	}
-	for o := range v.VolumeRecords() {
+	for o := range state.RecordsThat(v, state.IsBackedUp) {
 		if since, summary, reason := whyLate(v, o, now); reason != "" {
 			s := symptomOf(v, o, model.VolumeBackupLate, since, reason)
 			s.Summary = summary

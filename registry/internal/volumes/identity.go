@@ -13,9 +13,9 @@ import (
 // HasIDs reports whether the agent of a node stores and checks the ids of volumes.
 func HasIDs(n *model.Node) bool { return slices.Contains(n.Features, model.FeatureVolumeIDs) }
 
-// knownVolumes returns the names of a node's volumes, including the missing ones, sorted.
+// knownVolumes returns the names of a node's volumes, including the missing ones, sorted. Do not modify them.
 func knownVolumes(n *model.Node) []string {
-	names := slices.Clone(n.Volumes)
+	names := slices.Clip(n.Volumes)
 	describes := func(o model.VolumeIdentity, name string) bool { return o.Name == name }
 	if len(n.VolumeIdentities) == 0 || slices.EqualFunc(n.VolumeIdentities, names, describes) {
 		return names
@@ -98,8 +98,8 @@ func expectedIdentities(v View, n *model.Node) map[string]model.VolumeIdentity {
 		}
 	}
 	if v.Allocation(n.UID).ReportSequence == 0 || !HasIDs(cmp.Or(v.NodeByUID(n.UID), n)) { // the first report
-		for o := range v.VolumeRecords() { // an older server has dropped the names of missing volumes
-			if o.Home == n.UID && RestoreOf(v, o.Name) == nil {
+		for o := range state.RecordsThat(v, state.AtHomeOn(n.UID)) { // an older server has dropped the missing ones
+			if RestoreOf(v, o.Name) == nil {
 				all[o.Name] = model.VolumeIdentity{Used: true}
 			}
 		}

@@ -33,7 +33,7 @@ func listVolumes(v View, uid model.NodeUID) iter.Seq[listing] {
 				}
 			}
 		}
-		for o := range state.DeclaredRecords(v) {
+		for o := range state.RecordsThat(v, state.IsDeclared) {
 			if uid == "" && isUnplaced(v, o) && !yield(listing{name: o.Name}) {
 				return
 			}

@@ -202,7 +202,7 @@ func (c *Review) warnOfPredecessor() {
 		return
 	}
 	var left []string
-	for o := range state.RecordsOwnedBy(c.v, core.AppPath(c.app)) {
+	for o := range state.RecordsThat(c.v, state.OwnedBy(core.AppPath(c.app))) {
 		mounted := slices.ContainsFunc(c.after, func(m replicaMount) bool { return m.Name == o.Name })
 		if o.Home != "" && !mounted {
 			left = append(left, o.Name)

@@ -1,0 +1,212 @@
+package registry_test
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/liveness"
+)
+
+// estate is a cluster whose nodes exchange only changes with the server, so that their own work does not grow.
+type estate struct {
+	*world
+	t      testing.TB
+	agents []*estateAgent
+}
+
+type estateAgent struct {
+	node   *model.Node
+	tag    string
+	report model.ReportInstancesInput
+}
+
+// exchange has a node do at once what it is told. A service with the variable BROKEN fails.
+func (e *estate) exchange(a *estateAgent) {
+	c, err := e.AssignmentChanges(ctx, a.node.UID, 1, a.tag)
+	e.check(err)
+	a.tag = c.Tag
+	in := &a.report
+	in.Since = in.Sequence
+	in.Sequence++
+	in.Epoch, in.AppliedRevision = c.Assignments.Epoch, c.Assignments.DesiredRevision
+	in.Instances, in.Gone = nil, nil
+	for _, i := range c.Assignments.Instances {
+		if i.Desired != model.WantRunning {
+			in.Gone = append(in.Gone, i.Machine)
+			continue
+		}
+		m := model.InstanceReportInput{Machine: i.Machine, Epoch: in.Epoch, ID: i.ID, Generation: i.Generation, Status: model.Running}
+		for _, s := range i.Services {
+			r := model.ServiceReportInput{ID: s.ID, Generation: s.Generation, Status: model.ServiceRunning, Health: model.HealthOK}
+			for _, c := range s.Checks {
+				r.Checks = append(r.Checks, model.CheckResult{Name: c.Name, Status: model.CheckOK})
+			}
+			if s.Env["BROKEN"] != "" {
+				r.Status, r.Health = model.ServiceFailed, model.HealthBad
+			}
+			if s.Desired == model.WantRunning {
+				m.Services = append(m.Services, r)
+			}
+		}
+		in.Instances = append(in.Instances, m)
+	}
+	_, _, err = e.ReportInstances(ctx, *in)
+	e.check(err)
+}
+
+func (e *estate) check(err error) {
+	if err != nil {
+		e.t.Helper()
+		e.t.Fatal(err)
+	}
+}
+
+// settle returns an error of the last operation, or lets nodes and server work until nothing changes any more.
+func (e *estate) settle(err error) error {
+	for head := int64(0); err == nil && head != e.View().Head().Revision; {
+		head = e.View().Head().Revision
+		for _, a := range e.agents {
+			if a.report.AppliedRevision < e.View().Allocation(a.node.UID).DesiredRevision {
+				e.exchange(a)
+			}
+		}
+		time.Sleep(100 * time.Millisecond)
+		synctest.Wait()
+	}
+	return err
+}
+
+func (e *estate) wantApp(path string, status model.AppStatus) error {
+	if a := e.View().AppAt(path); a.Status != status || a.RollsOut() {
+		return fmt.Errorf("%s is %s: %s", path, a.Status, a.StatusReason)
+	}
+	return nil
+}
+
+func hostedApp(project string, env model.Map) model.DeployAppInput {
+	in := webApp(1)
+	in.Project, in.Env, in.DrainFor = project, env, new(time.Duration)
+	in.Hosts = []model.HostInput{{Host: project + ".internal"}}
+	return in
+}
+
+// apply gives a project an app with a host, a job, and an app without replicas that mounts a volume.
+func (e *estate) apply(project string, version int) error {
+	file := shopFile("web", "store @"+project)
+	file.Name, file.Source = project, "/src/"+project
+	file.Apps[0].App = hostedApp(project, model.Map{"V": fmt.Sprint(version)})
+	file.Apps[1].App.Replicas = new(0)
+	file.Jobs = []model.JobInput{{JobSettings: model.JobSettings{Name: "tidy", App: "web", Schedule: "@yearly"}}}
+	_, _, err := e.Versions().Apply(ctx, file)
+	return err
+}
+
+// grownEstate opens a cluster with so many projects on 20 nodes. It returns its frequent operations.
+func grownEstate(t testing.TB, projects int, s setup) (*world, map[string]func() error) {
+	const nodes = 20
+	s.opts = bigNetwork()
+	s.opts.Liveness = liveness.Options{Interval: time.Hour, UnhealthyAfter: 10 * time.Hour, PruneAfter: 100 * time.Hour}
+	s.opts.FlushInterval = time.Hour
+	e := &estate{world: open(t, s), t: t}
+	for k := range nodes {
+		in := nodeInput(fmt.Sprint("n", k), 1024, 1<<20)
+		in.Features = append(model.Features(), model.IngressFeature(80, 443), model.FeatureFilter, model.FeatureNames)
+		for p := k; p < projects; p += nodes {
+			in.Volumes = append(in.Volumes, fmt.Sprint("p", p))
+		}
+		out, err := e.RegisterNode(ctx, in)
+		e.check(err)
+		uid := out.Node.UID
+		e.agents = append(e.agents, &estateAgent{node: out.Node, report: model.ReportInstancesInput{UID: uid, Incarnation: 1}})
+		_, err = e.Hosts().Report(ctx, model.ReportIngressInput{UID: uid, Incarnation: 1, Applied: math.MaxInt64})
+		e.check(err)
+		discard := func(*model.DirectoryPart) error { return nil }
+		go func() { _ = e.Hosts().ServeNode(t.Context(), uid, 1, discard) }()
+		go func() { _ = e.Traffic().ServeNode(t.Context(), uid, 1, "", discard) }()
+	}
+	var applying errgroup.Group
+	applying.SetLimit(100)
+	for p := range projects {
+		applying.Go(func() error { return e.apply(fmt.Sprint("p", p), 0) })
+	}
+	e.check(e.settle(applying.Wait()))
+	time.Sleep(15 * time.Second)
+	return e.world, e.operations()
+}
+
+func (e *estate) operations() map[string]func() error {
+	k := 0
+	next := func() int { k++; return k }
+	deploy := func(project string, env model.Map, want model.AppStatus) error {
+		_, err := e.DeployApp(ctx, hostedApp(project, env))
+		e.check(e.settle(err))
+		return e.wantApp(project+"/web", want)
+	}
+	return map[string]func() error{
+		"appRollout":     func() error { return deploy("single", model.Map{"V": fmt.Sprint(next())}, model.AppRunning) },
+		"appWithNewHost": func() error { return deploy(fmt.Sprint("new", next()), nil, model.AppRunning) },
+		"projectVersion": func() error {
+			e.check(e.settle(e.apply("p1", next())))
+			return e.wantApp("p1/web", model.AppRunning)
+		},
+		"jobRun": func() error {
+			_, _, err := e.Jobs().Start(ctx, "p2/tidy", "")
+			e.check(e.settle(err))
+			_, _, err = e.Jobs().Cancel(ctx, "p2/tidy")
+			return e.settle(err)
+		},
+		"problem": func() error {
+			before := len(e.Problems(ctx, 0))
+			e.check(deploy(fmt.Sprint("broken", next()), model.Map{"BROKEN": "yes"}, model.AppFailed))
+			if len(e.Problems(ctx, 0)) <= before {
+				return errors.New("there is no new problem")
+			}
+			return nil
+		},
+		"pageOfVolumes": func() error {
+			page, err := e.Seen(ctx).Volumes(nil, model.PageInput{First: new(100)})
+			e.check(err)
+			for _, edge := range page.Edges[:100] {
+				if apps := e.Seen(ctx).VolumeApps(edge.Node); !slices.Contains(apps, e.Seen(ctx).VolumeOwner(edge.Node)) {
+					return fmt.Errorf("%s has the apps %v", edge.Node.Name, apps)
+				}
+			}
+			time.Sleep(time.Second)
+			return nil
+		},
+		"rest": func() error { time.Sleep(3 * time.Second); return nil },
+	}
+}
+
+func TestGrowth_NoChangeCostsMoreAmongManyProjects(t *testing.T) {
+	compareCosts(t, grownEstate, load.Size(500, 1000))
+}
+
+func TestVolumes_PagesHaveEachOnceInOrder(t *testing.T) {
+	t.Parallel()
+	w := open(t, setup{})
+	for k, names := range [][]string{{"a", "a.b", "b"}, {"a", "a-b", "a0"}} {
+		in := nodeInput(fmt.Sprint("n", k), 4, 4096)
+		in.Volumes = names
+		_, err := w.RegisterNode(ctx, in)
+		same(t, "the error", nil, err)
+	}
+	var names []string
+	for page, more := (model.PageInput{First: new(1)}), true; more; {
+		c, err := w.Seen(ctx).Volumes(nil, page)
+		same(t, "the error", nil, err)
+		same(t, "the count", 6, c.Count())
+		names = append(names, c.Edges[0].Node.Name)
+		page.After, more = &c.Edges[0].Cursor, c.PageInfo.HasNextPage
+	}
+	same(t, "the names", "[a-b a.b a a a0 b]", fmt.Sprint(names))
+}

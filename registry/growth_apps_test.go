@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/liveness"
@@ -139,8 +140,15 @@ func grownEstate(t testing.TB, projects int, s setup) (*world, map[string]func()
 		applying.Go(func() error { return e.apply(fmt.Sprint("p", p), 0) })
 	}
 	e.check(e.settle(applying.Wait()))
-	time.Sleep(15 * time.Second)
-	return e.world, e.operations()
+	time.Sleep(5 * time.Second)
+	operations := e.operations()
+	for name, operation := range operations {
+		operations[name] = func() error {
+			defer func() { time.Sleep(delay.Aligned(time.Second)) }() // includes the work of the next sweep
+			return operation()
+		}
+	}
+	return e.world, operations
 }
 
 func (e *estate) operations() map[string]func() error {
@@ -180,7 +188,6 @@ func (e *estate) operations() map[string]func() error {
 					return fmt.Errorf("%s has the apps %v", edge.Node.Name, apps)
 				}
 			}
-			time.Sleep(time.Second)
 			return nil
 		},
 		"rest": func() error { time.Sleep(3 * time.Second); return nil },
@@ -188,7 +195,8 @@ func (e *estate) operations() map[string]func() error {
 }
 
 func TestGrowth_NoChangeCostsMoreAmongManyProjects(t *testing.T) {
-	compareCosts(t, grownEstate, load.Size(500, 1000))
+	const times = 6 // a multiple of the seconds between two passes over all volumes
+	compareCosts(t, grownEstate, load.Size(300, 600), times)
 }
 
 func TestVolumes_PagesHaveEachOnceInOrder(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"runtime"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -112,15 +113,14 @@ func grown(t testing.TB, nodes int, s setup) (*world, map[string]func() error) {
 type sizedCluster func(testing.TB, int, setup) (*world, map[string]func() error)
 
 // costs returns the rows that each operation reads and its allocations, with the background work that it causes.
-func costs(t *testing.T, cluster sizedCluster, size int) map[string]int64 {
-	const times = 10
+func costs(t *testing.T, cluster sizedCluster, size int, times int64) map[string]int64 {
 	all := map[string]int64{}
 	synctest.Test(t, func(t *testing.T) {
 		var rows atomic.Int64
 		w, operations := cluster(t, size, setup{opened: func(r *registry.Registry) { registry.CountRows(r, &rows) }})
 		defer w.stop()
 		for _, name := range slices.Sorted(maps.Keys(operations)) {
-			repeat := func(n int) {
+			repeat := func(n int64) {
 				for range n {
 					if err := operations[name](); err != nil {
 						t.Fatal(name, err)
@@ -145,15 +145,18 @@ func costs(t *testing.T, cluster sizedCluster, size int) map[string]int64 {
 func manyNodes() int { return load.Size(1000, 10_000) }
 
 func TestGrowth_NoOperationCostsMoreInALargeCluster(t *testing.T) {
-	compareCosts(t, grown, manyNodes())
+	compareCosts(t, grown, manyNodes(), 20)
 }
 
-func compareCosts(t *testing.T, cluster sizedCluster, size int) {
-	small, large := costs(t, cluster, 100), costs(t, cluster, size)
+func compareCosts(t *testing.T, cluster sizedCluster, size int, times int64) {
+	small, large := costs(t, cluster, 100, times), costs(t, cluster, size, times)
 	for _, name := range slices.Sorted(maps.Keys(small)) {
 		t.Logf("%s: %d among 100, %d among %d", name, small[name], large[name], size)
 		if large[name]*2 > small[name]*3 {
 			t.Errorf("%s has grown by more than 1.5 times", name)
+		}
+		if strings.HasSuffix(name, " rows") && large[name]-small[name] >= int64(size-100) {
+			t.Errorf("%s has grown as by a walk over all objects", name)
 		}
 	}
 }

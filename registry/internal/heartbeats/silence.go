@@ -26,6 +26,8 @@ type savedSilence struct {
 	nodes   map[model.NodeUID]time.Duration
 	ended   []model.NodeUID // nodes with a heartbeat that the store does not know yet
 	wake    chan struct{}
+	// meanwhile collects the nodes that are heard while observeSilence walks all; otherwise it is nil.
+	meanwhile map[model.NodeUID]bool
 	// before is when the previous server process saved last; zero: long ago, or unknown.
 	before time.Time
 }
@@ -34,6 +36,9 @@ type savedSilence struct {
 func (s *savedSilence) end(uid model.NodeUID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.meanwhile != nil {
+		s.meanwhile[uid] = true
+	}
 	if _, saved := s.nodes[uid]; !saved {
 		return
 	}
@@ -133,8 +138,11 @@ func (r *Area) loadSilence() {
 	r.silent.nodes, r.silent.before = nodes, time.Now().Add(-away)
 }
 
+const mostSavedEarly = 1000
+
 // saveEarly saves the silence of nodes between two sweeps while the server is young, because runs that a crash ends
-// after seconds would otherwise lose much of it. It returns false when the server is no longer young.
+// after seconds would otherwise lose much of it. It returns false when the server is no longer young, or
+// when so many nodes are silent that saving them would slow their registrations.
 func (r *Area) saveEarly() bool {
 	s := &survey{now: time.Now(), view: r.View()}
 	r.pulse.Look(s.now)
@@ -148,7 +156,9 @@ func (r *Area) saveEarly() bool {
 		return false
 	}
 	r.saveSilence(s)
-	return true
+	r.silent.mu.Lock()
+	defer r.silent.mu.Unlock()
+	return len(r.silent.nodes) <= mostSavedEarly
 }
 
 // saveSilence stores how long nodes have been silent while a server was listening. The sweeper calls it.
@@ -171,8 +181,10 @@ func (r *Area) saveSilence(s *survey) {
 // observeSilence returns how long nodes have been silent, and whether the store must be updated.
 func (r *Area) observeSilence(s *survey) (silent map[model.NodeUID]time.Duration, changed bool) {
 	r.silent.mu.Lock()
-	defer r.silent.mu.Unlock()
-	silent = map[model.NodeUID]time.Duration{}
+	r.silent.meanwhile = map[model.NodeUID]bool{}
+	expected := len(r.silent.nodes)
+	r.silent.mu.Unlock() // each heartbeat, and the commit of each registration, needs it
+	silent = make(map[model.NodeUID]time.Duration, expected)
 	late := r.Opts.Liveness.Interval * 5 / 4 // a live node has missed a heartbeat then
 	enough := r.heardAfter(s.believed.Sub(r.silent.before))
 	for n := range s.view.LiveNodes() {
@@ -186,7 +198,15 @@ func (r *Area) observeSilence(s *survey) (silent map[model.NodeUID]time.Duration
 			silent[n.UID] = beat.earlier + observed/shortRunPart
 		}
 	}
+	saved := maps.Clone(silent)
+	r.silent.mu.Lock()
+	defer r.silent.mu.Unlock()
+	for uid := range r.silent.meanwhile {
+		delete(silent, uid)
+		delete(saved, uid)
+	}
+	r.silent.meanwhile = nil
 	changed = len(silent) > 0 || len(r.silent.nodes) > 0 || len(r.silent.ended) > 0
-	r.silent.nodes, r.silent.ended = maps.Clone(silent), nil
+	r.silent.nodes, r.silent.ended = saved, nil
 	return silent, changed
 }

@@ -67,6 +67,16 @@ func TestPlans_SayWhoReachesAnApp(t *testing.T) {
 		same(t, "the second time", "", warnings("shop/db"))
 		why, _ := f.Why(ctx, "shop/db", false)
 		same(t, "why has the command", true, strings.Contains(fmt.Sprint(why.Because), "muster project allow shop NETWORK"))
+
+		same(t, "the error", nil, f.setForwarding(model.ForwardPublished))
+		same(t, "a default entry where no instance is reachable", "", warnings("shop/cache"))
+		in := appAt("shop/cache", 0, model.Runtime{})
+		in.RegisterWhenStable = []model.RegistrationSpec{{Protocol: "prometheus"}}
+		d, err := f.DeployApp(ctx, in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		same(t, "an entry of the user's", model.WarnFeedPrivate, outcomeText(nil, d.Warnings))
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/cli/internal/host"
+	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/service"
 	"github.com/muster-cloud/muster/client"
@@ -37,7 +38,9 @@ func printAddresses(w io.Writer, o outcome) {
 
 // readAddresses returns the published addresses of a deployment's replicas that get requests: alone for programs, and
 // with who reaches them for people.
-func readAddresses(ctx context.Context, api *client.Client, d *client.Deployment) (addresses, described []string) {
+func readAddresses(
+	ctx context.Context, cli *kit.CLI, api *client.Client, d *client.Deployment,
+) (addresses, described []string) {
 	services, _ := api.AppServices(ctx, d.App.ID) // the deployment has succeeded in any case
 	addresses = []string{}
 	for _, s := range services {
@@ -47,7 +50,7 @@ func readAddresses(ctx context.Context, api *client.Client, d *client.Deployment
 		}
 		published := model.Service{Port: s.Port, Publish: s.Publish, Runtime: s.Runtime}
 		for _, m := range published.Ports() {
-			at, audience := service.Listener(s, m.Address)
+			at, audience := service.Listener(cli, s, m.Address)
 			if address := formatAddress(s, m, at); !slices.Contains(addresses, address) {
 				addresses = append(addresses, address)
 				described = append(described, address+" ("+audience+")")

@@ -54,6 +54,6 @@ func projectOfDirectory(ctx context.Context, cli *kit.CLI) string {
 func PrintTable(cli *kit.CLI, w io.Writer, apps []*client.App) { printApps(cli, w, apps) }
 
 // Addresses returns the published addresses of an app's current release, alone and with who reaches them.
-func Addresses(ctx context.Context, api *client.Client, o *client.App) (addresses, described []string) {
-	return readAddresses(ctx, api, &client.Deployment{App: o, Release: &client.Release{Number: o.CurrentRelease}})
+func Addresses(ctx context.Context, cli *kit.CLI, api *client.Client, o *client.App) (addresses, described []string) {
+	return readAddresses(ctx, cli, api, &client.Deployment{App: o, Release: &client.Release{Number: o.CurrentRelease}})
 }

@@ -244,7 +244,7 @@ func printReplicas(cli *kit.CLI, w io.Writer, services []*client.Service) {
 	for _, s := range services {
 		t.AddRow(s.Name, string(s.ID), strconv.Itoa(s.Replica.Release), string(s.Status), string(s.Health),
 			service.NodeOf(s),
-			service.PublishedAddress(s), phrase.Ago(time.Now(), s.CreatedAt),
+			service.PublishedAddress(cli, s), phrase.Ago(time.Now(), s.CreatedAt),
 			cmp.Or(service.ReasonOf(s), s.NotRegisteredBecause))
 	}
 	t.Print(w)

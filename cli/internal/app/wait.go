@@ -77,7 +77,7 @@ func finishOutcome(ctx context.Context, cli *kit.CLI, api *client.Client, o outc
 			_, _ = fmt.Fprintf(cli.Std.Err, "  the whole log: muster logs %s --release %d\n", name, d.Release.Number)
 		}
 	}
-	o.Addresses, o.described = readAddresses(ctx, api, d)
+	o.Addresses, o.described = readAddresses(ctx, cli, api, d)
 	if w.Wanted && failure == nil {
 		o.Hosts = host.Await(ctx, api, d.App.ID)
 	} else {

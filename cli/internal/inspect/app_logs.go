@@ -135,7 +135,7 @@ func (p *appLogPrinter) printRecorded(ctx context.Context, app model.AppID) erro
 	}
 	o.OnDisconnect = func(err error, _ time.Duration) {
 		if o.Follow && !lost {
-			p.printNote(err.Error() + "; reconnecting")
+			p.printNote(p.DescribeDisconnect(err) + "; reconnecting")
 			lost = true
 		}
 	}

@@ -109,7 +109,7 @@ func printLogs(ctx context.Context, cli *kit.CLI, of logOf, o client.LogOptions,
 	if o.Follow {
 		o.OnDisconnect = func(err error, _ time.Duration) {
 			if !lost {
-				cli.Notify("%s; reconnecting", output.OneLine(err.Error()))
+				cli.Notify("%s; reconnecting", cli.DescribeDisconnect(err))
 			}
 			lost = true
 		}

@@ -59,7 +59,7 @@ func (cli *CLI) ReportConnection(o *client.WatchOptions) {
 			return
 		}
 		if !lost {
-			cli.Notify("connection lost (%s); reconnecting", output.OneLine(err.Error()))
+			cli.Notify("connection lost (%s); reconnecting", cli.DescribeDisconnect(err))
 		}
 		lost = true
 	}

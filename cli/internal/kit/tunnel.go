@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 
+	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/remote"
+	"github.com/muster-cloud/muster/internal/loopback"
 )
 
 // tunnelURL is the URL that the client gets in the place of one of ssh.
@@ -33,4 +36,22 @@ func (t *Endpoint) OpenTunnel(ctx context.Context) error {
 		return err
 	}
 	return nil
+}
+
+// ShownAddress returns the address to print for a node. A node on loopback is on the server's machine, which a user of
+// ssh knows by another address.
+func (cli *CLI) ShownAddress(nodeAddress string) string {
+	if cli.Endpoint == nil || cli.Endpoint.Tunnel == nil || !loopback.IsHost(nodeAddress) {
+		return nodeAddress
+	}
+	return cli.Endpoint.Tunnel.Machine()
+}
+
+// DescribeDisconnect returns the cause of a lost connection in one line, with the server's URL as the user knows it.
+func (cli *CLI) DescribeDisconnect(err error) string {
+	text := output.OneLine(err.Error())
+	if cli.Endpoint == nil || cli.Endpoint.Tunnel == nil {
+		return text
+	}
+	return strings.ReplaceAll(text, tunnelURL, cli.Endpoint.URL)
 }

@@ -57,7 +57,7 @@ func nodeListing(cli *kit.CLI) kit.Listing[client.Node, model.NodeFilter] {
 	return kit.Listing[client.Node, model.NodeFilter]{
 		Table:  nodeTable(cli),
 		Widest: map[int]string{1: string(model.Unhealthy)},
-		AddRow: addNode,
+		AddRow: func(t *output.Table, n *client.Node, note string) { addNode(cli, t, n, note) },
 		All:    (*client.Client).AllNodes,
 		Watch:  (*client.Client).WatchNodes,
 		Object: func(e client.Event) *client.Node { return e.Node },
@@ -67,7 +67,7 @@ func nodeListing(cli *kit.CLI) kit.Listing[client.Node, model.NodeFilter] {
 func printNodes(cli *kit.CLI, w io.Writer, nodes []*client.Node) {
 	t := nodeTable(cli)
 	for _, n := range nodes {
-		addNode(t, n, "")
+		addNode(cli, t, n, "")
 	}
 	t.Print(w)
 }
@@ -79,9 +79,9 @@ func nodeTable(cli *kit.CLI) *output.Table {
 }
 
 // addNode adds a row for a node; note is appended to its status.
-func addNode(t *output.Table, n *client.Node, note string) {
+func addNode(cli *kit.CLI, t *output.Table, n *client.Node, note string) {
 	t.AddRow(
-		string(n.ID), nodeStatus(n)+note, n.Addr, strconv.Itoa(n.Allocated.Instances),
+		string(n.ID), nodeStatus(n)+note, cli.ShownAddress(n.Addr), strconv.Itoa(n.Allocated.Instances),
 		fmt.Sprintf("%d%%", n.Free.CPUPercent), fmt.Sprintf("%d MiB", n.Free.MemoryMB),
 		strings.Join(n.Images, " "), output.FormatSince(time.Now(), n.LastSeen), conditionCodes(n),
 	)

@@ -38,6 +38,9 @@ type Tunnel struct {
 
 	mu       sync.Mutex
 	loggedIn time.Time
+
+	lookUp  sync.Once
+	machine string
 }
 
 // NewTunnel returns a tunnel with options for ssh, without connecting.
@@ -81,6 +84,12 @@ func (t *Tunnel) HostName(ctx context.Context) (name string, direct bool) {
 	}
 	direct = settings["hostname"] != "" && settings["proxyjump"] == "" && settings["proxycommand"] == ""
 	return cmp.Or(settings["hostname"], t.address.Host), direct
+}
+
+// Machine is like HostName, but asks ssh only once.
+func (t *Tunnel) Machine() string {
+	t.lookUp.Do(func() { t.machine, _ = t.HostName(context.Background()) })
+	return t.machine
 }
 
 // LogIn logs in, and tries to connect to the server. From this call on, ssh may ask on the terminal, for example for a

@@ -106,7 +106,7 @@ func serviceListing(cli *kit.CLI) kit.Listing[client.Service, model.ServiceFilte
 			2: string(model.ServiceRemoved) + kit.GoneMark,
 			3: string(model.HealthOK) + isWithheld,
 		},
-		AddRow: addService,
+		AddRow: func(t *output.Table, s *client.Service, note string) { addService(cli, t, s, note) },
 		All:    (*client.Client).AllServices,
 		Watch:  (*client.Client).WatchServices,
 		Object: func(e client.Event) *client.Service { return e.Service },
@@ -116,7 +116,7 @@ func serviceListing(cli *kit.CLI) kit.Listing[client.Service, model.ServiceFilte
 func printServices(cli *kit.CLI, w io.Writer, services []*client.Service) {
 	t := serviceTable(cli)
 	for _, s := range services {
-		addService(t, s, "")
+		addService(cli, t, s, "")
 	}
 	t.Print(w)
 }
@@ -128,10 +128,10 @@ func serviceTable(cli *kit.CLI) *output.Table {
 }
 
 // addService adds a row for a service; note is appended to its status.
-func addService(t *output.Table, s *client.Service, note string) {
+func addService(cli *kit.CLI, t *output.Table, s *client.Service, note string) {
 	t.AddRow(
 		string(s.ID), s.Name, string(s.Status)+note, healthText(s), string(s.InstanceID), NodeOf(s),
-		PublishedAddress(s),
+		PublishedAddress(cli, s),
 		phrase.Ago(time.Now(), s.CreatedAt), listedServiceReason(s),
 	)
 }
@@ -164,7 +164,7 @@ func NodeOf(s *client.Service) string {
 
 // PublishedAddress returns the published address of a service that has the widest audience, and names that audience;
 // empty if it has none.
-func PublishedAddress(s *client.Service) string {
+func PublishedAddress(cli *kit.CLI, s *client.Service) string {
 	if s.Node == nil || s.Status == model.ServiceRemoved {
 		return ""
 	}
@@ -172,7 +172,7 @@ func PublishedAddress(s *client.Service) string {
 	if p.Port == 0 {
 		return ""
 	}
-	host, audience := Listener(s, p.Address)
+	host, audience := Listener(cli, s, p.Address)
 	at := net.JoinHostPort(host, strconv.Itoa(p.Port))
 	if p.Protocol != model.TCP {
 		at += "/" + strings.ToLower(string(p.Protocol))
@@ -182,8 +182,8 @@ func PublishedAddress(s *client.Service) string {
 
 // Listener returns an address at which a published port of a placed service answers, and who reaches that port. given
 // is the address that the port names, or "".
-func Listener(s *client.Service, given string) (host, audience string) {
-	return phrase.Listener(cmp.Or(given, s.Node.PublishAddress), s.Node.Addr)
+func Listener(cli *kit.CLI, s *client.Service, given string) (host, audience string) {
+	return phrase.Listener(cmp.Or(given, s.Node.PublishAddress), cli.ShownAddress(s.Node.Addr))
 }
 
 // ReasonOf returns the observed problem, or else the status reason.
@@ -233,7 +233,7 @@ func printService(cli *kit.CLI, w io.Writer, s *client.Service) {
 		shown,
 		"desired", string(s.Desired), "instance", instanceOf(s), "node", NodeOf(s),
 		"runs by", announcedText(s.Announced),
-		"port", output.FormatPositive(s.Port), "published at", PublishedAddress(s),
+		"port", output.FormatPositive(s.Port), "published at", PublishedAddress(cli, s),
 		"ports", spec.FormatPorts(s.Runtime.Ports),
 		"files from", s.DeployURL, "sha256", s.SHA256, "command", output.QuoteCommand(s.Command),
 		"environment", strings.Join(s.EnvNames, ", "),

@@ -119,7 +119,7 @@ func (u *up) readApps(ctx context.Context, state *model.AppliedProject) (err err
 			continue
 		}
 		urls := u.awaitHosts(ctx, o)
-		if ports, described := app.Addresses(ctx, u.api, o); len(urls)+len(ports) > 0 {
+		if ports, described := app.Addresses(ctx, u.CLI, u.api, o); len(urls)+len(ports) > 0 {
 			r.Addresses[o.Name], u.addresses[o.Name] = slices.Concat(urls, ports), slices.Concat(urls, described)
 		}
 	}

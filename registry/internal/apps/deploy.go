@@ -194,7 +194,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 // networkWarnings returns the warnings about ports and addresses. A whole project has one for the discovery feed.
 func networkWarnings(v View, a *model.App, base, release *model.Release, wholeProject bool) []model.Warning {
 	all := slices.Concat(release.PortWarnings(), a.AddressWarnings(), projects.PublicPortWarnings(v, a, base, release))
-	if !wholeProject && projects.RegistersInstances(release) && !projects.RegistersInstances(base) {
+	if !wholeProject && projects.NeedsFeedWarning(v, base, release) {
 		all = append(all, projects.FeedWarnings(v, projects.SettingsOf(v, a.Project), a.Name)...)
 	}
 	return all

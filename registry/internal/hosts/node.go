@@ -115,7 +115,7 @@ func (r *Area) Ingress(ctx context.Context) (*model.Ingress, error) {
 		out.InternalRoot = root.Root
 	}
 	for n := range v.LiveNodes() {
-		node := model.IngressNode{Node: n.ID, Addr: n.Addr, Reason: r.whyNotServing(v, n)}
+		node := model.IngressNode{Node: n.ID, Addr: addressForDNS(n), Reason: r.whyNotServing(v, n)}
 		node.HTTPPort, node.HTTPSPort = n.IngressPorts()
 		node.Serving = node.Reason == ""
 		if reason := whyNoHTTP(n); node.Serving && reason != "" {

@@ -93,7 +93,7 @@ func (t *trace) addBroken(kind model.LinkKind, text, advice string) bool {
 func (t *trace) servingNodes() string {
 	var nodes []string
 	for _, n := range t.serving {
-		nodes = append(nodes, fmt.Sprintf("%s (%s)", n.ID, n.Addr))
+		nodes = append(nodes, fmt.Sprintf("%s (%s)", n.ID, addressForDNS(n)))
 	}
 	return joinSome(nodes, ", ")
 }

@@ -58,6 +58,16 @@ func RegistersInstances(r *model.Release) bool {
 		slices.ContainsFunc(r.Spec.RegisterWhenStable, func(e model.RegistrationSpec) bool { return e.Address == "" })
 }
 
+// NeedsFeedWarning reports whether the plan of a release should have FeedWarnings. Where nodes forward only to
+// published ports, they would hold for the default entry of every app, so only entries that the user has set count.
+func NeedsFeedWarning(v View, former, release *model.Release) bool {
+	counts := func(r *model.Release) bool {
+		return RegistersInstances(r) &&
+			(r.Settings.RegisterWhenStable != nil || core.ForwardingOf(v).Mode != model.ForwardPublished)
+	}
+	return counts(release) && !counts(former)
+}
+
 // FeedWarnings warns if no load balancer outside the cluster reaches the instances that apps of a project register.
 func FeedWarnings(v View, p *model.Project, apps ...string) []model.Warning {
 	isNetwork := func(caller string) bool {

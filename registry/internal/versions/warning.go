@@ -83,8 +83,8 @@ func (c *change) warnOfFormerVolumes(v View, mounted []string) {
 func (c *change) warnOfFeed(v View, p *model.Project) {
 	var names []string
 	for _, a := range projects.MembersOf(v, c.Name) {
-		if c.rolled[a.Name] && projects.RegistersInstances(v.Release(a.ID, a.LatestRelease)) &&
-			!projects.RegistersInstances(v.Release(a.ID, a.CurrentRelease)) {
+		former, release := v.Release(a.ID, a.CurrentRelease), v.Release(a.ID, a.LatestRelease)
+		if c.rolled[a.Name] && projects.NeedsFeedWarning(v, former, release) {
 			names = append(names, a.Name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"debug/buildinfo"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -50,11 +51,13 @@ func prepareLaptop() error {
 	return testhost.Download(context.Background(), rentedMachine())
 }
 
-// laptopSite is a rented machine, and a computer whose ordinary user follows docs/start/laptop.md.
+// laptopSite is a rented machine, and a computer whose ordinary user follows the path in docs/start from its second
+// page on.
 type laptopSite struct {
-	t           *testing.T
-	own, rented *testhost.Host
-	page        map[string][]string
+	t            *testing.T
+	own, rented  *testhost.Host
+	blocks       map[string][]string // the commands that have not run yet, by the heading of their section
+	placeholders *strings.Replacer
 }
 
 func TestLaptop(t *testing.T) {
@@ -62,11 +65,17 @@ func TestLaptop(t *testing.T) {
 	l.serveImage()
 	l.checkRelease()
 	l.meetRefusals()
-	l.deployInTwoCommands()
+	l.initAndDeploy()
 	l.useCommands()
 	l.repeatAndUpgrade()
 	l.deployByPush()
+	l.setUpBackupsAndAlerts()
 	l.interruptOnBlankMachine()
+	for heading, left := range l.blocks {
+		if len(left) > 0 {
+			t.Errorf("these commands under %q have not run: %q", heading, left)
+		}
+	}
 }
 
 func bootLaptop(t *testing.T) *laptopSite {
@@ -75,7 +84,11 @@ func bootLaptop(t *testing.T) *laptopSite {
 	authority.names.Store("shop.example", addressOf(1))
 	releases, err := filepath.Abs(laptopReleases)
 	check(t, err)
-	l := &laptopSite{t: t, page: readCommands(t, "start/laptop.md"), rented: testhost.Boot(t, rentedMachine())}
+	l := &laptopSite{t: t, blocks: map[string][]string{}, placeholders: strings.NewReplacer()}
+	for _, page := range []string{"machine", "repository", "backups-and-alerts"} {
+		maps.Copy(l.blocks, readCommands(t, "start/"+page+".md"))
+	}
+	l.rented = testhost.Boot(t, rentedMachine())
 	l.own = testhost.Boot(t, testhost.Options{
 		Packages: []string{"openssh-client", "git", "curl", "bsdutils"},
 		Binds:    map[string]string{"/opt/releases": releases},
@@ -91,7 +104,8 @@ func bootLaptop(t *testing.T) *laptopSite {
 	command(t, "cp", "-r", "testdata/laptop", l.own.Dir+"/var-tmp/shop")
 	l.run(l.own, 0, `printf '%s\n' ann:x:1500:1500::/srv/ann:/bin/sh runner:x:1501:1501::/srv/runner:/bin/sh >>/etc/passwd
 mkdir -p /srv/ann/.ssh /srv/runner/.ssh /usr/local/bin; cp -r /var/tmp/shop /srv/ann; chown -R 1500 /srv/ann
-ln -s /opt/releases/99.0.0-rc1/`+laptopClient+` /usr/local/bin/muster
+cd /opt; ln -s releases/99.0.0-rc1 release
+`+strings.NewReplacer("sudo ", "", "muster-darwin-arm64", laptopClient).Replace(l.nextBlock("Get the client"))+`
 echo 203.0.113.7 shop.example >>/etc/hosts`)
 	key := l.asUser(`ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519; cat ~/.ssh/id_ed25519.pub`)
 	l.onMachine(`useradd -m admin
@@ -147,6 +161,26 @@ func (l *laptopSite) asUser(script string, wants ...string) string {
 	return l.run(l.own, 1500, "cd ~/shop\n"+script, wants...)
 }
 
+// nextBlock returns the first block of commands of a section that has not run yet.
+func (l *laptopSite) nextBlock(heading string) string {
+	l.t.Helper()
+	left := l.blocks[heading]
+	if len(left) == 0 {
+		l.t.Fatalf("the path has no further commands under %q", heading)
+	}
+	l.blocks[heading] = left[1:]
+	return strings.TrimSpace(l.placeholders.Replace(left[0]))
+}
+
+// follow runs the next block of a section, and logs what the reader sees.
+func (l *laptopSite) follow(heading string, wants ...string) string {
+	l.t.Helper()
+	script := l.nextBlock(heading)
+	out := l.asUser(script, wants...)
+	l.t.Logf("%s\n%s", script, out)
+	return out
+}
+
 func (l *laptopSite) onMachine(script string, wants ...string) string {
 	l.t.Helper()
 	return l.run(l.rented, 0, script, wants...)
@@ -190,18 +224,27 @@ func (l *laptopSite) meetRefusals() {
 	l.onMachine("rm /etc/ssh/sshd_config.d/no.conf; fails command -v muster; fails ls -d /var/lib/muster-*")
 }
 
-func (l *laptopSite) deployInTwoCommands() {
+func (l *laptopSite) initAndDeploy() {
 	l.asUser("git init -q -b main; git remote add origin /srv/runner/origin")
+	l.asUser("echo GREETING=stored >.env; echo .env >.gitignore")
 	began := time.Now()
-	out := l.asUser(l.page["Deploy"][0]+"await serves first", "muster backup setup", "muster alert add")
+	out := l.follow("Start the cluster", "muster backup setup", "muster alert add", " "+addressOf(1)+" ")
+	l.follow("Check the file")
+	l.follow("Store the variables")
+	out += l.follow("Deploy", "https://shop.example")
+	l.asUser("await serves first")
 	took := time.Since(began).Round(100 * time.Millisecond)
-	l.t.Logf("%s\nfrom muster init to valid HTTPS: %s", out, took)
+	l.t.Logf("from muster init to valid HTTPS: %s", took)
 	if took > time.Minute && flag.Lookup(idleMachine).Value.String() == "true" {
 		l.t.Error("that is over a minute")
 	}
-	if strings.Contains(out, "firewall blocks") {
-		l.t.Error("open ports were reported as blocked")
+	for _, noise := range []string{"firewall blocks", "discovery feed"} {
+		if strings.Contains(out, noise) {
+			l.t.Errorf("the first commands speak of %q", noise)
+		}
 	}
+	l.follow("See what runs", "RUNNING")
+	l.asUser("muster host nodes", addressOf(1))
 	l.asUser("muster cluster forwarding -o json", "PUBLISHED")
 	l.onMachine("test -s /usr/share/doc/muster/THIRD-PARTY-LICENSES; journalctl -q | fails grep 'muster_k-[0-9]*_'")
 }
@@ -220,12 +263,13 @@ kill $console; wait $console || test $? = 130`, `"name":"page"`)
 muster login ssh://admin@203.0.113.7 <~/key; muster ps
 fails muster ps --server ssh://root@203.0.113.7`, "as bob", "web", "requires an access key")
 	l.asUser("muster token create", "@"+addressOf(1)+":9000")
-	l.asUser(`muster watch --all -o json >~/events &
+	l.asUser(`muster watch --all -o json >~/events 2>~/said &
 await grep -q web ~/events
-ssh root@203.0.113.7 systemctl restart muster-server
 ssh -O exit -S /tmp/muster-ssh-1500/* root@203.0.113.7
-muster deploy later --image minimal -- sleep 1000
-await grep -q later ~/events`)
+ssh root@203.0.113.7 systemctl restart muster-server
+muster deploy later --image minimal -p 8000:8080 --wait -- httpd -f -p 8080
+await grep -q later ~/events
+grep 'connection lost' ~/said; fails grep 127.0.0.1 ~/said`, addressOf(1)+":8000")
 }
 
 func (l *laptopSite) repeatAndUpgrade() {
@@ -236,7 +280,7 @@ func (l *laptopSite) repeatAndUpgrade() {
 	running, before := l.onMachine(processes), l.asUser(kept)
 	l.asUser("muster init root@203.0.113.7", "--upgrade replaces it")
 	l.onMachine(processes+"; dpkg-query -W muster", running, "99.0.0~rc1")
-	l.asUser(l.page["Upgrade"][0]+kept, before)
+	l.asUser(l.nextBlock("Upgrade")+"\n"+kept, before)
 	if strings.Contains(l.onMachine(processes+"; dpkg-query -W muster", "99.0.0\n"), running) {
 		l.t.Error("the upgrade has restarted nothing")
 	}
@@ -246,9 +290,8 @@ func (l *laptopSite) repeatAndUpgrade() {
 
 // deployByPush lets another user deploy each push from a fresh clone, with neither a shell nor a key beyond the project.
 func (l *laptopSite) deployByPush() {
-	blocks := l.page["Let a pipeline in"]
-	l.asUser(blocks[0] + strings.TrimSpace(blocks[1]) + ` >~/ci-key
-muster project env set shop GREETING=stored
+	l.follow("Let a pipeline in")
+	l.asUser(l.nextBlock("Let a pipeline in") + ` >~/ci-key
 echo second >www/index.html; git add .
 git -c user.name=ann -c user.email=ann@shop.example commit -qm 'Change the page'`)
 	l.run(l.own, 0, `cd /srv/runner; cp -r ../ann/shop ../ann/ci-key .

@@ -23,11 +23,11 @@ func TestManual_README(t *testing.T) {
 	followPage(t, "README.md")
 }
 
-// TestManual_FirstApp runs the commands of the first page, with a local registry for Docker Hub. The tests of packages
-// run those of the page on installing.
+// TestManual_FirstApp runs the commands of the first page, with a local registry for Docker Hub. TestLaptop runs those
+// of the other four.
 func TestManual_FirstApp(t *testing.T) {
 	serveDockerHub(t)
-	followPage(t, "docs/start/first-app.md")
+	followPage(t, "docs/start/try.md")
 }
 
 var fencedBlock = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```")

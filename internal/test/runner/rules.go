@@ -57,7 +57,7 @@ func rules() []rule {
 		newRule(all, "the long form of the journey's recovery", e2e+`\.TestOCI_PostgreSQLIsRecovered`, root),
 		newRule(all, "the memory of 50 apps", e2e+`\.TestFootprint`, root),
 		newRule(all, "the remedy for Docker's firewall", e2e+`\.TestSystemd_DockerRemedy`, root, "ufw"), // has iptables
-		newRule(all, "from a laptop to HTTPS", e2e+`\.TestLaptop`, root, "mmdebstrap", "ssh", "skopeo"),
+		newRule(all, "from a laptop to HTTPS", e2e+`\.TestLaptop`, root, "mmdebstrap", "ssh", "skopeo", "weed"),
 		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, root),
 		newRule(ci, "the recovery of a cluster", e2e+`\.TestFire_OneMachine`, root, "buildah"),
 		newRule(all, "the recovery of three machines from S3", e2e+`\.TestFire_.*`, root, "buildah", "weed"),

@@ -71,7 +71,7 @@ func TestPlans_SayWhoReachesAnApp(t *testing.T) {
 		same(t, "the error", nil, f.setForwarding(model.ForwardPublished))
 		same(t, "a default entry where no instance is reachable", "", warnings("shop/cache"))
 		in := appAt("shop/cache", 0, model.Runtime{})
-		in.RegisterWhenStable = []model.RegistrationSpec{{Protocol: "prometheus"}}
+		in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "shop", Protocol: "prometheus"}}
 		d, err := f.DeployApp(ctx, in)
 		if err != nil {
 			t.Fatal(err)

@@ -62,6 +62,7 @@ type laptopSite struct {
 
 func TestLaptop(t *testing.T) {
 	l := bootLaptop(t)
+	calls := l.serveOutside()
 	l.serveImage()
 	l.checkRelease()
 	l.meetRefusals()
@@ -69,7 +70,7 @@ func TestLaptop(t *testing.T) {
 	l.useCommands()
 	l.repeatAndUpgrade()
 	l.deployByPush()
-	l.setUpBackupsAndAlerts()
+	l.setUpBackupsAndAlerts(calls)
 	l.interruptOnBlankMachine()
 	for heading, left := range l.blocks {
 		if len(left) > 0 {

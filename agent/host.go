@@ -79,7 +79,7 @@ func offeredMemory() (int, error) {
 func memory(name string) (int, error) {
 	text, err := os.ReadFile("/proc/meminfo")
 	if err != nil {
-		return 0, fmt.Errorf("read the host's memory: %w", err)
+		return 0, fmt.Errorf("read the machine's memory: %w", err)
 	}
 	for line := range strings.Lines(string(text)) {
 		fields := strings.Fields(line)
@@ -88,11 +88,11 @@ func memory(name string) (int, error) {
 		}
 		kib, err := strconv.Atoi(fields[1])
 		if err != nil {
-			return 0, fmt.Errorf("read the host's memory: %w", err)
+			return 0, fmt.Errorf("read the machine's memory: %w", err)
 		}
 		return kib / 1024, nil
 	}
-	return 0, fmt.Errorf("read the host's memory: /proc/meminfo has no %s", name)
+	return 0, fmt.Errorf("read the machine's memory: /proc/meminfo has no %s", name)
 }
 
 // reachedAt returns the address and port with which the node registers.

@@ -113,7 +113,7 @@ const tick = 10 * time.Millisecond
 func usedCPU() (time.Duration, error) {
 	text, err := os.ReadFile("/proc/stat")
 	if err != nil {
-		return 0, fmt.Errorf("read the host's CPU usage: %w", err)
+		return 0, fmt.Errorf("read the machine's CPU usage: %w", err)
 	}
 	line, _, _ := strings.Cut(string(text), "\n")
 	fields := strings.Fields(line)
@@ -123,7 +123,7 @@ func usedCPU() (time.Duration, error) {
 	for i := 1; i < len(fields) && i <= last; i++ {
 		n, err := strconv.ParseInt(fields[i], 10, 64)
 		if err != nil {
-			return 0, fmt.Errorf("read the host's CPU usage: %w", err)
+			return 0, fmt.Errorf("read the machine's CPU usage: %w", err)
 		}
 		if i != idle && i != iowait {
 			used += time.Duration(n) * tick

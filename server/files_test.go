@@ -177,7 +177,7 @@ func TestSeveral_ADamagedDatabaseIsNoReasonForASecondCluster(t *testing.T) {
 		check(t, damage())
 		err := c.start(c.all["s2"].o)
 		says(t, err, "muster server remove", "--join-server")
-		if err != nil && strings.Contains(err.Error(), "empty registry") {
+		if err != nil && strings.Contains(err.Error(), "empty cluster") {
 			t.Errorf("it advises a new cluster: %v", err)
 		}
 	}

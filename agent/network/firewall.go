@@ -27,7 +27,7 @@ type Dropper struct {
 
 // Message describes the problem and its effect in a sentence for the operator.
 func (d Dropper) Message() string {
-	return d.Name + " drops forwarded packets: instances cannot reach anything outside of this node, and node ports may not answer other hosts"
+	return d.Name + " drops forwarded packets: instances cannot reach anything outside of this node, and node ports may not answer other machines"
 }
 
 // legacyEvery is the interval at which the rules of iptables-legacy are read. This starts a process, but only on

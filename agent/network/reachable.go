@@ -102,7 +102,7 @@ func (r *Router) unreachable(address string, dropped []model.NodeConditionInput)
 		}
 		conditions = append(conditions, model.NodeConditionInput{
 			Code: model.PortUnreachable, Object: one.Owner, Notice: true, Fix: fix,
-			Message: strings.TrimSpace(fmt.Sprintf("the node port %d of %s does not answer other hosts, although the service works: a firewall on this node blocks it, perhaps on purpose", one.Port, one.Owner)),
+			Message: strings.TrimSpace(fmt.Sprintf("the node port %d of %s does not answer other machines, although the service works: a firewall on this node blocks it, perhaps on purpose", one.Port, one.Owner)),
 		})
 	}
 	return conditions

@@ -42,7 +42,7 @@ func (d *Driver) Check(ctx context.Context) error {
 	for i, lack := range lacks {
 		texts[i] = lack.Err.Error()
 	}
-	return model.Errorf(model.Unavailable, "this host cannot run instances: %s", strings.Join(texts, "; "))
+	return model.Errorf(model.Unavailable, "this machine cannot run instances: %s", strings.Join(texts, "; "))
 }
 
 // Lacks is like Check, but returns each requirement separately. The error is that of ctx, or INVALID for wrong options.

@@ -221,7 +221,7 @@ func TestSystemd_IgnoresLimits(t *testing.T) {
 	h := bootHost(t, testhost.Options{ReadOnlyGroups: true})
 	m := launchInside(t, h, "free", "sleep 60")
 	if m.State != driver.Exited || !strings.HasPrefix(m.Reason, "could not start: ") ||
-		!strings.Contains(m.Reason, "the host's systemd does not enforce limits") || !strings.Contains(m.Reason, "systemd.unified_cgroup_hierarchy=1") {
+		!strings.Contains(m.Reason, "the machine's systemd does not enforce limits") || !strings.Contains(m.Reason, "systemd.unified_cgroup_hierarchy=1") {
 		t.Errorf("launched as %+v, want it Exited with the remedy", m)
 	}
 	if left := h.Run(t, "sh", "-c", "pgrep -f '[m]achine=free' || systemctl --no-legend list-units 'musters-*'"); left != "" {

@@ -36,7 +36,7 @@ type units struct {
 
 func (l units) check(ctx context.Context) error {
 	if !systemdconn.RunsSystemd() {
-		return model.Errorf(model.Unavailable, "systemd does not run this host: use --launcher direct")
+		return model.Errorf(model.Unavailable, "systemd does not run this machine: use --launcher direct")
 	}
 	if !sliceName.MatchString(l.opts.CgroupPrefix) {
 		return model.Errorf(model.Unavailable,

@@ -216,7 +216,7 @@ func TestConnect_NamesTheNextStep(t *testing.T) {
 		"a changed host key":  {"Host key for b has changed and you have requested it.\n" + unknownKey, "ssh-keygen -R"},
 		"a refused key":       {"admin@b: Permission denied (publickey).", "--identity"},
 		"too many keys":       {"Received disconnect: Too many authentication failures\nDisconnected", "--identity"},
-		"an unknown host":     {"ssh: Could not resolve hostname b: Name or service not known", "check the host's name"},
+		"an unknown host":     {"ssh: Could not resolve hostname b: Name or service not known", "check the machine's name"},
 		"no sshd":             {"ssh: connect to host b port 22: Connection refused", "--port"},
 		"a sudo password":     {"sudo: a password is required", "NOPASSWD"},
 		"no sudo rights":      {"admin is not in the sudoers file.", "NOPASSWD"},

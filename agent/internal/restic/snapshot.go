@@ -28,7 +28,7 @@ const (
 const idDigits = 8
 
 // ErrNoRepository is the error for a volume without a repository.
-var ErrNoRepository = errors.New("the target of volume backups has no repository")
+var ErrNoRepository = errors.New("the place of backups has no repository")
 
 // Prepare creates the repository of a volume unless it exists, and deletes the locks of interrupted jobs.
 func (s *Session) Prepare(ctx context.Context, volume string) error {

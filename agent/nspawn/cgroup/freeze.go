@@ -19,7 +19,7 @@ import (
 func (g Group) Freeze(ctx context.Context, spared, needed int) error {
 	top, ok := g.Dirs[unified]
 	if _, err := os.Stat(filepath.Join(top, cgroupfs.FreezeFile)); !ok || err != nil {
-		return errors.New("the host has no cgroup2 hierarchy with a freezer")
+		return errors.New("the machine has no cgroup2 hierarchy with a freezer")
 	}
 	dirs, err := cgroupfs.Tree(top)
 	if err != nil {

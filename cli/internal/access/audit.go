@@ -18,7 +18,7 @@ import (
 
 const auditLong = `List attempts to change something, newest first: who, what, when, from which address,
 and the outcome. Refused attempts are included; many similar ones are counted in one
-row. Reports that agents send about their nodes are not in the audit.`
+row. Reports that agents send about their nodes are not in the audit log.`
 
 const auditExamples = `  muster audit --refused --since 24h
   muster audit --key k-3 -o json`

@@ -19,7 +19,7 @@ import (
 // Command returns `muster app`.
 func Command(cli *kit.CLI) *cobra.Command {
 	cli.SetCompletion("APP", completeApps)
-	return kit.NewGroup("app", "Apps: equal replicas that are updated without an outage",
+	return kit.NewGroup("app", "Apps: equal replicas of a program, with releases and rollbacks",
 		appListCommand(cli), appShowCommand(cli), appHistoryCommand(cli), appScaleCommand(cli),
 		appRollbackCommand(cli), appRestartCommand(cli), appRecoverCommand(cli), inspect.AppLogsCommand(cli),
 		appVerbCommand(cli, "stop", "Remove all replicas with their files; settings, releases and volumes stay",

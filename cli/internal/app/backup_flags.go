@@ -20,7 +20,7 @@ type appBackupFlags struct {
 
 func (b *appBackupFlags) declare(f *pflag.FlagSet) {
 	f.DurationVar(&b.every, "backup-every", 0, "interval between backups of the volumes; "+
-		"default for a new app: 0s, which is none")
+		"default for a new app: daily after muster backup setup; 0s: none")
 	f.Var(flagvalue.Amount{To: &b.keep, Kind: "int", Parse: flagvalue.ParseInteger}, "backup-keep",
 		"`NUMBER` of the newest backups to keep; default for a new app: 24")
 	f.Var(flagvalue.Amount{To: &b.keepDays, Kind: "int", Parse: flagvalue.ParseInteger}, "backup-keep-days",

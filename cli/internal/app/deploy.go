@@ -18,7 +18,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const appDeployLong = `Create an app, or update it without an outage. An app is a number of equal replicas,
+const appDeployLong = `Create an app, or roll out a change to it. An app is a number of equal replicas,
 each a service in an instance of its own. APP is NAME, or PROJECT/NAME.
 
 Omitted settings keep their values. --env and --remove-env change single variables, and
@@ -57,7 +57,7 @@ const appDeployExamples = `  muster deploy web --image acme/web:1.4 --replicas 3
 func DeployCommand(cli *kit.CLI) *cobra.Command {
 	var d appFlags
 	c := &cobra.Command{
-		Use: "deploy [APP] [-- COMMAND...]", Short: "Create an app, or update it without an outage",
+		Use: "deploy [APP] [-- COMMAND...]", Short: "Create an app, or roll out a change to it",
 		Long: appDeployLong, Example: appDeployExamples,
 		ValidArgsFunction: cli.CompleteArguments("APP"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -39,7 +39,7 @@ func (t *quickstart) report(ctx context.Context) {
 	if tunnel := t.tunnel(); tunnel != "" {
 		t.line("", "for a browser on another machine, first run there: %s", tunnel)
 	}
-	t.line("registry", "%s, data in %s", t.url, t.flags.dir)
+	t.line("server", "%s, data in %s", t.url, t.flags.dir)
 	if t.agentErr != nil {
 		t.line("agent", "not started, so no instance can be launched: %s", output.OneLine(t.agentErr.Error()))
 	} else if err := t.reportAgent(ctx); err != nil && ctx.Err() == nil {

@@ -23,9 +23,9 @@ func acceptProject(cli *kit.CLI, c *cobra.Command, flags *logsFlags) {
 	kinds := strings.TrimPrefix(c.Use, "logs ")
 	c.Use = "logs [" + kinds + "]"
 	c.ValidArgsFunction = cli.CompleteArguments(kinds)
-	c.Long += "\n\nWithout a name, it prints the output of all apps of this directory's Compose project."
+	c.Long += "\n\nWithout a name, it prints the log of all apps of this directory's Compose project."
 	c.Flags().StringVarP(&flags.project.Name, "project", "p", "",
-		"print the output of this `PROJECT`; if unset, of that of this directory")
+		"print the log of this `PROJECT`; if unset, the project of this directory")
 	needsName := c.Args
 	c.Args = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 {

@@ -33,7 +33,7 @@ less often for large disks. If names repeat, the table has replicas as PROJECT/N
 const nodeTopLong = topLong + `
 
 CPU and MEMORY cover the whole machine, including muster and other programs. The column
-PROMISED sums the reservations of instances. The column OF is the node's capacity for them.`
+RESERVED sums the reservations of instances. The column OF is the node's capacity for them.`
 
 // topFlags are the flags that `instance top` and `node top` share.
 type topFlags struct {
@@ -168,7 +168,7 @@ func printInstanceUsages(cli *kit.CLI, w io.Writer, usages []*client.InstanceUsa
 
 func printNodeUsages(cli *kit.CLI, w io.Writer, usages []*client.NodeUsage) {
 	t := &output.Table{Paint: cli.Painter()}
-	t.AddRow("ID", "STATUS", "INSTANCES", "CPU", "PROMISED", "OF", "MEMORY", "PROMISED", "OF")
+	t.AddRow("ID", "STATUS", "INSTANCES", "CPU", "RESERVED", "OF", "MEMORY", "RESERVED", "OF")
 	for _, u := range usages {
 		cpu, memory, _ := used(u.Usage)
 		t.AddRow(

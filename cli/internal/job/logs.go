@@ -14,7 +14,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const logsLong = `Print the output of all attempts of a run. The node of a run keeps that like the log of
+const logsLong = `Print the log of all attempts of a run. The node of a run keeps that like the log of
 an app: for 7 days, unless its agent has other limits.`
 
 func logsCommand(cli *kit.CLI) *cobra.Command {
@@ -23,7 +23,7 @@ func logsCommand(cli *kit.CLI) *cobra.Command {
 	p := &logPrinter{CLI: cli}
 	command := &cobra.Command{
 		Use:         "logs JOB",
-		Short:       "Print the output of a job's newest run, or of another",
+		Short:       "Print the log of a job's newest run, or of another",
 		Long:        logsLong,
 		Example:     "  muster job logs shop/cleanup\n  muster job logs shop/cleanup --run 12 --tail 20",
 		Args:        kit.ExactArgs(1, jobArgument),

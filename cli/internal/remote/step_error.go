@@ -44,7 +44,7 @@ func loginAdvice(words []string) string {
 	case has("Permission denied (", "Too many authentication failures"):
 		return "check the user in USER@HOST, and name its key with --identity or install one with ssh-copy-id"
 	case has("Could not resolve hostname"):
-		return "check the host's name, or use its address"
+		return "check the machine's name, or use its address"
 	case has("ssh: connect to host"):
 		return "check the address, and that sshd runs there and no firewall blocks it; name another port with --port"
 	case has("sudo: not found", "sudo: command not found"):

@@ -22,7 +22,7 @@ terminal, standard input is passed on, output and errors stay separate, and Ctrl
 the command. In a shell loop that reads lines, use --stdin=false, so that the command
 does not read them.
 
-The command is killed if the connection is lost. The audit records it with its
+The command is killed if the connection is lost. The audit log records it with its
 arguments, but without its environment.`
 
 const execExamples = `  muster exec web sh

@@ -38,7 +38,7 @@ func (x *ExposeFlags) Declare(f *pflag.FlagSet) {
 	f.DurationVar(&x.StableFor, "stable-for", 0,
 		"time that the service has to be healthy before its entries are published")
 	f.BoolVar(&x.RequireReachable, "require-reachable", false,
-		"remove the entries while other hosts cannot reach the published port")
+		"remove the entries while other machines cannot reach the published port")
 	f.StringVarP(&x.File, "file", "f", "", "`FILE` with the whole description, as YAML; -: standard input")
 	f.StringVar(&x.RequestID, "request-id", "",
 		"idempotency `KEY`: a repeated request with the same key returns the same service; if unset, random")

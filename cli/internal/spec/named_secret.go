@@ -13,7 +13,7 @@ func secretSettings() []runtimeSetting {
 			field: "namedSecrets",
 			flag:  "secret",
 			usage: "secret to mount from memory, as `NAME[:/PATH]`, by default below /run/secrets; " +
-				"optionally with :uid=N,gid=N,mode=0400; repeatable",
+				"optionally with :uid=N,gid=N,mode=0400; may be repeated",
 			example: "password:/run/secrets/db",
 			syntax:  syntaxOf("stringArray", parseNamedSecret, model.NamedSecret.String),
 		},

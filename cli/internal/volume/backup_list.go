@@ -72,7 +72,7 @@ func (l *backupListing) scanAll(ctx context.Context, records []*model.VolumeReco
 		names = append(names, line.Volumes...)
 	}
 	if len(names) == 0 { // a scan would make the server forget all backups
-		return model.Errorf(model.NotFound, "no backups were found at the server's backup target: is it mounted?")
+		return model.Errorf(model.NotFound, "no backups were found at their place: is it mounted?")
 	}
 	for _, o := range records {
 		if len(o.Backups) > 0 {
@@ -124,7 +124,7 @@ func (l *backupListing) listVolume(ctx context.Context, name string) error {
 			"the server knows no backup of a volume %s: see muster volume list-backups", output.Quote(name))
 	}
 	if l.scan && len(o.Backups) == 0 {
-		l.cli.Notify("the server's backup target has no backup of %s; if it is not mounted, mount it and scan again",
+		l.cli.Notify("the place of backups has no backup of %s; if it is not mounted, mount it and scan again",
 			name)
 	}
 	return l.cli.PrintResult(WithTextDurations(o), func(w io.Writer) {

@@ -102,7 +102,7 @@ func readVolumeKey(stdin io.Reader, path string) (string, error) {
 
 func volumeKeyShowCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "show", Short: "Print the key; this is recorded in the audit", Args: kit.ExactArgs(0, "no arguments"),
+		Use: "show", Short: "Print the key; this is recorded in the audit log", Args: kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			api, err := cli.Connect()

@@ -71,7 +71,7 @@ func TestDev_BesideAnother(t *testing.T) {
 	if !strings.Contains(string(doctor), "10.214.0.0/16") || strings.Contains(string(doctor), "10.213.") {
 		t.Errorf("the doctor does not examine the second network:\n%s", doctor)
 	}
-	first.meanwhile = func() { wantLines(t, second.run(t), `  registry   http://127.0.0.1:9002, `) }
+	first.meanwhile = func() { wantLines(t, second.run(t), `  server     http://127.0.0.1:9002, `) }
 	wantLines(t, first.run(t, "EPHEMERAL=1"), `  instance   i-1 "hello" is still here: RUNNING at 10.213.0.2, `)
 	wantLines(t, second.run(t, "EPHEMERAL=1"), `  instance   i-1 "hello" is still here: RUNNING at 10.214.0.2, `)
 }

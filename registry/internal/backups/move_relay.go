@@ -39,7 +39,7 @@ func (r *Area) RelayVolumeCopy(ctx context.Context, job string, message []byte) 
 	j := v.VolumeJob(job)
 	m, pair := moveOfJob(v, job)
 	if j == nil || j.Task == "" || m == nil || !m.CanReturn() {
-		return nil, model.Errorf(model.Conflict, "no job %.80q copies volumes at present", model.Redacted(job))
+		return nil, model.Errorf(model.Conflict, "no move %.80q copies volumes at present", model.Redacted(job))
 	}
 	if err := core.RequireOwnNode(ctx, j.Node, j.NodeUID); err != nil {
 		return nil, err

@@ -132,7 +132,7 @@ func (r *Area) CheckNewRepository(volume string) error {
 }
 
 func backupsAreGone(volume string) error {
-	return model.Errorf(model.Conflict, "the backups of %s are no longer at the server's backup target: is "+
+	return model.Errorf(model.Conflict, "the backups of %s are no longer at their place: is "+
 		"it mounted? To begin without them, run muster volume list-backups %[1]s --scan", volume)
 }
 

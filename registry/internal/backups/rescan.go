@@ -101,5 +101,5 @@ func missedRepository(j *model.VolumeJob, result *model.VolumeTaskResult) string
 	if !j.Volumes[0].ExpectsBackups || len(result.Volumes) == 0 || len(result.Volumes[0].Backups) > 0 {
 		return ""
 	}
-	return "the backups of " + j.Volumes[0].Name + " are not at the server's backup target: is it mounted?"
+	return "the backups of " + j.Volumes[0].Name + " are not at their place: is it mounted?"
 }

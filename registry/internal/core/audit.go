@@ -124,7 +124,7 @@ func (r *Core) FlushRefusals(ctx context.Context) {
 	}
 	err := r.MutateAsSystem(context.WithoutCancel(ctx), record(entries))
 	if err != nil {
-		r.Logger.Warn("cannot record refused attempts in the audit", "kinds", len(entries), "err", err)
+		r.Logger.Warn("cannot record refused attempts in the audit log", "kinds", len(entries), "err", err)
 	}
 }
 
@@ -135,7 +135,7 @@ func (r *Core) FlushLastRefusals(ctx context.Context) {
 		return
 	}
 	if err := r.Commits.CommitNow(ctx, SystemActor, record(entries)); err != nil {
-		r.Logger.Warn("cannot record refused attempts in the audit", "kinds", len(entries), "err", err)
+		r.Logger.Warn("cannot record refused attempts in the audit log", "kinds", len(entries), "err", err)
 	}
 }
 

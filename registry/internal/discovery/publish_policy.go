@@ -280,7 +280,7 @@ func WhyUnhealthy(v View, s *model.Service) string {
 	case n.Status != model.Healthy:
 		return nodeSilent
 	case s.RequireReachable && hasUnreachablePort(s, n):
-		return "its published port does not answer other hosts"
+		return "its published port does not answer other machines"
 	}
 	for _, c := range s.CheckResults {
 		if c.Status != model.CheckOK {

@@ -93,7 +93,7 @@ func (c *Committer) Ready() error {
 	}
 	select {
 	case <-c.stopped:
-		return errors.New("the registry has stopped")
+		return errors.New("the server has stopped")
 	default:
 		return nil
 	}

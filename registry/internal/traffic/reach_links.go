@@ -113,7 +113,7 @@ func (p *path) explainUnknownName() *model.Link {
 	switch {
 	case a == nil && dot >= 0 && !inDomain:
 		link := broken(model.LinkName, "try it yourself, with muster exec "+p.owner(p.from),
-			"%s is no app or instance; nodes and other hosts are not examined", p.host)
+			"%s is no app or instance; nodes and other machines are not examined", p.host)
 		link.Status = model.LinkUnknown
 		return link
 	case a == nil:

@@ -181,7 +181,7 @@ func checkAcceptable(v View, n *model.Node, name string, allowEmpty bool) error 
 		return model.Errorf(model.Conflict, "node %s is %s, so its directories are unknown: wait for it",
 			n.ID, n.Status)
 	case RestoreOf(v, name) != nil || JobUsing(v, n.UID, name) != nil:
-		return model.Errorf(model.Conflict, "a job uses the volume %s: see muster volume jobs", name)
+		return model.Errorf(model.Conflict, "the volume %s is busy: see muster volume jobs", name)
 	case status == model.VolumeMissing:
 		return model.Errorf(model.Conflict, "node %s has no directory volumes/%s to accept: mount its disk, or put "+
 			"the data there. %s", n.ID, name, delay)

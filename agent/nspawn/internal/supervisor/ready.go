@@ -16,7 +16,7 @@ import (
 )
 
 // ignoredRemedy is the advice for hosts whose systemd accepts limits but does not apply them.
-const ignoredRemedy = "the host's systemd does not enforce limits, " +
+const ignoredRemedy = "the machine's systemd does not enforce limits, " +
 	"as in a container whose cgroup v1 controllers are read-only: " +
 	"boot the host with cgroup v2 (kernel option systemd.unified_cgroup_hierarchy=1), " +
 	"or make the controllers below /sys/fs/cgroup writable before systemd starts"

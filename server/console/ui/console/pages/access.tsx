@@ -29,7 +29,7 @@ export function AccessPage(): ReactNode {
       <WhoCan role="ADMIN" what="see and change keys, tokens and sessions" />
       {may && at && (
         <p className="empty">
-          Keys, tokens and sessions are not part of the past. The audit in Changes has what happened to them.
+          Keys, tokens and sessions are not part of the past. The audit log in Changes has what happened to them.
         </p>
       )}
       {may && !at && <Lists />}
@@ -257,7 +257,7 @@ function CreateDialog(): ReactNode {
       </Field>
       <Field label="Role">
         <select name="role" onChange={(e) => setForProject(e.target.value === 'DEPLOYER')}>
-          <option value="VIEWER">VIEWER: reads everything but keys and the audit</option>
+          <option value="VIEWER">VIEWER: reads everything but keys and the audit log</option>
           <option value="OPERATOR">OPERATOR: also deploys, launches and drains</option>
           <option value="ADMIN">ADMIN: also manages keys and adds machines</option>
           <option value="DEPLOYER">DEPLOYER: deploys one project, and sees no other</option>

@@ -202,7 +202,7 @@ function RevealDialog(): ReactNode {
   );
   return (
     <Ask title="Show the key of the backups?" submit="Show" onSubmit={reveal}>
-      <p>The audit records this.</p>
+      <p>The audit log records this.</p>
     </Ask>
   );
 }

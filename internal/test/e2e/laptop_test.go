@@ -71,6 +71,7 @@ func TestLaptop(t *testing.T) {
 	l.repeatAndUpgrade()
 	l.deployByPush()
 	l.setUpBackupsAndAlerts(calls)
+	l.updateSafely()
 	l.interruptOnBlankMachine()
 	for heading, left := range l.blocks {
 		if len(left) > 0 {
@@ -86,7 +87,7 @@ func bootLaptop(t *testing.T) *laptopSite {
 	releases, err := filepath.Abs(laptopReleases)
 	check(t, err)
 	l := &laptopSite{t: t, blocks: map[string][]string{}, placeholders: strings.NewReplacer()}
-	for _, page := range []string{"machine", "repository", "backups-and-alerts"} {
+	for _, page := range []string{"machine", "repository", "backups-and-alerts", "safe-updates"} {
 		maps.Copy(l.blocks, readCommands(t, "start/"+page+".md"))
 	}
 	l.rented = testhost.Boot(t, rentedMachine())

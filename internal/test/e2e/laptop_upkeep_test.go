@@ -2,6 +2,7 @@ package e2e_test
 
 import (
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 )
@@ -34,4 +35,24 @@ func (l *laptopSite) setUpBackupsAndAlerts(calls *sync.Map) {
 		})
 	}
 	l.follow("Check the result", "nothing is wrong")
+}
+
+// updateSafely rehearses a migration that fails only on the real rows, and undoes one that passes but deletes a row.
+func (l *laptopSite) updateSafely() {
+	const hasBothRows = "\ntest $(muster exec shop/web -- grep -c ann /data/customers) = 2"
+	l.asUser(`muster exec shop/web -- sh -c 'echo ann >/data/customers; echo ann >>/data/customers'
+echo 'for name in $(uniq -d /data/customers); do echo "duplicate customer: $name"; exit 1; done' >>migrate.sh`)
+	rehearse := l.nextBlock("Rehearse")
+	out := l.asUser("fails " + rehearse + "; serves second" + hasBothRows)
+	page, err := os.ReadFile("../../../docs/start/safe-updates.md")
+	check(l.t, err)
+	shown := fencedBlock.FindAllStringSubmatch(string(page), 2)[1][2]
+	if missing := missingLine(out, shown); missing != "" {
+		l.t.Errorf("the rehearsal lacks the line %q:\n%s", missing, out)
+	}
+	l.asUser("echo 'echo ann >/data/customers' >migrate.sh; echo third >www/index.html")
+	l.t.Log(l.asUser(rehearse + "; serves third"))
+	l.t.Log(l.asUser("echo y | script -qec '" + l.nextBlock("Undo") + "' /dev/null; await serves second" + hasBothRows))
+	l.follow("Look at a backup", "customers")
+	l.follow("Follow image tags", "0 4 * * *")
 }

@@ -223,7 +223,9 @@ func startS3(t testing.TB, dir string, newCommand func(string, ...string) *exec.
 	}
 	check(t, os.WriteFile(dir+"/s3.json", []byte(`{"identities": [{"name": "test", "actions": ["Admin", "Read", "Write", "List"],
 		"credentials": [{"accessKey": "test-key", "secretKey": "test-secret"}]}]}`), 0o600))
-	server := newCommand(weed, "server", "-dir="+dir, "-ip=127.0.0.1", "-s3", "-s3.config="+dir+"/s3.json", "-volume.max=10",
+	// weed names sockets in /tmp after its ports, which are the same in the networks of all tests.
+	server := newCommand("unshare", "--mount", "sh", "-ec", `exec 3<"$1"; shift; mount --bind "$0" /tmp; exec /dev/fd/3 "$@"`,
+		dir, weed, "server", "-dir=/tmp", "-ip=127.0.0.1", "-s3", "-s3.config=/tmp/s3.json", "-volume.max=10",
 		"-master.volumeSizeLimitMB=64", "-master.telemetry=false")
 	server.Dir = dir
 	check(t, server.Start())

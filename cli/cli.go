@@ -84,7 +84,7 @@ func interruption(c *cobra.Command) string {
 }
 
 const rootLong = `muster manages a small cloud. It runs your apps in containers on your machines, updates
-them without an outage, and restarts what fails.
+them, and restarts what fails.
 
 ` + firstSteps + `
 

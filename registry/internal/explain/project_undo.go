@@ -3,9 +3,10 @@ package explain
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // adviseOnBackup advises on a version that its backup has stopped, and reports whether that is so.
@@ -32,7 +33,15 @@ func (w answer) adviseOnUndo(p *model.Project, apps []*model.App) {
 		w.because("its rollback with data has failed; %s", u.StatusReason)
 	}
 	version := func(number int) model.ProjectVersion {
-		return core.ValueOrZero(core.ProjectVersions.Get(w.View, core.VersionKey(p.Name, number)))
+		for key, o := range state.ProjectVersions.From(w.View, p.Name+"/") {
+			if !strings.HasPrefix(key, p.Name+"/") {
+				break
+			}
+			if o.Number == number {
+				return *o
+			}
+		}
+		return model.ProjectVersion{}
 	}
 	failed := slices.ContainsFunc(apps, func(a *model.App) bool { return w.failedRelease(a) != nil })
 	retried := slices.ContainsFunc(p.Applied.UndoPoints, func(point model.UndoPoint) bool {

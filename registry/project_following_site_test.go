@@ -170,6 +170,7 @@ func plantFollowingFailed(p *troubled, on bool) {
 	tags := &movingTags{}
 	tags.digits.Store(webTag, "1")
 	p.attach(tags.attach)
+	p.pass(time.Second)
 	in := shopFile("web")
 	in.Apps[0].App.Image = new(webTag)
 	p.up(in)

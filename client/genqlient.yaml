@@ -366,3 +366,7 @@ bindings:
     type: github.com/muster-cloud/muster/model.SetProjectVariablesInput
   SetProjectVariablesPayload:
     type: github.com/muster-cloud/muster/model.SetProjectVariablesPayload
+  UndoPoint:
+    type: github.com/muster-cloud/muster/model.UndoPoint
+  ProjectUndo:
+    type: github.com/muster-cloud/muster/model.ProjectUndo

@@ -1,4 +1,0 @@
-  UndoPoint:
-    type: github.com/muster-cloud/muster/model.UndoPoint
-  ProjectUndo:
-    type: github.com/muster-cloud/muster/model.ProjectUndo

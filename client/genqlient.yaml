@@ -370,3 +370,10 @@ bindings:
     type: github.com/muster-cloud/muster/model.UndoPoint
   ProjectUndo:
     type: github.com/muster-cloud/muster/model.ProjectUndo
+  ProjectCopy:
+    type: github.com/muster-cloud/muster/model.ProjectCopy
+  CopyPlan:
+    type: github.com/muster-cloud/muster/model.CopyPlan
+  CopyProjectInput:
+    type: github.com/muster-cloud/muster/model.CopyProjectInput
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalCopyProjectInput

@@ -384,3 +384,11 @@ bindings:
   RehearseProjectInput:
     type: github.com/muster-cloud/muster/model.RehearseProjectInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalRehearseProjectInput
+  ProjectFollowing:
+    type: github.com/muster-cloud/muster/model.ProjectFollowing
+  FollowProjectInput:
+    type: github.com/muster-cloud/muster/model.FollowProjectInput
+  UnfollowProjectInput:
+    type: github.com/muster-cloud/muster/model.UnfollowProjectInput
+  CheckProjectTagsInput:
+    type: github.com/muster-cloud/muster/model.CheckProjectTagsInput

@@ -869,6 +869,104 @@ func (v *ApplyProjectResponse) GetApplyProject() *ApplyProjectApplyProjectApplyP
 	return v.ApplyProject
 }
 
+// AssignmentChanges includes the requested fields of the GraphQL type AssignmentChanges.
+// The GraphQL type's documentation follows.
+//
+// The difference between the assignments of a node and an earlier answer.
+type AssignmentChanges struct {
+	// The opaque identity of this answer.
+	Tag string `json:"tag"`
+	// Whether `assignments` has all instances.
+	Complete bool `json:"complete"`
+	// The ids of instances that are no longer assigned.
+	Gone []string `json:"gone"`
+	// The assignments. Unless they are complete, `instances` may omit those that have not changed.
+	Assignments model.Assignments `json:"-"`
+}
+
+// GetTag returns AssignmentChanges.Tag, and is useful for accessing the field via an interface.
+func (v *AssignmentChanges) GetTag() string { return v.Tag }
+
+// GetComplete returns AssignmentChanges.Complete, and is useful for accessing the field via an interface.
+func (v *AssignmentChanges) GetComplete() bool { return v.Complete }
+
+// GetGone returns AssignmentChanges.Gone, and is useful for accessing the field via an interface.
+func (v *AssignmentChanges) GetGone() []string { return v.Gone }
+
+// GetAssignments returns AssignmentChanges.Assignments, and is useful for accessing the field via an interface.
+func (v *AssignmentChanges) GetAssignments() model.Assignments { return v.Assignments }
+
+func (v *AssignmentChanges) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*AssignmentChanges
+		Assignments json.RawMessage `json:"assignments"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.AssignmentChanges = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Assignments
+		src := firstPass.Assignments
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalAssignments(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal AssignmentChanges.Assignments: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalAssignmentChanges struct {
+	Tag string `json:"tag"`
+
+	Complete bool `json:"complete"`
+
+	Gone []string `json:"gone"`
+
+	Assignments json.RawMessage `json:"assignments"`
+}
+
+func (v *AssignmentChanges) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *AssignmentChanges) __premarshalJSON() (*__premarshalAssignmentChanges, error) {
+	var retval __premarshalAssignmentChanges
+
+	retval.Tag = v.Tag
+	retval.Complete = v.Complete
+	retval.Gone = v.Gone
+	{
+
+		dst := &retval.Assignments
+		src := v.Assignments
+		var err error
+		*dst, err = json.Marshal(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal AssignmentChanges.Assignments: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
 // AuditConnection includes the GraphQL fields of AuditConnection requested by the fragment AuditConnection.
 // The GraphQL type's documentation follows.
 //
@@ -1126,6 +1224,96 @@ func (v *CancelProjectMoveResponse) GetCancelProjectMove() *CancelProjectMoveCan
 	return v.CancelProjectMove
 }
 
+// CancelRehearsalCancelRehearsalCancelRehearsalPayload includes the requested fields of the GraphQL type CancelRehearsalPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `cancelRehearsal`.
+type CancelRehearsalCancelRehearsalCancelRehearsalPayload struct {
+	// The rehearsal.
+	Rehearsal *model.Rehearsal `json:"-"`
+}
+
+// GetRehearsal returns CancelRehearsalCancelRehearsalCancelRehearsalPayload.Rehearsal, and is useful for accessing the field via an interface.
+func (v *CancelRehearsalCancelRehearsalCancelRehearsalPayload) GetRehearsal() *model.Rehearsal {
+	return v.Rehearsal
+}
+
+func (v *CancelRehearsalCancelRehearsalCancelRehearsalPayload) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*CancelRehearsalCancelRehearsalCancelRehearsalPayload
+		Rehearsal json.RawMessage `json:"rehearsal"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.CancelRehearsalCancelRehearsalCancelRehearsalPayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Rehearsal
+		src := firstPass.Rehearsal
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.Rehearsal)
+			err = UnmarshalRehearsal(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal CancelRehearsalCancelRehearsalCancelRehearsalPayload.Rehearsal: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalCancelRehearsalCancelRehearsalCancelRehearsalPayload struct {
+	Rehearsal json.RawMessage `json:"rehearsal"`
+}
+
+func (v *CancelRehearsalCancelRehearsalCancelRehearsalPayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *CancelRehearsalCancelRehearsalCancelRehearsalPayload) __premarshalJSON() (*__premarshalCancelRehearsalCancelRehearsalCancelRehearsalPayload, error) {
+	var retval __premarshalCancelRehearsalCancelRehearsalCancelRehearsalPayload
+
+	{
+
+		dst := &retval.Rehearsal
+		src := v.Rehearsal
+		if src != nil {
+			var err error
+			*dst, err = MarshalRehearsal(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal CancelRehearsalCancelRehearsalCancelRehearsalPayload.Rehearsal: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// CancelRehearsalResponse is returned by CancelRehearsal on success.
+type CancelRehearsalResponse struct {
+	// Ends a rehearsal without an update, and removes its copy. CONFLICT: it has updated the original.
+	CancelRehearsal *CancelRehearsalCancelRehearsalCancelRehearsalPayload `json:"cancelRehearsal"`
+}
+
+// GetCancelRehearsal returns CancelRehearsalResponse.CancelRehearsal, and is useful for accessing the field via an interface.
+func (v *CancelRehearsalResponse) GetCancelRehearsal() *CancelRehearsalCancelRehearsalCancelRehearsalPayload {
+	return v.CancelRehearsal
+}
+
 // CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload includes the requested fields of the GraphQL type CancelVolumeJobPayload.
 // The GraphQL type's documentation follows.
 //
@@ -1350,6 +1538,32 @@ func (v *ChangeEdge) GetCursor() string { return v.Cursor }
 // GetNode returns ChangeEdge.Node, and is useful for accessing the field via an interface.
 func (v *ChangeEdge) GetNode() Change { return v.Node }
 
+// CheckProjectTagsCheckProjectTagsCheckProjectTagsPayload includes the requested fields of the GraphQL type CheckProjectTagsPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `checkProjectTags`.
+type CheckProjectTagsCheckProjectTagsCheckProjectTagsPayload struct {
+	// The state after the change.
+	Following *model.ProjectFollowing `json:"following"`
+}
+
+// GetFollowing returns CheckProjectTagsCheckProjectTagsCheckProjectTagsPayload.Following, and is useful for accessing the field via an interface.
+func (v *CheckProjectTagsCheckProjectTagsCheckProjectTagsPayload) GetFollowing() *model.ProjectFollowing {
+	return v.Following
+}
+
+// CheckProjectTagsResponse is returned by CheckProjectTags on success.
+type CheckProjectTagsResponse struct {
+	// Begins one look for tags that have moved, with or without a schedule; `projectFollowing` has its progress.
+	// CONFLICT: as for `followProject`, or a look with another `apply` is under way.
+	CheckProjectTags *CheckProjectTagsCheckProjectTagsCheckProjectTagsPayload `json:"checkProjectTags"`
+}
+
+// GetCheckProjectTags returns CheckProjectTagsResponse.CheckProjectTags, and is useful for accessing the field via an interface.
+func (v *CheckProjectTagsResponse) GetCheckProjectTags() *CheckProjectTagsCheckProjectTagsCheckProjectTagsPayload {
+	return v.CheckProjectTags
+}
+
 // CloseProjectCloseProjectCloseProjectPayload includes the requested fields of the GraphQL type CloseProjectPayload.
 // The GraphQL type's documentation follows.
 //
@@ -1461,6 +1675,33 @@ func (v *Condition) GetSince() time.Time { return v.Since }
 
 // GetUntil returns Condition.Until, and is useful for accessing the field via an interface.
 func (v *Condition) GetUntil() *time.Time { return v.Until }
+
+// CopyProjectCopyProjectCopyProjectPayload includes the requested fields of the GraphQL type CopyProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `copyProject`.
+type CopyProjectCopyProjectCopyProjectPayload struct {
+	// What the request has begun. For a repeated request it has only the copy.
+	Plan *model.CopyPlan `json:"plan"`
+}
+
+// GetPlan returns CopyProjectCopyProjectCopyProjectPayload.Plan, and is useful for accessing the field via an interface.
+func (v *CopyProjectCopyProjectCopyProjectPayload) GetPlan() *model.CopyPlan { return v.Plan }
+
+// CopyProjectResponse is returned by CopyProject on success.
+type CopyProjectResponse struct {
+	// Creates an isolated project that runs a version of an applied one on its backups, and returns while these are restored.
+	// `applyProject` updates a copy, and `removeProject` removes it with its data.
+	//
+	// CONFLICT: the name is in use, a volume has no backup, or an app has a device or a writable host path. NO_CAPACITY: no
+	// node can spare the disk or the memory.
+	CopyProject *CopyProjectCopyProjectCopyProjectPayload `json:"copyProject"`
+}
+
+// GetCopyProject returns CopyProjectResponse.CopyProject, and is useful for accessing the field via an interface.
+func (v *CopyProjectResponse) GetCopyProject() *CopyProjectCopyProjectCopyProjectPayload {
+	return v.CopyProject
+}
 
 // CordonNodeCordonNodeCordonNodePayload includes the requested fields of the GraphQL type CordonNodePayload.
 // The GraphQL type's documentation follows.
@@ -2149,6 +2390,33 @@ func (v *Explanation) GetBecause() []string { return v.Because }
 
 // GetRemedies returns Explanation.Remedies, and is useful for accessing the field via an interface.
 func (v *Explanation) GetRemedies() []model.Remedy { return v.Remedies }
+
+// FollowProjectFollowProjectFollowProjectPayload includes the requested fields of the GraphQL type FollowProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `followProject`.
+type FollowProjectFollowProjectFollowProjectPayload struct {
+	// The state after the change.
+	Following *model.ProjectFollowing `json:"following"`
+}
+
+// GetFollowing returns FollowProjectFollowProjectFollowProjectPayload.Following, and is useful for accessing the field via an interface.
+func (v *FollowProjectFollowProjectFollowProjectPayload) GetFollowing() *model.ProjectFollowing {
+	return v.Following
+}
+
+// FollowProjectResponse is returned by FollowProject on success.
+type FollowProjectResponse struct {
+	// Lets a project look for image tags that have moved on a schedule, rehearse the update, and send the result to the
+	// alert targets. It acts with the rights of the caller's key. CONFLICT: the project is a copy, runs no image from a
+	// tag, or cannot be backed up.
+	FollowProject *FollowProjectFollowProjectFollowProjectPayload `json:"followProject"`
+}
+
+// GetFollowProject returns FollowProjectResponse.FollowProject, and is useful for accessing the field via an interface.
+func (v *FollowProjectResponse) GetFollowProject() *FollowProjectFollowProjectFollowProjectPayload {
+	return v.FollowProject
+}
 
 // ForceRemoveVolumeRemoveVolumeRemoveVolumePayload includes the requested fields of the GraphQL type RemoveVolumePayload.
 // The GraphQL type's documentation follows.
@@ -3743,6 +4011,7 @@ type LaunchOneOffResponse struct {
 	// Launches an instance for one-off commands, with the image, files, variables and volumes of an app's current release.
 	// Its service starts no process and gets no requests. When that is RUNNING, run commands with the WebSocket
 	// `GET /exec/services/ID`, and then call `removeService`. The server removes it after a minute without a command.
+	// Beside a running replica with the same anonymous volumes, that replica's own command is refused as CONFLICT.
 	LaunchOneOff *LaunchOneOffLaunchOneOffLaunchOneOffPayload `json:"launchOneOff"`
 }
 
@@ -3773,6 +4042,7 @@ type LaunchOneOffWithResponse struct {
 	// Launches an instance for one-off commands, with the image, files, variables and volumes of an app's current release.
 	// Its service starts no process and gets no requests. When that is RUNNING, run commands with the WebSocket
 	// `GET /exec/services/ID`, and then call `removeService`. The server removes it after a minute without a command.
+	// Beside a running replica with the same anonymous volumes, that replica's own command is refused as CONFLICT.
 	LaunchOneOff *LaunchOneOffWithLaunchOneOffLaunchOneOffPayload `json:"launchOneOff"`
 }
 
@@ -4284,6 +4554,89 @@ type ListRegistryLoginsResponse struct {
 
 // GetRegistryLogins returns ListRegistryLoginsResponse.RegistryLogins, and is useful for accessing the field via an interface.
 func (v *ListRegistryLoginsResponse) GetRegistryLogins() []RegistryLogin { return v.RegistryLogins }
+
+// ListRehearsalsResponse is returned by ListRehearsals on success.
+type ListRehearsalsResponse struct {
+	// The last ten rehearsals of a project, newest first.
+	Rehearsals []model.Rehearsal `json:"-"`
+}
+
+// GetRehearsals returns ListRehearsalsResponse.Rehearsals, and is useful for accessing the field via an interface.
+func (v *ListRehearsalsResponse) GetRehearsals() []model.Rehearsal { return v.Rehearsals }
+
+func (v *ListRehearsalsResponse) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ListRehearsalsResponse
+		Rehearsals []json.RawMessage `json:"rehearsals"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ListRehearsalsResponse = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Rehearsals
+		src := firstPass.Rehearsals
+		*dst = make(
+			[]model.Rehearsal,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			if len(src) != 0 && string(src) != "null" {
+				err = UnmarshalRehearsal(
+					src, dst)
+				if err != nil {
+					return fmt.Errorf(
+						"unable to unmarshal ListRehearsalsResponse.Rehearsals: %w", err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalListRehearsalsResponse struct {
+	Rehearsals []json.RawMessage `json:"rehearsals"`
+}
+
+func (v *ListRehearsalsResponse) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ListRehearsalsResponse) __premarshalJSON() (*__premarshalListRehearsalsResponse, error) {
+	var retval __premarshalListRehearsalsResponse
+
+	{
+
+		dst := &retval.Rehearsals
+		src := v.Rehearsals
+		*dst = make(
+			[]json.RawMessage,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			var err error
+			*dst, err = MarshalRehearsal(
+				&src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal ListRehearsalsResponse.Rehearsals: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
 
 // ListSecretsResponse is returned by ListSecrets on success.
 type ListSecretsResponse struct {
@@ -5116,6 +5469,15 @@ type PlanDrainResponse struct {
 // GetPlanDrain returns PlanDrainResponse.PlanDrain, and is useful for accessing the field via an interface.
 func (v *PlanDrainResponse) GetPlanDrain() []model.Move { return v.PlanDrain }
 
+// PlanProjectCopyResponse is returned by PlanProjectCopy on success.
+type PlanProjectCopyResponse struct {
+	// What `copyProject` would do, or its error. It changes nothing.
+	PlanProjectCopy *model.CopyPlan `json:"planProjectCopy"`
+}
+
+// GetPlanProjectCopy returns PlanProjectCopyResponse.PlanProjectCopy, and is useful for accessing the field via an interface.
+func (v *PlanProjectCopyResponse) GetPlanProjectCopy() *model.CopyPlan { return v.PlanProjectCopy }
+
 // PlanProjectMoveResponse is returned by PlanProjectMove on success.
 type PlanProjectMoveResponse struct {
 	// Returns what `moveProject` would move, or its error. It changes nothing.
@@ -5187,8 +5549,10 @@ type Project struct {
 	// The ways in that closing the project leaves open at present, as text for people.
 	Exceptions []string `json:"exceptions"`
 	// Whether its instances connect only to each other, whatever `closed` and `allowed` say. Their DNS forwards nothing, and
-	// only commands and forwarded ports reach them. In a drill, every project is isolated.
+	// only commands, forwarded ports and the hosts of a copy reach them. In a drill, every project is isolated.
 	Isolated bool `json:"isolated"`
+	// What it is a copy of; null unless it is one.
+	Copy *model.ProjectCopy `json:"copy"`
 }
 
 // GetName returns Project.Name, and is useful for accessing the field via an interface.
@@ -5214,6 +5578,9 @@ func (v *Project) GetExceptions() []string { return v.Exceptions }
 
 // GetIsolated returns Project.Isolated, and is useful for accessing the field via an interface.
 func (v *Project) GetIsolated() bool { return v.Isolated }
+
+// GetCopy returns Project.Copy, and is useful for accessing the field via an interface.
+func (v *Project) GetCopy() *model.ProjectCopy { return v.Copy }
 
 // ProjectApp includes the requested fields of the GraphQL type App.
 // The GraphQL type's documentation follows.
@@ -5553,6 +5920,17 @@ type ReadAssignedSecretResponse struct {
 // GetAssignedSecret returns ReadAssignedSecretResponse.AssignedSecret, and is useful for accessing the field via an interface.
 func (v *ReadAssignedSecretResponse) GetAssignedSecret() *[]byte { return v.AssignedSecret }
 
+// ReadAssignmentChangesResponse is returned by ReadAssignmentChanges on success.
+type ReadAssignmentChangesResponse struct {
+	// For agents: returns how the assignments of a node differ from the last answer that it got.
+	AssignmentChanges *AssignmentChanges `json:"assignmentChanges"`
+}
+
+// GetAssignmentChanges returns ReadAssignmentChangesResponse.AssignmentChanges, and is useful for accessing the field via an interface.
+func (v *ReadAssignmentChangesResponse) GetAssignmentChanges() *AssignmentChanges {
+	return v.AssignmentChanges
+}
+
 // ReadAssignmentsResponse is returned by ReadAssignments on success.
 type ReadAssignmentsResponse struct {
 	// For agents: returns everything that a node has to run.
@@ -5715,6 +6093,17 @@ type ReadPeersResponse struct {
 // GetPeers returns ReadPeersResponse.Peers, and is useful for accessing the field via an interface.
 func (v *ReadPeersResponse) GetPeers() *model.Peers { return v.Peers }
 
+// ReadProjectFollowingResponse is returned by ReadProjectFollowing on success.
+type ReadProjectFollowingResponse struct {
+	// How a project follows its image tags; null if it never has.
+	ProjectFollowing *model.ProjectFollowing `json:"projectFollowing"`
+}
+
+// GetProjectFollowing returns ReadProjectFollowingResponse.ProjectFollowing, and is useful for accessing the field via an interface.
+func (v *ReadProjectFollowingResponse) GetProjectFollowing() *model.ProjectFollowing {
+	return v.ProjectFollowing
+}
+
 // ReadProjectMoveResponse is returned by ReadProjectMove on success.
 type ReadProjectMoveResponse struct {
 	// Returns the newest move of a project, or null. One that has ended is retained as long as terminated instances.
@@ -5723,6 +6112,89 @@ type ReadProjectMoveResponse struct {
 
 // GetProjectMove returns ReadProjectMoveResponse.ProjectMove, and is useful for accessing the field via an interface.
 func (v *ReadProjectMoveResponse) GetProjectMove() *model.ProjectMove { return v.ProjectMove }
+
+// ReadRehearsalLogResponse is returned by ReadRehearsalLog on success.
+type ReadRehearsalLogResponse struct {
+	// The end of the logs of a rehearsal's apps and commands. It is empty until there is a result.
+	RehearsalLog *string `json:"rehearsalLog"`
+}
+
+// GetRehearsalLog returns ReadRehearsalLogResponse.RehearsalLog, and is useful for accessing the field via an interface.
+func (v *ReadRehearsalLogResponse) GetRehearsalLog() *string { return v.RehearsalLog }
+
+// ReadRehearsalResponse is returned by ReadRehearsal on success.
+type ReadRehearsalResponse struct {
+	// A rehearsal, or null.
+	Rehearsal *model.Rehearsal `json:"-"`
+}
+
+// GetRehearsal returns ReadRehearsalResponse.Rehearsal, and is useful for accessing the field via an interface.
+func (v *ReadRehearsalResponse) GetRehearsal() *model.Rehearsal { return v.Rehearsal }
+
+func (v *ReadRehearsalResponse) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ReadRehearsalResponse
+		Rehearsal json.RawMessage `json:"rehearsal"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ReadRehearsalResponse = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Rehearsal
+		src := firstPass.Rehearsal
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.Rehearsal)
+			err = UnmarshalRehearsal(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ReadRehearsalResponse.Rehearsal: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalReadRehearsalResponse struct {
+	Rehearsal json.RawMessage `json:"rehearsal"`
+}
+
+func (v *ReadRehearsalResponse) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ReadRehearsalResponse) __premarshalJSON() (*__premarshalReadRehearsalResponse, error) {
+	var retval __premarshalReadRehearsalResponse
+
+	{
+
+		dst := &retval.Rehearsal
+		src := v.Rehearsal
+		if src != nil {
+			var err error
+			*dst, err = MarshalRehearsal(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal ReadRehearsalResponse.Rehearsal: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
 
 // ReadServerInfoResponse is returned by ReadServerInfo on success.
 type ReadServerInfoResponse struct {
@@ -5974,6 +6446,97 @@ func (v *RegistryLogin) GetHasCA() bool { return v.HasCA }
 // GetPlainHTTP returns RegistryLogin.PlainHTTP, and is useful for accessing the field via an interface.
 func (v *RegistryLogin) GetPlainHTTP() bool { return v.PlainHTTP }
 
+// RehearseProjectRehearseProjectRehearseProjectPayload includes the requested fields of the GraphQL type RehearseProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `rehearseProject`.
+type RehearseProjectRehearseProjectRehearseProjectPayload struct {
+	// The rehearsal.
+	Rehearsal *model.Rehearsal `json:"-"`
+}
+
+// GetRehearsal returns RehearseProjectRehearseProjectRehearseProjectPayload.Rehearsal, and is useful for accessing the field via an interface.
+func (v *RehearseProjectRehearseProjectRehearseProjectPayload) GetRehearsal() *model.Rehearsal {
+	return v.Rehearsal
+}
+
+func (v *RehearseProjectRehearseProjectRehearseProjectPayload) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*RehearseProjectRehearseProjectRehearseProjectPayload
+		Rehearsal json.RawMessage `json:"rehearsal"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.RehearseProjectRehearseProjectRehearseProjectPayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Rehearsal
+		src := firstPass.Rehearsal
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(model.Rehearsal)
+			err = UnmarshalRehearsal(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal RehearseProjectRehearseProjectRehearseProjectPayload.Rehearsal: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalRehearseProjectRehearseProjectRehearseProjectPayload struct {
+	Rehearsal json.RawMessage `json:"rehearsal"`
+}
+
+func (v *RehearseProjectRehearseProjectRehearseProjectPayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *RehearseProjectRehearseProjectRehearseProjectPayload) __premarshalJSON() (*__premarshalRehearseProjectRehearseProjectRehearseProjectPayload, error) {
+	var retval __premarshalRehearseProjectRehearseProjectRehearseProjectPayload
+
+	{
+
+		dst := &retval.Rehearsal
+		src := v.Rehearsal
+		if src != nil {
+			var err error
+			*dst, err = MarshalRehearsal(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal RehearseProjectRehearseProjectRehearseProjectPayload.Rehearsal: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// RehearseProjectResponse is returned by RehearseProject on success.
+type RehearseProjectResponse struct {
+	// Tries an update on an isolated copy of the project, and applies it with the same images if it passes. It returns at
+	// once, and refuses what `applyProject` or a copy would. CONFLICT: the project has a rehearsal in progress.
+	RehearseProject *RehearseProjectRehearseProjectRehearseProjectPayload `json:"rehearseProject"`
+}
+
+// GetRehearseProject returns RehearseProjectResponse.RehearseProject, and is useful for accessing the field via an interface.
+func (v *RehearseProjectResponse) GetRehearseProject() *RehearseProjectRehearseProjectRehearseProjectPayload {
+	return v.RehearseProject
+}
+
 // Release includes the GraphQL fields of Release requested by the fragment Release.
 // The GraphQL type's documentation follows.
 //
@@ -6132,7 +6695,7 @@ type ReleaseSpec struct {
 	Restart model.RestartPolicy `json:"-"`
 	// The entries in the discovery feed.
 	RegisterWhenStable []model.RegistrationSpec `json:"-"`
-	// Whether entries are withdrawn while other hosts cannot reach the port.
+	// Whether entries are withdrawn while other machines cannot reach the port.
 	RequireReachable bool `json:"requireReachable"`
 	// How long a replica must be healthy before it gets requests.
 	StableFor time.Duration `json:"-"`
@@ -8160,7 +8723,7 @@ type Service struct {
 	RegisterWhenStable []model.RegistrationSpec `json:"-"`
 	// How long the service must be healthy before it counts as stable.
 	StableFor time.Duration `json:"-"`
-	// Whether the entries are withdrawn while other hosts cannot reach the published port.
+	// Whether the entries are withdrawn while other machines cannot reach the published port.
 	RequireReachable bool `json:"requireReachable"`
 	// How long the service continues to run for existing clients after its entries were withdrawn, before it is stopped,
 	// restarted or removed.
@@ -9341,6 +9904,31 @@ type UncordonNodeUncordonNodeUncordonNodePayload struct {
 // GetNode returns UncordonNodeUncordonNodeUncordonNodePayload.Node, and is useful for accessing the field via an interface.
 func (v *UncordonNodeUncordonNodeUncordonNodePayload) GetNode() *Node { return v.Node }
 
+// UnfollowProjectResponse is returned by UnfollowProject on success.
+type UnfollowProjectResponse struct {
+	// Ends the schedule of `followProject`, and a look that is under way. The apps keep their images.
+	UnfollowProject *UnfollowProjectUnfollowProjectUnfollowProjectPayload `json:"unfollowProject"`
+}
+
+// GetUnfollowProject returns UnfollowProjectResponse.UnfollowProject, and is useful for accessing the field via an interface.
+func (v *UnfollowProjectResponse) GetUnfollowProject() *UnfollowProjectUnfollowProjectUnfollowProjectPayload {
+	return v.UnfollowProject
+}
+
+// UnfollowProjectUnfollowProjectUnfollowProjectPayload includes the requested fields of the GraphQL type UnfollowProjectPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `unfollowProject`.
+type UnfollowProjectUnfollowProjectUnfollowProjectPayload struct {
+	// The state after the change.
+	Following *model.ProjectFollowing `json:"following"`
+}
+
+// GetFollowing returns UnfollowProjectUnfollowProjectUnfollowProjectPayload.Following, and is useful for accessing the field via an interface.
+func (v *UnfollowProjectUnfollowProjectUnfollowProjectPayload) GetFollowing() *model.ProjectFollowing {
+	return v.Following
+}
+
 // VerifyFeedResponse is returned by VerifyFeed on success.
 type VerifyFeedResponse struct {
 	// Compares the discovery feed with the entries that this cluster should have there. Fails with CONFLICT if the server
@@ -9367,8 +9955,8 @@ func (v *VerifyFeedVerifyFeedVerifyFeedPayload) GetFindings() []model.FeedFindin
 
 // VerifyVolumeBackupResponse is returned by VerifyVolumeBackup on success.
 type VerifyVolumeBackupResponse struct {
-	// Starts to restore the newest backup of a volume into a temporary one. For a volume of an app, a replica without a
-	// network must then pass its checks with the data.
+	// Starts to restore the newest backup of a volume into a temporary one. Its app then runs with the data: in an isolated
+	// copy of its applied project, whose other volumes are restored too, or else as one replica without a network.
 	VerifyVolumeBackup *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload `json:"verifyVolumeBackup"`
 }
 
@@ -10858,6 +11446,14 @@ type __CancelProjectMoveInput struct {
 // GetName returns __CancelProjectMoveInput.Name, and is useful for accessing the field via an interface.
 func (v *__CancelProjectMoveInput) GetName() string { return v.Name }
 
+// __CancelRehearsalInput is used internally by genqlient
+type __CancelRehearsalInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __CancelRehearsalInput.Id, and is useful for accessing the field via an interface.
+func (v *__CancelRehearsalInput) GetId() string { return v.Id }
+
 // __CancelVolumeJobInput is used internally by genqlient
 type __CancelVolumeJobInput struct {
 	Id string `json:"id"`
@@ -10866,6 +11462,14 @@ type __CancelVolumeJobInput struct {
 // GetId returns __CancelVolumeJobInput.Id, and is useful for accessing the field via an interface.
 func (v *__CancelVolumeJobInput) GetId() string { return v.Id }
 
+// __CheckProjectTagsInput is used internally by genqlient
+type __CheckProjectTagsInput struct {
+	Input model.CheckProjectTagsInput `json:"input"`
+}
+
+// GetInput returns __CheckProjectTagsInput.Input, and is useful for accessing the field via an interface.
+func (v *__CheckProjectTagsInput) GetInput() model.CheckProjectTagsInput { return v.Input }
+
 // __CloseProjectInput is used internally by genqlient
 type __CloseProjectInput struct {
 	Name string `json:"name"`
@@ -10873,6 +11477,76 @@ type __CloseProjectInput struct {
 
 // GetName returns __CloseProjectInput.Name, and is useful for accessing the field via an interface.
 func (v *__CloseProjectInput) GetName() string { return v.Name }
+
+// __CopyProjectInput is used internally by genqlient
+type __CopyProjectInput struct {
+	Input model.CopyProjectInput `json:"-"`
+}
+
+// GetInput returns __CopyProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__CopyProjectInput) GetInput() model.CopyProjectInput { return v.Input }
+
+func (v *__CopyProjectInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__CopyProjectInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__CopyProjectInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __CopyProjectInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__CopyProjectInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__CopyProjectInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__CopyProjectInput) __premarshalJSON() (*__premarshal__CopyProjectInput, error) {
+	var retval __premarshal__CopyProjectInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalCopyProjectInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __CopyProjectInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
 
 // __CordonNodeInput is used internally by genqlient
 type __CordonNodeInput struct {
@@ -11443,6 +12117,14 @@ func (v *__ExplainInput) GetId() *string { return v.Id }
 // GetChanges returns __ExplainInput.Changes, and is useful for accessing the field via an interface.
 func (v *__ExplainInput) GetChanges() int { return v.Changes }
 
+// __FollowProjectInput is used internally by genqlient
+type __FollowProjectInput struct {
+	Input model.FollowProjectInput `json:"input"`
+}
+
+// GetInput returns __FollowProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__FollowProjectInput) GetInput() model.FollowProjectInput { return v.Input }
+
 // __ForceRemoveVolumeInput is used internally by genqlient
 type __ForceRemoveVolumeInput struct {
 	Name   string  `json:"name"`
@@ -11986,6 +12668,14 @@ func (v *__ListRefusalsInput) GetId() string { return v.Id }
 // GetFirst returns __ListRefusalsInput.First, and is useful for accessing the field via an interface.
 func (v *__ListRefusalsInput) GetFirst() int { return v.First }
 
+// __ListRehearsalsInput is used internally by genqlient
+type __ListRehearsalsInput struct {
+	Project string `json:"project"`
+}
+
+// GetProject returns __ListRehearsalsInput.Project, and is useful for accessing the field via an interface.
+func (v *__ListRehearsalsInput) GetProject() string { return v.Project }
+
 // __ListSecretsInput is used internally by genqlient
 type __ListSecretsInput struct {
 	After *string `json:"after"`
@@ -12219,6 +12909,76 @@ type __PlanDrainInput struct {
 
 // GetId returns __PlanDrainInput.Id, and is useful for accessing the field via an interface.
 func (v *__PlanDrainInput) GetId() string { return v.Id }
+
+// __PlanProjectCopyInput is used internally by genqlient
+type __PlanProjectCopyInput struct {
+	Input model.CopyProjectInput `json:"-"`
+}
+
+// GetInput returns __PlanProjectCopyInput.Input, and is useful for accessing the field via an interface.
+func (v *__PlanProjectCopyInput) GetInput() model.CopyProjectInput { return v.Input }
+
+func (v *__PlanProjectCopyInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__PlanProjectCopyInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__PlanProjectCopyInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __PlanProjectCopyInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__PlanProjectCopyInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__PlanProjectCopyInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__PlanProjectCopyInput) __premarshalJSON() (*__premarshal__PlanProjectCopyInput, error) {
+	var retval __premarshal__PlanProjectCopyInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalCopyProjectInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __PlanProjectCopyInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
 
 // __PlanProjectInput is used internally by genqlient
 type __PlanProjectInput struct {
@@ -12628,6 +13388,22 @@ func (v *__ReadAssignedSecretInput) GetIncarnation() int64 { return v.Incarnatio
 // GetSecret returns __ReadAssignedSecretInput.Secret, and is useful for accessing the field via an interface.
 func (v *__ReadAssignedSecretInput) GetSecret() string { return v.Secret }
 
+// __ReadAssignmentChangesInput is used internally by genqlient
+type __ReadAssignmentChangesInput struct {
+	Uid         string `json:"uid"`
+	Incarnation int64  `json:"incarnation"`
+	Since       string `json:"since"`
+}
+
+// GetUid returns __ReadAssignmentChangesInput.Uid, and is useful for accessing the field via an interface.
+func (v *__ReadAssignmentChangesInput) GetUid() string { return v.Uid }
+
+// GetIncarnation returns __ReadAssignmentChangesInput.Incarnation, and is useful for accessing the field via an interface.
+func (v *__ReadAssignmentChangesInput) GetIncarnation() int64 { return v.Incarnation }
+
+// GetSince returns __ReadAssignmentChangesInput.Since, and is useful for accessing the field via an interface.
+func (v *__ReadAssignmentChangesInput) GetSince() string { return v.Since }
+
 // __ReadAssignmentsInput is used internally by genqlient
 type __ReadAssignmentsInput struct {
 	Uid         string `json:"uid"`
@@ -12704,6 +13480,14 @@ func (v *__ReadPeersInput) GetUid() string { return v.Uid }
 // GetIncarnation returns __ReadPeersInput.Incarnation, and is useful for accessing the field via an interface.
 func (v *__ReadPeersInput) GetIncarnation() int64 { return v.Incarnation }
 
+// __ReadProjectFollowingInput is used internally by genqlient
+type __ReadProjectFollowingInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __ReadProjectFollowingInput.Name, and is useful for accessing the field via an interface.
+func (v *__ReadProjectFollowingInput) GetName() string { return v.Name }
+
 // __ReadProjectMoveInput is used internally by genqlient
 type __ReadProjectMoveInput struct {
 	Name string `json:"name"`
@@ -12711,6 +13495,22 @@ type __ReadProjectMoveInput struct {
 
 // GetName returns __ReadProjectMoveInput.Name, and is useful for accessing the field via an interface.
 func (v *__ReadProjectMoveInput) GetName() string { return v.Name }
+
+// __ReadRehearsalInput is used internally by genqlient
+type __ReadRehearsalInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __ReadRehearsalInput.Id, and is useful for accessing the field via an interface.
+func (v *__ReadRehearsalInput) GetId() string { return v.Id }
+
+// __ReadRehearsalLogInput is used internally by genqlient
+type __ReadRehearsalLogInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __ReadRehearsalLogInput.Id, and is useful for accessing the field via an interface.
+func (v *__ReadRehearsalLogInput) GetId() string { return v.Id }
 
 // __RecoverAppInput is used internally by genqlient
 type __RecoverAppInput struct {
@@ -12871,6 +13671,76 @@ func (v *__RegisterServiceInput) __premarshalJSON() (*__premarshal__RegisterServ
 		if err != nil {
 			return nil, fmt.Errorf(
 				"unable to marshal __RegisterServiceInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
+// __RehearseProjectInput is used internally by genqlient
+type __RehearseProjectInput struct {
+	Input model.RehearseProjectInput `json:"-"`
+}
+
+// GetInput returns __RehearseProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__RehearseProjectInput) GetInput() model.RehearseProjectInput { return v.Input }
+
+func (v *__RehearseProjectInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__RehearseProjectInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__RehearseProjectInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __RehearseProjectInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__RehearseProjectInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__RehearseProjectInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__RehearseProjectInput) __premarshalJSON() (*__premarshal__RehearseProjectInput, error) {
+	var retval __premarshal__RehearseProjectInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalRehearseProjectInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __RehearseProjectInput.Input: %w", err)
 		}
 	}
 	return &retval, nil
@@ -13829,6 +14699,14 @@ type __UncordonNodeInput struct {
 // GetId returns __UncordonNodeInput.Id, and is useful for accessing the field via an interface.
 func (v *__UncordonNodeInput) GetId() string { return v.Id }
 
+// __UnfollowProjectInput is used internally by genqlient
+type __UnfollowProjectInput struct {
+	Input model.UnfollowProjectInput `json:"input"`
+}
+
+// GetInput returns __UnfollowProjectInput.Input, and is useful for accessing the field via an interface.
+func (v *__UnfollowProjectInput) GetInput() model.UnfollowProjectInput { return v.Input }
+
 // __VerifyFeedInput is used internally by genqlient
 type __VerifyFeedInput struct {
 	Repair *bool `json:"repair"`
@@ -14397,6 +15275,9 @@ fragment Project on Project {
 	}
 	exceptions
 	isolated
+	copy {
+		... ProjectCopyFields
+	}
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -14421,6 +15302,57 @@ fragment AppliedProjectFields on AppliedProject {
 	}
 	notes
 	volumes
+	undoPoints {
+		version
+		before
+		status
+		statusReason
+		dataAt
+		expiresAt
+		retry
+		undone
+	}
+	undoVersion
+	undo {
+		version
+		dataAt
+		status
+		statusReason
+		changedSecrets
+		actor
+		createdAt
+		endedAt
+		jobs
+		volumes {
+			name
+			backup
+			restored
+			keptAs
+			reason
+			undecided
+		}
+	}
+}
+fragment ProjectCopyFields on ProjectCopy {
+	name
+	copyOf
+	version
+	dataAt
+	createdAt
+	expiresAt
+	actor
+	purpose
+	owner
+	status
+	statusReason
+	volumes {
+		name
+		from
+		backup
+		dataAt
+		size
+		node
+	}
 }
 `
 
@@ -15254,6 +16186,26 @@ fragment ProjectPlanFields on ProjectPlan {
 		avoid
 		acknowledge
 	}
+	backsUp
+	undo {
+		version
+		dataAt
+		status
+		statusReason
+		changedSecrets
+		actor
+		createdAt
+		endedAt
+		jobs
+		volumes {
+			name
+			backup
+			restored
+			keptAs
+			reason
+			undecided
+		}
+	}
 }
 `
 
@@ -15521,6 +16473,71 @@ func CancelProjectMove(
 	return data_, err_
 }
 
+// The mutation executed by CancelRehearsal.
+const CancelRehearsal_Operation = `
+mutation CancelRehearsal ($id: ID!) {
+	cancelRehearsal(input: {id:$id}) {
+		rehearsal {
+			... RehearsalFields
+		}
+	}
+}
+fragment RehearsalFields on Rehearsal {
+	id
+	project
+	copy
+	status
+	result
+	statusReason
+	apply
+	baseVersion
+	version
+	notApplied
+	images
+	dataAt
+	copyTime
+	controlTime
+	updateTime
+	migrationTime
+	actor
+	createdAt
+	endedAt
+	checks {
+		kind
+		app
+		host
+		before
+		after
+		passed
+	}
+}
+`
+
+func CancelRehearsal(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *CancelRehearsalResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "CancelRehearsal",
+		Query:  CancelRehearsal_Operation,
+		Variables: &__CancelRehearsalInput{
+			Id: id,
+		},
+	}
+
+	data_ = &CancelRehearsalResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by CancelVolumeJob.
 const CancelVolumeJob_Operation = `
 mutation CancelVolumeJob ($id: ID!) {
@@ -15578,6 +16595,73 @@ func CancelVolumeJob(
 	return data_, err_
 }
 
+// The mutation executed by CheckProjectTags.
+const CheckProjectTags_Operation = `
+mutation CheckProjectTags ($input: CheckProjectTagsInput!) {
+	checkProjectTags(input: $input) {
+		following {
+			... ProjectFollowingFields
+		}
+	}
+}
+fragment ProjectFollowingFields on ProjectFollowing {
+	project
+	schedule
+	timeZone
+	apply
+	actor
+	status
+	nextAt
+	lookedAt
+	problem
+	tags {
+		... FollowedTagFields
+	}
+	updates {
+		tags {
+			... FollowedTagFields
+		}
+		outcome
+		reason
+		rehearsalId
+		version
+		at
+	}
+}
+fragment FollowedTagFields on FollowedTag {
+	reference
+	apps
+	running
+	latest
+	rejected
+}
+`
+
+func CheckProjectTags(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.CheckProjectTagsInput,
+) (data_ *CheckProjectTagsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "CheckProjectTags",
+		Query:  CheckProjectTags_Operation,
+		Variables: &__CheckProjectTagsInput{
+			Input: input,
+		},
+	}
+
+	data_ = &CheckProjectTagsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by CloseProject.
 const CloseProject_Operation = `
 mutation CloseProject ($name: String!) {
@@ -15617,6 +16701,9 @@ fragment Project on Project {
 	}
 	exceptions
 	isolated
+	copy {
+		... ProjectCopyFields
+	}
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -15641,6 +16728,57 @@ fragment AppliedProjectFields on AppliedProject {
 	}
 	notes
 	volumes
+	undoPoints {
+		version
+		before
+		status
+		statusReason
+		dataAt
+		expiresAt
+		retry
+		undone
+	}
+	undoVersion
+	undo {
+		version
+		dataAt
+		status
+		statusReason
+		changedSecrets
+		actor
+		createdAt
+		endedAt
+		jobs
+		volumes {
+			name
+			backup
+			restored
+			keptAs
+			reason
+			undecided
+		}
+	}
+}
+fragment ProjectCopyFields on ProjectCopy {
+	name
+	copyOf
+	version
+	dataAt
+	createdAt
+	expiresAt
+	actor
+	purpose
+	owner
+	status
+	statusReason
+	volumes {
+		name
+		from
+		backup
+		dataAt
+		size
+		node
+	}
 }
 `
 
@@ -15658,6 +16796,76 @@ func CloseProject(
 	}
 
 	data_ = &CloseProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by CopyProject.
+const CopyProject_Operation = `
+mutation CopyProject ($input: CopyProjectInput!) {
+	copyProject(input: $input) {
+		plan {
+			... CopyPlanFields
+		}
+	}
+}
+fragment CopyPlanFields on CopyPlan {
+	copy {
+		... ProjectCopyFields
+	}
+	apps
+	dropped
+	warnings {
+		code
+		message
+		avoid
+		acknowledge
+	}
+}
+fragment ProjectCopyFields on ProjectCopy {
+	name
+	copyOf
+	version
+	dataAt
+	createdAt
+	expiresAt
+	actor
+	purpose
+	owner
+	status
+	statusReason
+	volumes {
+		name
+		from
+		backup
+		dataAt
+		size
+		node
+	}
+}
+`
+
+func CopyProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.CopyProjectInput,
+) (data_ *CopyProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "CopyProject",
+		Query:  CopyProject_Operation,
+		Variables: &__CopyProjectInput{
+			Input: input,
+		},
+	}
+
+	data_ = &CopyProjectResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -16947,6 +18155,73 @@ func Explain(
 	return data_, err_
 }
 
+// The mutation executed by FollowProject.
+const FollowProject_Operation = `
+mutation FollowProject ($input: FollowProjectInput!) {
+	followProject(input: $input) {
+		following {
+			... ProjectFollowingFields
+		}
+	}
+}
+fragment ProjectFollowingFields on ProjectFollowing {
+	project
+	schedule
+	timeZone
+	apply
+	actor
+	status
+	nextAt
+	lookedAt
+	problem
+	tags {
+		... FollowedTagFields
+	}
+	updates {
+		tags {
+			... FollowedTagFields
+		}
+		outcome
+		reason
+		rehearsalId
+		version
+		at
+	}
+}
+fragment FollowedTagFields on FollowedTag {
+	reference
+	apps
+	running
+	latest
+	rejected
+}
+`
+
+func FollowProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.FollowProjectInput,
+) (data_ *FollowProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "FollowProject",
+		Query:  FollowProject_Operation,
+		Variables: &__FollowProjectInput{
+			Input: input,
+		},
+	}
+
+	data_ = &FollowProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by ForceRemoveVolume.
 const ForceRemoveVolume_Operation = `
 mutation ForceRemoveVolume ($name: String!, $nodeId: ID) {
@@ -17446,6 +18721,9 @@ fragment Project on Project {
 	}
 	exceptions
 	isolated
+	copy {
+		... ProjectCopyFields
+	}
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -17470,6 +18748,57 @@ fragment AppliedProjectFields on AppliedProject {
 	}
 	notes
 	volumes
+	undoPoints {
+		version
+		before
+		status
+		statusReason
+		dataAt
+		expiresAt
+		retry
+		undone
+	}
+	undoVersion
+	undo {
+		version
+		dataAt
+		status
+		statusReason
+		changedSecrets
+		actor
+		createdAt
+		endedAt
+		jobs
+		volumes {
+			name
+			backup
+			restored
+			keptAs
+			reason
+			undecided
+		}
+	}
+}
+fragment ProjectCopyFields on ProjectCopy {
+	name
+	copyOf
+	version
+	dataAt
+	createdAt
+	expiresAt
+	actor
+	purpose
+	owner
+	status
+	statusReason
+	volumes {
+		name
+		from
+		backup
+		dataAt
+		size
+		node
+	}
 }
 `
 
@@ -18045,6 +19374,9 @@ fragment Project on Project {
 	}
 	exceptions
 	isolated
+	copy {
+		... ProjectCopyFields
+	}
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -18069,6 +19401,57 @@ fragment AppliedProjectFields on AppliedProject {
 	}
 	notes
 	volumes
+	undoPoints {
+		version
+		before
+		status
+		statusReason
+		dataAt
+		expiresAt
+		retry
+		undone
+	}
+	undoVersion
+	undo {
+		version
+		dataAt
+		status
+		statusReason
+		changedSecrets
+		actor
+		createdAt
+		endedAt
+		jobs
+		volumes {
+			name
+			backup
+			restored
+			keptAs
+			reason
+			undecided
+		}
+	}
+}
+fragment ProjectCopyFields on ProjectCopy {
+	name
+	copyOf
+	version
+	dataAt
+	createdAt
+	expiresAt
+	actor
+	purpose
+	owner
+	status
+	statusReason
+	volumes {
+		name
+		from
+		backup
+		dataAt
+		size
+		node
+	}
 }
 `
 
@@ -20338,6 +21721,9 @@ fragment Project on Project {
 	}
 	exceptions
 	isolated
+	copy {
+		... ProjectCopyFields
+	}
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -20362,6 +21748,57 @@ fragment AppliedProjectFields on AppliedProject {
 	}
 	notes
 	volumes
+	undoPoints {
+		version
+		before
+		status
+		statusReason
+		dataAt
+		expiresAt
+		retry
+		undone
+	}
+	undoVersion
+	undo {
+		version
+		dataAt
+		status
+		statusReason
+		changedSecrets
+		actor
+		createdAt
+		endedAt
+		jobs
+		volumes {
+			name
+			backup
+			restored
+			keptAs
+			reason
+			undecided
+		}
+	}
+}
+fragment ProjectCopyFields on ProjectCopy {
+	name
+	copyOf
+	version
+	dataAt
+	createdAt
+	expiresAt
+	actor
+	purpose
+	owner
+	status
+	statusReason
+	volumes {
+		name
+		from
+		backup
+		dataAt
+		size
+		node
+	}
 }
 `
 
@@ -20458,6 +21895,69 @@ func ListRegistryLogins(
 	}
 
 	data_ = &ListRegistryLoginsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by ListRehearsals.
+const ListRehearsals_Operation = `
+query ListRehearsals ($project: String!) {
+	rehearsals(project: $project) {
+		... RehearsalFields
+	}
+}
+fragment RehearsalFields on Rehearsal {
+	id
+	project
+	copy
+	status
+	result
+	statusReason
+	apply
+	baseVersion
+	version
+	notApplied
+	images
+	dataAt
+	copyTime
+	controlTime
+	updateTime
+	migrationTime
+	actor
+	createdAt
+	endedAt
+	checks {
+		kind
+		app
+		host
+		before
+		after
+		passed
+	}
+}
+`
+
+func ListRehearsals(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	project string,
+) (data_ *ListRehearsalsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListRehearsals",
+		Query:  ListRehearsals_Operation,
+		Variables: &__ListRehearsalsInput{
+			Project: project,
+		},
+	}
+
+	data_ = &ListRehearsalsResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -21437,6 +22937,9 @@ fragment Project on Project {
 	}
 	exceptions
 	isolated
+	copy {
+		... ProjectCopyFields
+	}
 }
 fragment AppliedProjectFields on AppliedProject {
 	source
@@ -21461,6 +22964,57 @@ fragment AppliedProjectFields on AppliedProject {
 	}
 	notes
 	volumes
+	undoPoints {
+		version
+		before
+		status
+		statusReason
+		dataAt
+		expiresAt
+		retry
+		undone
+	}
+	undoVersion
+	undo {
+		version
+		dataAt
+		status
+		statusReason
+		changedSecrets
+		actor
+		createdAt
+		endedAt
+		jobs
+		volumes {
+			name
+			backup
+			restored
+			keptAs
+			reason
+			undecided
+		}
+	}
+}
+fragment ProjectCopyFields on ProjectCopy {
+	name
+	copyOf
+	version
+	dataAt
+	createdAt
+	expiresAt
+	actor
+	purpose
+	owner
+	status
+	statusReason
+	volumes {
+		name
+		from
+		backup
+		dataAt
+		size
+		node
+	}
 }
 `
 
@@ -21776,6 +23330,26 @@ fragment ProjectPlanFields on ProjectPlan {
 		avoid
 		acknowledge
 	}
+	backsUp
+	undo {
+		version
+		dataAt
+		status
+		statusReason
+		changedSecrets
+		actor
+		createdAt
+		endedAt
+		jobs
+		volumes {
+			name
+			backup
+			restored
+			keptAs
+			reason
+			undecided
+		}
+	}
 }
 `
 
@@ -21795,6 +23369,74 @@ func PlanProject(
 	}
 
 	data_ = &PlanProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by PlanProjectCopy.
+const PlanProjectCopy_Operation = `
+query PlanProjectCopy ($input: CopyProjectInput!) {
+	planProjectCopy(input: $input) {
+		... CopyPlanFields
+	}
+}
+fragment CopyPlanFields on CopyPlan {
+	copy {
+		... ProjectCopyFields
+	}
+	apps
+	dropped
+	warnings {
+		code
+		message
+		avoid
+		acknowledge
+	}
+}
+fragment ProjectCopyFields on ProjectCopy {
+	name
+	copyOf
+	version
+	dataAt
+	createdAt
+	expiresAt
+	actor
+	purpose
+	owner
+	status
+	statusReason
+	volumes {
+		name
+		from
+		backup
+		dataAt
+		size
+		node
+	}
+}
+`
+
+func PlanProjectCopy(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.CopyProjectInput,
+) (data_ *PlanProjectCopyResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "PlanProjectCopy",
+		Query:  PlanProjectCopy_Operation,
+		Variables: &__PlanProjectCopyInput{
+			Input: input,
+		},
+	}
+
+	data_ = &PlanProjectCopyResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -21935,6 +23577,26 @@ fragment ProjectPlanFields on ProjectPlan {
 		avoid
 		acknowledge
 	}
+	backsUp
+	undo {
+		version
+		dataAt
+		status
+		statusReason
+		changedSecrets
+		actor
+		createdAt
+		endedAt
+		jobs
+		volumes {
+			name
+			backup
+			restored
+			keptAs
+			reason
+			undecided
+		}
+	}
 }
 `
 
@@ -22026,6 +23688,26 @@ fragment ProjectPlanFields on ProjectPlan {
 		message
 		avoid
 		acknowledge
+	}
+	backsUp
+	undo {
+		version
+		dataAt
+		status
+		statusReason
+		changedSecrets
+		actor
+		createdAt
+		endedAt
+		jobs
+		volumes {
+			name
+			backup
+			restored
+			keptAs
+			reason
+			undecided
+		}
 	}
 }
 `
@@ -22543,147 +24225,412 @@ func ReadAssignedSecret(
 	return data_, err_
 }
 
+// The query executed by ReadAssignmentChanges.
+const ReadAssignmentChanges_Operation = `
+query ReadAssignmentChanges ($uid: ID!, $incarnation: Int64!, $since: String!) {
+	assignmentChanges(uid: $uid, incarnation: $incarnation, since: $since) {
+		tag
+		complete
+		gone
+		assignments {
+			... AssignmentsFields
+		}
+	}
+}
+fragment AssignmentsFields on Assignments {
+	volumeTasks {
+		job
+		kind
+		key
+		now
+		service
+		retain
+		images
+		hooks {
+			service
+			volume
+			before
+			after
+		}
+		volumes {
+			name
+			backup
+			as
+			keptAs
+			temporary
+			volumeId
+		}
+		policy {
+			keep
+			keepDays
+			pause
+			before
+			after
+		}
+	}
+	epoch
+	desiredRevision
+	subnet
+	instances {
+		id
+		generation
+		machine
+		desired
+		ended
+		lease
+		startsOffline
+		project
+		app
+		name
+		baseImage
+		imageDigest
+		entrypoint
+		idle
+		capabilities
+		command
+		env
+		cpuLimit
+		memLimitMb
+		addr
+		volumes {
+			name
+			hostPath
+			path
+			readOnly
+			subpath
+			noCopy
+			createHostPath
+			tmpfs
+		}
+		diskLimitMb
+		drain
+		runtime {
+			... RuntimeFields
+		}
+		services {
+			id
+			generation
+			name
+			desired
+			ended
+			announced
+			deployUrl
+			sha256
+			command
+			env
+			user
+			dir
+			port
+			sharedPort
+			standby
+			appLog
+			release
+			publish {
+				port
+				protocol
+				address
+			}
+			checks {
+				name
+				kind
+				command
+				port
+				path
+				host
+				tls
+				skipVerify
+				status
+				body
+				interval
+				timeout
+				tries
+				pause
+				initialDelay
+				startPeriod
+				failAfter
+				passAfter
+			}
+			restart {
+				when
+				backoff
+				longest
+				attempts
+				window
+				onCheck
+			}
+			drain
+			missingEnv
+			stopSignal
+			runtime {
+				... RuntimeFields
+			}
+			record
+		}
+	}
+	removeVolumes
+	volumes {
+		name
+		id
+		new
+		mayBeEmpty
+		superseded
+	}
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
+	secrets {
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	namedSecrets {
+		name
+		path
+		id
+		uid
+		gid
+		mode
+	}
+	secretEnv {
+		variable
+		name
+		id
+	}
+	volumeFills {
+		volume
+		ids
+		transient
+		dataId
+		afterFailure
+	}
+	internal
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
+	aliases
+	networks
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
+	postStart {
+		command
+		user
+		dir
+		envPrefix
+	}
+	preStop {
+		command
+		user
+		dir
+		envPrefix
+	}
+	unsetEnv
+	refreshVolumes
+}
+`
+
+func ReadAssignmentChanges(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	uid string,
+	incarnation int64,
+	since string,
+) (data_ *ReadAssignmentChangesResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReadAssignmentChanges",
+		Query:  ReadAssignmentChanges_Operation,
+		Variables: &__ReadAssignmentChangesInput{
+			Uid:         uid,
+			Incarnation: incarnation,
+			Since:       since,
+		},
+	}
+
+	data_ = &ReadAssignmentChangesResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ReadAssignments.
 const ReadAssignments_Operation = `
 query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 	assignments(uid: $uid, incarnation: $incarnation) {
-		volumeTasks {
-			job
-			kind
-			key
-			now
+		... AssignmentsFields
+	}
+}
+fragment AssignmentsFields on Assignments {
+	volumeTasks {
+		job
+		kind
+		key
+		now
+		service
+		retain
+		images
+		hooks {
 			service
-			retain
-			images
-			hooks {
-				service
-				volume
-				before
-				after
-			}
-			volumes {
-				name
-				backup
-				as
-				keptAs
-				temporary
-				volumeId
-			}
-			policy {
-				keep
-				keepDays
-				pause
-				before
-				after
-			}
+			volume
+			before
+			after
 		}
-		epoch
-		desiredRevision
-		subnet
-		instances {
+		volumes {
+			name
+			backup
+			as
+			keptAs
+			temporary
+			volumeId
+		}
+		policy {
+			keep
+			keepDays
+			pause
+			before
+			after
+		}
+	}
+	epoch
+	desiredRevision
+	subnet
+	instances {
+		id
+		generation
+		machine
+		desired
+		ended
+		lease
+		startsOffline
+		project
+		app
+		name
+		baseImage
+		imageDigest
+		entrypoint
+		idle
+		capabilities
+		command
+		env
+		cpuLimit
+		memLimitMb
+		addr
+		volumes {
+			name
+			hostPath
+			path
+			readOnly
+			subpath
+			noCopy
+			createHostPath
+			tmpfs
+		}
+		diskLimitMb
+		drain
+		runtime {
+			... RuntimeFields
+		}
+		services {
 			id
 			generation
-			machine
+			name
 			desired
 			ended
-			lease
-			startsOffline
-			project
-			app
-			name
-			baseImage
-			imageDigest
-			entrypoint
-			idle
-			capabilities
+			announced
+			deployUrl
+			sha256
 			command
 			env
-			cpuLimit
-			memLimitMb
-			addr
-			volumes {
-				name
-				hostPath
-				path
-				readOnly
-				subpath
-				noCopy
-				createHostPath
-				tmpfs
+			user
+			dir
+			port
+			sharedPort
+			standby
+			appLog
+			release
+			publish {
+				port
+				protocol
+				address
 			}
-			diskLimitMb
+			checks {
+				name
+				kind
+				command
+				port
+				path
+				host
+				tls
+				skipVerify
+				status
+				body
+				interval
+				timeout
+				tries
+				pause
+				initialDelay
+				startPeriod
+				failAfter
+				passAfter
+			}
+			restart {
+				when
+				backoff
+				longest
+				attempts
+				window
+				onCheck
+			}
 			drain
+			missingEnv
+			stopSignal
 			runtime {
 				... RuntimeFields
 			}
-			services {
-				id
-				generation
-				name
-				desired
-				ended
-				announced
-				deployUrl
-				sha256
-				command
-				env
-				user
-				dir
-				port
-				sharedPort
-				standby
-				appLog
-				release
-				publish {
-					port
-					protocol
-					address
-				}
-				checks {
-					name
-					kind
-					command
-					port
-					path
-					host
-					tls
-					skipVerify
-					status
-					body
-					interval
-					timeout
-					tries
-					pause
-					initialDelay
-					startPeriod
-					failAfter
-					passAfter
-				}
-				restart {
-					when
-					backoff
-					longest
-					attempts
-					window
-					onCheck
-				}
-				drain
-				missingEnv
-				stopSignal
-				runtime {
-					... RuntimeFields
-				}
-				record
-			}
+			record
 		}
-		removeVolumes
-		volumes {
-			name
-			id
-			new
-			mayBeEmpty
-			superseded
-		}
+	}
+	removeVolumes
+	volumes {
+		name
+		id
+		new
+		mayBeEmpty
+		superseded
 	}
 }
 fragment RuntimeFields on Runtime {
@@ -23159,6 +25106,71 @@ func ReadPeers(
 	return data_, err_
 }
 
+// The query executed by ReadProjectFollowing.
+const ReadProjectFollowing_Operation = `
+query ReadProjectFollowing ($name: String!) {
+	projectFollowing(name: $name) {
+		... ProjectFollowingFields
+	}
+}
+fragment ProjectFollowingFields on ProjectFollowing {
+	project
+	schedule
+	timeZone
+	apply
+	actor
+	status
+	nextAt
+	lookedAt
+	problem
+	tags {
+		... FollowedTagFields
+	}
+	updates {
+		tags {
+			... FollowedTagFields
+		}
+		outcome
+		reason
+		rehearsalId
+		version
+		at
+	}
+}
+fragment FollowedTagFields on FollowedTag {
+	reference
+	apps
+	running
+	latest
+	rejected
+}
+`
+
+func ReadProjectFollowing(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *ReadProjectFollowingResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReadProjectFollowing",
+		Query:  ReadProjectFollowing_Operation,
+		Variables: &__ReadProjectFollowingInput{
+			Name: name,
+		},
+	}
+
+	data_ = &ReadProjectFollowingResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ReadProjectMove.
 const ReadProjectMove_Operation = `
 query ReadProjectMove ($name: String!) {
@@ -23213,6 +25225,101 @@ func ReadProjectMove(
 	}
 
 	data_ = &ReadProjectMoveResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by ReadRehearsal.
+const ReadRehearsal_Operation = `
+query ReadRehearsal ($id: ID!) {
+	rehearsal(id: $id) {
+		... RehearsalFields
+	}
+}
+fragment RehearsalFields on Rehearsal {
+	id
+	project
+	copy
+	status
+	result
+	statusReason
+	apply
+	baseVersion
+	version
+	notApplied
+	images
+	dataAt
+	copyTime
+	controlTime
+	updateTime
+	migrationTime
+	actor
+	createdAt
+	endedAt
+	checks {
+		kind
+		app
+		host
+		before
+		after
+		passed
+	}
+}
+`
+
+func ReadRehearsal(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *ReadRehearsalResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReadRehearsal",
+		Query:  ReadRehearsal_Operation,
+		Variables: &__ReadRehearsalInput{
+			Id: id,
+		},
+	}
+
+	data_ = &ReadRehearsalResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by ReadRehearsalLog.
+const ReadRehearsalLog_Operation = `
+query ReadRehearsalLog ($id: ID!) {
+	rehearsalLog(id: $id)
+}
+`
+
+func ReadRehearsalLog(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *ReadRehearsalLogResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReadRehearsalLog",
+		Query:  ReadRehearsalLog_Operation,
+		Variables: &__ReadRehearsalLogInput{
+			Id: id,
+		},
+	}
+
+	data_ = &ReadRehearsalLogResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -23852,6 +25959,71 @@ func RegisterService(
 	return data_, err_
 }
 
+// The mutation executed by RehearseProject.
+const RehearseProject_Operation = `
+mutation RehearseProject ($input: RehearseProjectInput!) {
+	rehearseProject(input: $input) {
+		rehearsal {
+			... RehearsalFields
+		}
+	}
+}
+fragment RehearsalFields on Rehearsal {
+	id
+	project
+	copy
+	status
+	result
+	statusReason
+	apply
+	baseVersion
+	version
+	notApplied
+	images
+	dataAt
+	copyTime
+	controlTime
+	updateTime
+	migrationTime
+	actor
+	createdAt
+	endedAt
+	checks {
+		kind
+		app
+		host
+		before
+		after
+		passed
+	}
+}
+`
+
+func RehearseProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.RehearseProjectInput,
+) (data_ *RehearseProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RehearseProject",
+		Query:  RehearseProject_Operation,
+		Variables: &__RehearseProjectInput{
+			Input: input,
+		},
+	}
+
+	data_ = &RehearseProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by ReleaseBrake.
 const ReleaseBrake_Operation = `
 mutation ReleaseBrake ($reason: String!) {
@@ -24378,6 +26550,26 @@ fragment ProjectPlanFields on ProjectPlan {
 		message
 		avoid
 		acknowledge
+	}
+	backsUp
+	undo {
+		version
+		dataAt
+		status
+		statusReason
+		changedSecrets
+		actor
+		createdAt
+		endedAt
+		jobs
+		volumes {
+			name
+			backup
+			restored
+			keptAs
+			reason
+			undecided
+		}
 	}
 }
 `
@@ -26577,6 +28769,26 @@ fragment ProjectPlanFields on ProjectPlan {
 		message
 		avoid
 		acknowledge
+	}
+	backsUp
+	undo {
+		version
+		dataAt
+		status
+		statusReason
+		changedSecrets
+		actor
+		createdAt
+		endedAt
+		jobs
+		volumes {
+			name
+			backup
+			restored
+			keptAs
+			reason
+			undecided
+		}
 	}
 }
 `
@@ -28931,6 +31143,73 @@ func UncordonNode(
 	return data_, err_
 }
 
+// The mutation executed by UnfollowProject.
+const UnfollowProject_Operation = `
+mutation UnfollowProject ($input: UnfollowProjectInput!) {
+	unfollowProject(input: $input) {
+		following {
+			... ProjectFollowingFields
+		}
+	}
+}
+fragment ProjectFollowingFields on ProjectFollowing {
+	project
+	schedule
+	timeZone
+	apply
+	actor
+	status
+	nextAt
+	lookedAt
+	problem
+	tags {
+		... FollowedTagFields
+	}
+	updates {
+		tags {
+			... FollowedTagFields
+		}
+		outcome
+		reason
+		rehearsalId
+		version
+		at
+	}
+}
+fragment FollowedTagFields on FollowedTag {
+	reference
+	apps
+	running
+	latest
+	rejected
+}
+`
+
+func UnfollowProject(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.UnfollowProjectInput,
+) (data_ *UnfollowProjectResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "UnfollowProject",
+		Query:  UnfollowProject_Operation,
+		Variables: &__UnfollowProjectInput{
+			Input: input,
+		},
+	}
+
+	data_ = &UnfollowProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by VerifyFeed.
 const VerifyFeed_Operation = `
 mutation VerifyFeed ($repair: Boolean) {
@@ -30443,6 +32722,36 @@ fragment AppliedProjectFields on AppliedProject {
 	}
 	notes
 	volumes
+	undoPoints {
+		version
+		before
+		status
+		statusReason
+		dataAt
+		expiresAt
+		retry
+		undone
+	}
+	undoVersion
+	undo {
+		version
+		dataAt
+		status
+		statusReason
+		changedSecrets
+		actor
+		createdAt
+		endedAt
+		jobs
+		volumes {
+			name
+			backup
+			restored
+			keptAs
+			reason
+			undecided
+		}
+	}
 }
 `
 

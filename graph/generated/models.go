@@ -138,6 +138,20 @@ type CancelProjectMovePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The input of `cancelRehearsal`.
+type CancelRehearsalInput struct {
+	// The id of the rehearsal.
+	ID string `json:"id"`
+}
+
+// The result of `cancelRehearsal`.
+type CancelRehearsalPayload struct {
+	// The rehearsal.
+	Rehearsal *model.Rehearsal `json:"rehearsal,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The input of `cancelVolumeJob`.
 type CancelVolumeJobInput struct {
 	// The id of the job.
@@ -152,6 +166,14 @@ type CancelVolumeJobPayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `checkProjectTags`.
+type CheckProjectTagsPayload struct {
+	// The state after the change.
+	Following *model.ProjectFollowing `json:"following,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The input of `closeProject`.
 type CloseProjectInput struct {
 	// The name of the project.
@@ -162,6 +184,14 @@ type CloseProjectInput struct {
 type CloseProjectPayload struct {
 	// The project.
 	Project *model.Project `json:"project,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `copyProject`.
+type CopyProjectPayload struct {
+	// What the request has begun. For a repeated request it has only the copy.
+	Plan *model.CopyPlan `json:"plan,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -294,6 +324,14 @@ type EnableEncryptionInput struct {
 	Plan *bool `json:"plan,omitempty"`
 }
 
+// The result of `followProject`.
+type FollowProjectPayload struct {
+	// The state after the change.
+	Following *model.ProjectFollowing `json:"following,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The node to forget.
 type ForgetNodeInput struct {
 	// The id or uid of the node.
@@ -373,6 +411,7 @@ type LaunchOneOffInput struct {
 	RequestID *string `json:"requestId,omitempty"`
 	// All settings for this instance, as with `replace`, in place of those of the current release. The app does not change.
 	// `name` and `project` are ignored, and a size that is not given is that of an applied project.
+	// The instance gets no anonymous volumes, and finds the files of the image at their paths.
 	Settings *model.DeployAppInput `json:"settings,omitempty"`
 }
 
@@ -512,6 +551,22 @@ type RegisterPayload struct {
 type RegisterServicePayload struct {
 	// The service.
 	Service *model.Service `json:"service,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `rehearseCompose`.
+type RehearseComposePayload struct {
+	// The rehearsal.
+	Rehearsal *model.Rehearsal `json:"rehearsal,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `rehearseProject`.
+type RehearseProjectPayload struct {
+	// The rehearsal.
+	Rehearsal *model.Rehearsal `json:"rehearsal,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -1194,6 +1249,14 @@ type UncordonNodeInput struct {
 type UncordonNodePayload struct {
 	// The node.
 	Node *model.Node `json:"node,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `unfollowProject`.
+type UnfollowProjectPayload struct {
+	// The state after the change.
+	Following *model.ProjectFollowing `json:"following,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }

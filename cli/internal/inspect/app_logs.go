@@ -22,7 +22,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const appLogsLong = `Print the output of an app, merged by time. Each line starts with the name of its replica.
+const appLogsLong = `Print the log of an app, merged by time. Each line starts with the name of its replica.
 The log includes former replicas and failed releases: by default, each node keeps 100 MiB
 of an app for 7 days. If a node does not answer, a message on standard error says so.
 
@@ -38,7 +38,7 @@ const appLogsExamples = `  muster app logs web -f --tail 20
 // AppLogsCommand returns `muster app logs`.
 func AppLogsCommand(cli *kit.CLI) *cobra.Command {
 	c := LogsCommand(cli, "APP")
-	c.Short, c.Long = "Print the output of all replicas", appLogsLong
+	c.Short, c.Long = "Print the log of all replicas", appLogsLong
 	c.Example = appLogsExamples
 	return c
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const logsLong = `Print the output of an app, a service or an instance.
+const logsLong = `Print the log of an app, a service or an instance.
 
 The log of an app has the lines of its present and former replicas, merged by time; see
 muster app logs --help. Only apps and replicas support --since, --until, --release,
@@ -57,7 +57,7 @@ func LogsCommand(cli *kit.CLI, of string) *cobra.Command {
 		what = "the id or name of an instance, a service or an app"
 	}
 	c := &cobra.Command{
-		Use: "logs " + of, Short: "Print the output of an app, a service or an instance",
+		Use: "logs " + of, Short: "Print the log of an app, a service or an instance",
 		Long: logsLong, Example: logsExamples,
 		Args:        kit.ExactArgs(1, what),
 		Annotations: kit.Ignores("no-color"),

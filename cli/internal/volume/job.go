@@ -135,7 +135,7 @@ func printKept(ctx context.Context, w io.Writer, api *client.Client, o model.Job
 
 func volumeJobsCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "jobs", Short: "List running and recent backups, restores and verifications",
+		Use: "jobs", Short: "List running and recent backups, restores and test restores",
 		Args: kit.ExactArgs(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			api, err := cli.Connect()
@@ -153,7 +153,8 @@ func volumeJobsCommand(cli *kit.CLI) *cobra.Command {
 
 func volumeCancelCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "cancel JOB", Short: "Cancel a backup, restore or verification", Args: kit.ExactArgs(1, "the id of a job"),
+		Use: "cancel JOB", Short: "Cancel a backup, restore or test restore",
+		Args: kit.ExactArgs(1, "an id from muster volume jobs"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return runJob(c.Context(), cli, true, (*client.Client).CancelVolumeJob, args[0])
 		},

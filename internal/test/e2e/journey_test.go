@@ -49,6 +49,7 @@ func (j *journey) runSteps() {
 	j.step("drain", j.drainFirstHost)
 	j.step("spread again", j.spreadShop)
 	j.step("back up", j.backUpDatabases)
+	j.step("rehearse and undo", func() { rehearseAndUndo(j.t, j.muster) })
 	j.outage("a boot without the data disk", j.bootWithoutDisk)
 	j.outage("lose a host and recover", j.loseSecondHost)
 	j.checkHardening()

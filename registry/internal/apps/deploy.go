@@ -290,7 +290,7 @@ func (r *Area) merge(
 	if a.Backup = in.BackupOnto(a.Backup); in.BackupEvery != nil && *in.BackupEvery > 0 && !release.HasVolumes() &&
 		a.Member == nil {
 		return nil, model.InvalidField("backupEvery",
-			"the app has no volume to back up; host directories do not count")
+			"the app has no volume to back up; host paths do not count")
 	}
 	if in.Replicas != nil {
 		a.Replicas = *in.Replicas

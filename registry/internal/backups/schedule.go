@@ -169,7 +169,7 @@ func (r *Area) reconcileSet(ctx context.Context, set volumes.Set) {
 
 func noteRefusal(v View, w *Writes, set volumes.Set, note func(*model.VolumeRecord)) {
 	for _, name := range set.BackedUp {
-		volumes.ChangeRecord(v, w, name, "a scheduled job cannot start", note)
+		volumes.ChangeRecord(v, w, name, "a scheduled backup or test cannot start", note)
 	}
 }
 

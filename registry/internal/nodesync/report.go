@@ -146,7 +146,7 @@ func (r *Area) ignore(n *model.Node, m *model.InstanceReportInput, why string) {
 		"generation", m.Generation, "status", m.Status, "reason", why)
 }
 
-// foundOn returns an UNKNOWN instance with a new id for a machine that this registry did not launch. It is kept until
+// foundOn returns an UNKNOWN instance with a new id for a machine that this server did not launch. It is kept until
 // an operator decides about it.
 func (r *Area) foundOn(n *model.Node, m *model.InstanceReportInput, id model.InstanceID) *model.Instance {
 	reservation := r.recordedReservation(m)
@@ -172,7 +172,7 @@ func (r *Area) observe(w *Writes, n *model.Node, i *model.Instance, m *model.Ins
 	case m.Generation < i.Generation || i.Status == model.Terminating || i.Status == model.Unknown:
 		return // the agent has not applied the desired state yet, or an operator has yet to decide about the instance
 	case m.Generation > i.Generation:
-		r.ignore(n, m, "its generation is newer than the registry's")
+		r.ignore(n, m, "its generation is newer than the server's")
 		return
 	case s == "":
 		r.ignore(n, m, "its status is "+string(i.Status)+" here")

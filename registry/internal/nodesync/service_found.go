@@ -11,7 +11,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// finder stores the services that a node reports although this registry did not deploy them.
+// finder stores the services that a node reports although this server did not deploy them.
 type finder struct {
 	r    *Area
 	v    View

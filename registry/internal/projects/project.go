@@ -148,7 +148,7 @@ func (r *Area) Exceptions(p *model.Project) []string {
 		}
 	}
 	slices.Sort(found)
-	machines := "the nodes, and other hosts with a route to instances"
+	machines := "the nodes, and other machines with a route to instances"
 	if core.RefusesOutsiders(v, p.Closed) {
 		machines = "the nodes"
 	}

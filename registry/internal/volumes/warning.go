@@ -57,7 +57,7 @@ func (c *Review) separateAdvice(m replicaMount) string {
 // describe names the source of a mount.
 func (m replicaMount) describe() string {
 	if m.Name == "" {
-		return "the host directory " + m.HostPath
+		return "the host path " + m.HostPath
 	}
 	if m.Subpath != "" {
 		return "the volume " + m.Name + " (subpath " + m.Subpath + ")"

@@ -433,7 +433,10 @@ export type ChangeKind =
   | 'ALERT_SILENCE'
   | 'SETTING'
   | 'PROBLEM'
-  | 'PROJECT_VARIABLE';
+  | 'PROJECT_VARIABLE'
+  | 'PROJECT_COPY'
+  | 'REHEARSAL'
+  | 'PROJECT_FOLLOWING';
 
 export type EventType = 'PRESENT' | 'SYNCED' | 'CHANGE' | 'PROGRESS';
 
@@ -614,6 +617,7 @@ export type ApplyProjectInput = {
   requestId?: InputMaybe<Scalars['String']['input']>;
   checkout?: InputMaybe<CheckoutInput>;
   restart?: InputMaybe<RestartProjectInput>;
+  backup?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type ProjectAppInput = {
@@ -623,6 +627,7 @@ export type ProjectAppInput = {
   skip?: InputMaybe<Scalars['Boolean']['input']>;
   recreate?: InputMaybe<Scalars['Boolean']['input']>;
   renewVolumes?: InputMaybe<Scalars['Boolean']['input']>;
+  rehearsalCheck?: InputMaybe<Array<Scalars['String']['input']>>;
 };
 
 export type RollbackProjectInput = {
@@ -630,6 +635,7 @@ export type RollbackProjectInput = {
   version?: InputMaybe<Scalars['Int']['input']>;
   runOneShots?: InputMaybe<Scalars['Boolean']['input']>;
   requestId?: InputMaybe<Scalars['String']['input']>;
+  withData?: InputMaybe<UndoInput>;
 };
 
 export type RemoveProjectInput = {
@@ -650,6 +656,7 @@ export type ApplyComposeInput = {
   takeOver?: InputMaybe<Scalars['Boolean']['input']>;
   close?: InputMaybe<Scalars['Boolean']['input']>;
   requestId?: InputMaybe<Scalars['String']['input']>;
+  backup?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type ComposeHostInput = {
@@ -984,6 +991,8 @@ export type ReportInstancesInput = {
   instances: Array<InstanceReportInput>;
   volumeTasks?: InputMaybe<Array<VolumeTaskResultInput>>;
   volumeDirectories?: InputMaybe<Array<VolumeDirectoryInput>>;
+  since?: Scalars['Int64']['input'];
+  gone?: InputMaybe<Array<Scalars['String']['input']>>;
 };
 
 export type InstanceReportInput = {
@@ -1456,6 +1465,75 @@ export type GrantAccessKeyInput = {
   id: Scalars['ID']['input'];
   add?: InputMaybe<Array<Scalars['String']['input']>>;
   remove?: InputMaybe<Array<Scalars['String']['input']>>;
+};
+
+export type UndoInput = {
+  restore?: InputMaybe<Array<Scalars['String']['input']>>;
+  keep?: InputMaybe<Array<Scalars['String']['input']>>;
+  baseVersion?: InputMaybe<Scalars['Int']['input']>;
+};
+
+export type UndoStatus = 'PLANNED' | 'DOWNLOADING' | 'STOPPING' | 'SWITCHING' | 'SUCCEEDED' | 'FAILED';
+
+export type CopyProjectInput = {
+  name: Scalars['String']['input'];
+  as: Scalars['String']['input'];
+  at?: InputMaybe<Scalars['Time']['input']>;
+  lifetime?: InputMaybe<Scalars['Duration']['input']>;
+  without?: InputMaybe<Array<Scalars['String']['input']>>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type CopyPurpose = 'REQUESTED' | 'REHEARSAL' | 'TEST_RESTORE';
+
+export type CopyStatus = 'RESTORING' | 'STARTED' | 'FAILED' | 'REMOVING';
+
+export type RehearsalStatus = 'COPYING' | 'CONTROL' | 'TRYING' | 'REMOVING' | 'ENDED';
+
+export type RehearsalResult = 'PENDING' | 'PASSED' | 'FAILED' | 'INCONCLUSIVE' | 'CANCELLED';
+
+export type RehearsalCheckKind = 'READY' | 'ONE_SHOT' | 'STABLE' | 'HOST' | 'COMMAND';
+
+export type RehearsalOptions = {
+  only?: InputMaybe<Scalars['Boolean']['input']>;
+  without?: InputMaybe<Array<Scalars['String']['input']>>;
+  timeout?: InputMaybe<Scalars['Duration']['input']>;
+};
+
+export type RehearseProjectInput = {
+  update: ApplyProjectInput;
+  options?: InputMaybe<RehearsalOptions>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type RehearseComposeInput = {
+  update: ApplyComposeInput;
+  options?: InputMaybe<RehearsalOptions>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type CancelRehearsalInput = {
+  id: Scalars['ID']['input'];
+};
+
+export type FollowingStatus = 'IDLE' | 'LOOKING' | 'REHEARSING' | 'UPDATING';
+
+export type TagUpdateOutcome = 'PENDING' | 'PASSED' | 'APPLIED' | 'FAILED' | 'INCONCLUSIVE' | 'ROLLED_BACK';
+
+export type FollowProjectInput = {
+  name: Scalars['String']['input'];
+  schedule: Scalars['String']['input'];
+  timeZone?: InputMaybe<Scalars['String']['input']>;
+  apply?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type UnfollowProjectInput = {
+  name: Scalars['String']['input'];
+};
+
+export type CheckProjectTagsInput = {
+  name: Scalars['String']['input'];
+  apply?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type BackupReportQueryVariables = Exact<{ [key: string]: never }>;
@@ -2751,6 +2829,17 @@ export type SearchNamesQuery = {
 
 export type ProjectSummaryFragment = {
   name: string;
+  copy?: {
+    name: string;
+    copyOf: string;
+    version: number;
+    dataAt?: string | null;
+    expiresAt: string;
+    purpose: CopyPurpose;
+    owner: string;
+    status: CopyStatus;
+    statusReason: string;
+  } | null;
   applied?: { status: ProjectStatus; version: number } | null;
   versions: Array<{ createdAt: string }>;
   apps: Array<{ id: string; name: string; state: string; severity: Severity; replicas: number; readyReplicas: number }>;
@@ -2765,6 +2854,17 @@ export type ProjectListQuery = {
     edges: Array<{
       node: {
         name: string;
+        copy?: {
+          name: string;
+          copyOf: string;
+          version: number;
+          dataAt?: string | null;
+          expiresAt: string;
+          purpose: CopyPurpose;
+          owner: string;
+          status: CopyStatus;
+          statusReason: string;
+        } | null;
         applied?: { status: ProjectStatus; version: number } | null;
         versions: Array<{ createdAt: string }>;
         apps: Array<{
@@ -2790,12 +2890,33 @@ export type ProjectPageQuery = {
     closed: boolean;
     allowed: Array<string>;
     name: string;
+    copies: Array<{
+      name: string;
+      copyOf: string;
+      version: number;
+      dataAt?: string | null;
+      expiresAt: string;
+      purpose: CopyPurpose;
+      owner: string;
+      status: CopyStatus;
+      statusReason: string;
+    }>;
     applied?: {
       source: string;
       formerVersion: number;
+      undoVersion: number;
       volumes: Array<string>;
       status: ProjectStatus;
       version: number;
+      undoPoints: Array<{ version: number; status: VolumeJobStatus }>;
+      undo?: {
+        version: number;
+        dataAt: string;
+        status: UndoStatus;
+        statusReason: string;
+        changedSecrets: Array<string>;
+        volumes: Array<{ name: string; restored: boolean; keptAs: string; reason: string; undecided: boolean }>;
+      } | null;
       binds: Array<{ volume: string }>;
     } | null;
     versions: Array<{
@@ -2833,6 +2954,17 @@ export type ProjectPageQuery = {
         ports: Array<{ port: number; target: number; count: number; protocol: PortProtocol }>;
       }>;
     }>;
+    copy?: {
+      name: string;
+      copyOf: string;
+      version: number;
+      dataAt?: string | null;
+      expiresAt: string;
+      purpose: CopyPurpose;
+      owner: string;
+      status: CopyStatus;
+      statusReason: string;
+    } | null;
   } | null;
 };
 
@@ -2863,6 +2995,7 @@ export type ProjectEffectFragment = {
   changed: boolean;
   takesOver: string;
   closes: string;
+  backsUp: Array<string>;
   warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
   jobs: Array<{ name: string; action: AppAction; nextTimes: Array<string> }>;
   volumes: Array<{ name: string; deleted: boolean; reason: string }>;
@@ -2904,6 +3037,7 @@ export type PlanComposeQuery = {
       changed: boolean;
       takesOver: string;
       closes: string;
+      backsUp: Array<string>;
       warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
       jobs: Array<{ name: string; action: AppAction; nextTimes: Array<string> }>;
       volumes: Array<{ name: string; deleted: boolean; reason: string }>;
@@ -2943,6 +3077,15 @@ export type PlanProjectRollbackQuery = {
     changed: boolean;
     takesOver: string;
     closes: string;
+    backsUp: Array<string>;
+    undo?: {
+      version: number;
+      dataAt: string;
+      status: UndoStatus;
+      statusReason: string;
+      changedSecrets: Array<string>;
+      volumes: Array<{ name: string; restored: boolean; keptAs: string; reason: string; undecided: boolean }>;
+    } | null;
     warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
     jobs: Array<{ name: string; action: AppAction; nextTimes: Array<string> }>;
     volumes: Array<{ name: string; deleted: boolean; reason: string }>;
@@ -2971,6 +3114,7 @@ export type PlanProjectRemovalQuery = {
     changed: boolean;
     takesOver: string;
     closes: string;
+    backsUp: Array<string>;
     warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
     jobs: Array<{ name: string; action: AppAction; nextTimes: Array<string> }>;
     volumes: Array<{ name: string; deleted: boolean; reason: string }>;
@@ -3049,6 +3193,192 @@ export type SetProjectVariablesMutationVariables = Exact<{
 }>;
 
 export type SetProjectVariablesMutation = { setProjectVariables?: { changed: Array<string> } | null };
+
+export type CopyFactsFragment = {
+  name: string;
+  copyOf: string;
+  version: number;
+  dataAt?: string | null;
+  expiresAt: string;
+  purpose: CopyPurpose;
+  owner: string;
+  status: CopyStatus;
+  statusReason: string;
+};
+
+export type UndoFactsFragment = {
+  version: number;
+  dataAt: string;
+  status: UndoStatus;
+  statusReason: string;
+  changedSecrets: Array<string>;
+  volumes: Array<{ name: string; restored: boolean; keptAs: string; reason: string; undecided: boolean }>;
+};
+
+export type RehearsalSummaryFragment = {
+  id: string;
+  status: RehearsalStatus;
+  result: RehearsalResult;
+  statusReason: string;
+  version: number;
+  notApplied: string;
+  actor: string;
+  createdAt: string;
+};
+
+export type CopyNamesQueryVariables = Exact<{
+  after?: InputMaybe<Scalars['String']['input']>;
+}>;
+
+export type CopyNamesQuery = {
+  projects?: {
+    edges: Array<{ node: { name: string; copy?: { copyOf: string } | null } }>;
+    pageInfo: { hasNextPage: boolean; endCursor?: string | null };
+  } | null;
+};
+
+export type PlanProjectCopyQueryVariables = Exact<{
+  input: CopyProjectInput;
+}>;
+
+export type PlanProjectCopyQuery = {
+  planProjectCopy?: {
+    apps: Array<string>;
+    dropped: Array<string>;
+    copy: {
+      name: string;
+      copyOf: string;
+      version: number;
+      dataAt?: string | null;
+      expiresAt: string;
+      purpose: CopyPurpose;
+      owner: string;
+      status: CopyStatus;
+      statusReason: string;
+      volumes: Array<{ from: string; backup: string; size: number }>;
+    };
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+  } | null;
+};
+
+export type CopyProjectMutationVariables = Exact<{
+  input: CopyProjectInput;
+}>;
+
+export type CopyProjectMutation = { copyProject?: { revision: number } | null };
+
+export type RehearsalListQueryVariables = Exact<{
+  project: Scalars['String']['input'];
+}>;
+
+export type RehearsalListQuery = {
+  rehearsals: Array<{
+    id: string;
+    status: RehearsalStatus;
+    result: RehearsalResult;
+    statusReason: string;
+    version: number;
+    notApplied: string;
+    actor: string;
+    createdAt: string;
+  }>;
+};
+
+export type RehearsalPageQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type RehearsalPageQuery = {
+  rehearsal?: {
+    project: string;
+    copy: string;
+    apply: boolean;
+    baseVersion: number;
+    dataAt?: string | null;
+    copyTime: string;
+    controlTime: string;
+    updateTime: string;
+    migrationTime: string;
+    id: string;
+    status: RehearsalStatus;
+    result: RehearsalResult;
+    statusReason: string;
+    version: number;
+    notApplied: string;
+    actor: string;
+    createdAt: string;
+    checks: Array<{
+      kind: RehearsalCheckKind;
+      app: string;
+      host: string;
+      before: string;
+      after: string;
+      passed: boolean;
+    }>;
+  } | null;
+};
+
+export type RehearsalLogQueryVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type RehearsalLogQuery = { rehearsalLog?: string | null };
+
+export type RehearseComposeMutationVariables = Exact<{
+  input: RehearseComposeInput;
+}>;
+
+export type RehearseComposeMutation = { rehearseCompose?: { rehearsal?: { id: string } | null } | null };
+
+export type CancelRehearsalMutationVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type CancelRehearsalMutation = { cancelRehearsal?: { revision: number } | null };
+
+export type FollowedTagsQueryVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type FollowedTagsQuery = {
+  projectFollowing?: {
+    schedule: string;
+    timeZone: string;
+    apply: boolean;
+    status: FollowingStatus;
+    nextAt?: string | null;
+    lookedAt?: string | null;
+    problem: string;
+    tags: Array<{ reference: string; apps: Array<string>; running: string; latest: string; rejected: boolean }>;
+    updates: Array<{
+      outcome: TagUpdateOutcome;
+      reason: string;
+      rehearsalId: string;
+      version: number;
+      at: string;
+      tags: Array<{ apps: Array<string> }>;
+    }>;
+  } | null;
+};
+
+export type FollowProjectMutationVariables = Exact<{
+  input: FollowProjectInput;
+}>;
+
+export type FollowProjectMutation = { followProject?: { revision: number } | null };
+
+export type UnfollowProjectMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type UnfollowProjectMutation = { unfollowProject?: { revision: number } | null };
+
+export type CheckProjectTagsMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+  apply: Scalars['Boolean']['input'];
+}>;
+
+export type CheckProjectTagsMutation = { checkProjectTags?: { revision: number } | null };
 
 export type ImageListQueryVariables = Exact<{
   after?: InputMaybe<Scalars['String']['input']>;
@@ -3896,12 +4226,12 @@ export const SearchNames: Operation<SearchNamesQuery, SearchNamesQueryVariables>
   role: 'VIEWER',
 };
 export const ProjectList: Operation<ProjectListQuery, ProjectListQueryVariables> = {
-  text: 'fragment ProjectSummary on Project {\n  name\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($after: String) {\n  projects(first: 20, after: $after) {\n    edges {\n      node {\n        ...ProjectSummary\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'fragment ProjectSummary on Project {\n  name\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 20, after: $after) {\n      edges {\n        node {\n          ...ProjectSummary\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'fragment ProjectSummary on Project {\n  name\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($after: String) {\n  projects(first: 20, after: $after) {\n    edges {\n      node {\n        ...ProjectSummary\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}',
+  past: 'fragment ProjectSummary on Project {\n  name\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectList($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 20, after: $after) {\n      edges {\n        node {\n          ...ProjectSummary\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}',
   role: 'VIEWER',
 };
 export const ProjectPage: Operation<ProjectPageQuery, ProjectPageQueryVariables> = {
-  text: 'fragment ProjectSummary on Project {\n  name\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectPage($name: String!) {\n  project(name: $name) {\n    ...ProjectSummary\n    closed\n    allowed\n    applied {\n      source\n      formerVersion\n      volumes\n      binds {\n        volume\n      }\n    }\n    versions {\n      number\n      rollbackOf\n      completed\n      actor\n      commit {\n        hash\n        subject\n        clean\n      }\n      apps {\n        name\n        release\n        replicas\n      }\n    }\n    apps {\n      desired\n      stateReason\n      reasonCode\n      targetRelease\n      latestRelease\n      member {\n        dependsOn {\n          app\n        }\n      }\n      hosts {\n        url\n        status\n        state\n        stateReason\n        redirectTo\n      }\n      releases {\n        number\n        status\n        statusReason\n        output\n        spec {\n          image\n          volumes {\n            name\n            hostPath\n            path\n            readOnly\n          }\n        }\n      }\n      services {\n        id\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n      }\n    }\n  }\n}',
+  text: 'fragment ProjectSummary on Project {\n  name\n  copy {\n    ...CopyFacts\n  }\n  applied {\n    status\n    version\n  }\n  versions {\n    createdAt\n  }\n  apps {\n    id\n    name\n    state\n    severity\n    replicas\n    readyReplicas\n  }\n}\n\nquery ProjectPage($name: String!) {\n  project(name: $name) {\n    ...ProjectSummary\n    closed\n    allowed\n    copies {\n      ...CopyFacts\n    }\n    applied {\n      source\n      formerVersion\n      undoVersion\n      undoPoints {\n        version\n        status\n      }\n      undo {\n        ...UndoFacts\n      }\n      volumes\n      binds {\n        volume\n      }\n    }\n    versions {\n      number\n      rollbackOf\n      completed\n      actor\n      commit {\n        hash\n        subject\n        clean\n      }\n      apps {\n        name\n        release\n        replicas\n      }\n    }\n    apps {\n      desired\n      stateReason\n      reasonCode\n      targetRelease\n      latestRelease\n      member {\n        dependsOn {\n          app\n        }\n      }\n      hosts {\n        url\n        status\n        state\n        stateReason\n        redirectTo\n      }\n      releases {\n        number\n        status\n        statusReason\n        output\n        spec {\n          image\n          volumes {\n            name\n            hostPath\n            path\n            readOnly\n          }\n        }\n      }\n      services {\n        id\n        ports {\n          port\n          target\n          count\n          protocol\n        }\n      }\n    }\n  }\n}\n\nfragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}\n\nfragment UndoFacts on ProjectUndo {\n  version\n  dataAt\n  status\n  statusReason\n  changedSecrets\n  volumes {\n    name\n    restored\n    keptAs\n    reason\n    undecided\n  }\n}',
   past: null,
   role: 'VIEWER',
 };
@@ -3911,7 +4241,7 @@ export const ProjectVolumes: Operation<ProjectVolumesQuery, ProjectVolumesQueryV
   role: 'VIEWER',
 };
 export const PlanCompose: Operation<PlanComposeQuery, PlanComposeQueryVariables> = {
-  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanCompose($input: ApplyComposeInput!) {\n  planCompose(input: $input) {\n    name\n    risks\n    missingImages\n    staleImages\n    serverVariables\n    findings {\n      file\n      line\n      key\n      refused\n      message\n    }\n    services {\n      app\n      image\n      ports\n      hosts\n      dependsOn\n    }\n    plan {\n      ...ProjectEffect\n    }\n  }\n}',
+  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  backsUp\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanCompose($input: ApplyComposeInput!) {\n  planCompose(input: $input) {\n    name\n    risks\n    missingImages\n    staleImages\n    serverVariables\n    findings {\n      file\n      line\n      key\n      refused\n      message\n    }\n    services {\n      app\n      image\n      ports\n      hosts\n      dependsOn\n    }\n    plan {\n      ...ProjectEffect\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -3921,12 +4251,12 @@ export const ComposeSource: Operation<ComposeSourceQuery, ComposeSourceQueryVari
   role: 'OPERATOR',
 };
 export const PlanProjectRollback: Operation<PlanProjectRollbackQuery, PlanProjectRollbackQueryVariables> = {
-  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanProjectRollback($input: RollbackProjectInput!) {\n  planProjectRollback(input: $input) {\n    ...ProjectEffect\n  }\n}',
+  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  backsUp\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanProjectRollback($input: RollbackProjectInput!) {\n  planProjectRollback(input: $input) {\n    undo {\n      ...UndoFacts\n    }\n    ...ProjectEffect\n  }\n}\n\nfragment UndoFacts on ProjectUndo {\n  version\n  dataAt\n  status\n  statusReason\n  changedSecrets\n  volumes {\n    name\n    restored\n    keptAs\n    reason\n    undecided\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
 export const PlanProjectRemoval: Operation<PlanProjectRemovalQuery, PlanProjectRemovalQueryVariables> = {
-  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanProjectRemoval($input: RemoveProjectInput!) {\n  planProjectRemoval(input: $input) {\n    ...ProjectEffect\n  }\n}',
+  text: 'fragment ProjectEffect on ProjectPlan {\n  baseVersion\n  version\n  changed\n  takesOver\n  closes\n  backsUp\n  warnings {\n    code\n    message\n    avoid\n    acknowledge\n  }\n  jobs {\n    name\n    action\n    nextTimes\n  }\n  volumes {\n    name\n    deleted\n    reason\n  }\n  apps {\n    name\n    action\n    reason\n    plan {\n      changes {\n        field\n        from\n        to\n      }\n      placements {\n        action\n        node\n        reason\n      }\n      volumes {\n        path\n        volume\n        use\n      }\n      warnings {\n        code\n        message\n        avoid\n        acknowledge\n      }\n    }\n  }\n}\n\nquery PlanProjectRemoval($input: RemoveProjectInput!) {\n  planProjectRemoval(input: $input) {\n    ...ProjectEffect\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -3967,6 +4297,66 @@ export const ProjectVariableList: Operation<ProjectVariableListQuery, ProjectVar
 };
 export const SetProjectVariables: Operation<SetProjectVariablesMutation, SetProjectVariablesMutationVariables> = {
   text: 'mutation SetProjectVariables($input: SetProjectVariablesInput!) {\n  setProjectVariables(input: $input) {\n    changed\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const CopyNames: Operation<CopyNamesQuery, CopyNamesQueryVariables> = {
+  text: 'query CopyNames($after: String) {\n  projects(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        copy {\n          copyOf\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query CopyNames($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    projects(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          copy {\n            copyOf\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  role: 'VIEWER',
+};
+export const PlanProjectCopy: Operation<PlanProjectCopyQuery, PlanProjectCopyQueryVariables> = {
+  text: 'fragment CopyFacts on ProjectCopy {\n  name\n  copyOf\n  version\n  dataAt\n  expiresAt\n  purpose\n  owner\n  status\n  statusReason\n}\n\nquery PlanProjectCopy($input: CopyProjectInput!) {\n  planProjectCopy(input: $input) {\n    apps\n    dropped\n    copy {\n      ...CopyFacts\n      volumes {\n        from\n        backup\n        size\n      }\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const CopyProject: Operation<CopyProjectMutation, CopyProjectMutationVariables> = {
+  text: 'mutation CopyProject($input: CopyProjectInput!) {\n  copyProject(input: $input) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const RehearsalList: Operation<RehearsalListQuery, RehearsalListQueryVariables> = {
+  text: 'fragment RehearsalSummary on Rehearsal {\n  id\n  status\n  result\n  statusReason\n  version\n  notApplied\n  actor\n  createdAt\n}\n\nquery RehearsalList($project: String!) {\n  rehearsals(project: $project) {\n    ...RehearsalSummary\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const RehearsalPage: Operation<RehearsalPageQuery, RehearsalPageQueryVariables> = {
+  text: 'fragment RehearsalSummary on Rehearsal {\n  id\n  status\n  result\n  statusReason\n  version\n  notApplied\n  actor\n  createdAt\n}\n\nquery RehearsalPage($id: ID!) {\n  rehearsal(id: $id) {\n    ...RehearsalSummary\n    project\n    copy\n    apply\n    baseVersion\n    dataAt\n    copyTime\n    controlTime\n    updateTime\n    migrationTime\n    checks {\n      kind\n      app\n      host\n      before\n      after\n      passed\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const RehearsalLog: Operation<RehearsalLogQuery, RehearsalLogQueryVariables> = {
+  text: 'query RehearsalLog($id: ID!) {\n  rehearsalLog(id: $id)\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const RehearseCompose: Operation<RehearseComposeMutation, RehearseComposeMutationVariables> = {
+  text: 'mutation RehearseCompose($input: RehearseComposeInput!) {\n  rehearseCompose(input: $input) {\n    rehearsal {\n      id\n    }\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const CancelRehearsal: Operation<CancelRehearsalMutation, CancelRehearsalMutationVariables> = {
+  text: 'mutation CancelRehearsal($id: ID!) {\n  cancelRehearsal(input: {id: $id}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const FollowedTags: Operation<FollowedTagsQuery, FollowedTagsQueryVariables> = {
+  text: 'query FollowedTags($name: String!) {\n  projectFollowing(name: $name) {\n    schedule\n    timeZone\n    apply\n    status\n    nextAt\n    lookedAt\n    problem\n    tags {\n      reference\n      apps\n      running\n      latest\n      rejected\n    }\n    updates {\n      tags {\n        apps\n      }\n      outcome\n      reason\n      rehearsalId\n      version\n      at\n    }\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const FollowProject: Operation<FollowProjectMutation, FollowProjectMutationVariables> = {
+  text: 'mutation FollowProject($input: FollowProjectInput!) {\n  followProject(input: $input) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const UnfollowProject: Operation<UnfollowProjectMutation, UnfollowProjectMutationVariables> = {
+  text: 'mutation UnfollowProject($name: String!) {\n  unfollowProject(input: {name: $name}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const CheckProjectTags: Operation<CheckProjectTagsMutation, CheckProjectTagsMutationVariables> = {
+  text: 'mutation CheckProjectTags($name: String!, $apply: Boolean!) {\n  checkProjectTags(input: {name: $name, apply: $apply}) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };

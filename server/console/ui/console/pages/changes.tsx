@@ -61,7 +61,7 @@ export function ChangesPage(): ReactNode {
           value={typed}
           onChange={(e) => setDraft({ of: text, typed: e.target.value })}
         />
-        <WhoCan role="ADMIN" what="see the audit" />
+        <WhoCan role="ADMIN" what="see the audit log" />
       </div>
       <Timeline filter={filter} />
     </>

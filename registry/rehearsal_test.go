@@ -80,6 +80,8 @@ func (s *stage) repeatReports() {
 func (s *stage) restartAgent() {
 	in := nodeInput("n1", 64, 8192)
 	in.UID, in.Features = &s.nodes[0].UID, s.nodes[0].Features
+	in.Incarnation = s.nodes[0].Incarnation + 1
+	in.Instances, in.Volumes = s.reports[0].Instances, s.reports[0].Volumes
 	out, err := s.RegisterNode(ctx, in)
 	wantCode(s.t, err, "")
 	s.nodes[0] = out.Node
@@ -263,8 +265,11 @@ func TestRehearsal_SurvivesALossAtEachStep(t *testing.T) {
 		"the leader": {(*stage).reopen, model.RehearsalPassed},
 		"the agent":  {(*stage).restartAgent, model.RehearsalPassed},
 		"the node": {func(s *stage) {
+			reports := s.reports
 			s.lose(0)
 			clear(s.silent)
+			s.reports = reports
+			s.restartAgent()
 		}, model.RehearsalInconclusive},
 		"a cancellation, and the leader": {func(s *stage) {
 			s.must(s.CancelRehearsal(ctx, s.Rehearsals(ctx, "shop")[0].ID))

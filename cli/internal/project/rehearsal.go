@@ -91,7 +91,9 @@ func showRehearsal(ctx context.Context, cli *kit.CLI, id string, f rehearsalFlag
 }
 
 // AwaitRehearsal prints each step of a rehearsal until it has ended.
-func AwaitRehearsal(ctx context.Context, cli *kit.CLI, api *client.Client, o *model.Rehearsal) (*model.Rehearsal, error) {
+func AwaitRehearsal(
+	ctx context.Context, cli *kit.CLI, api *client.Client, o *model.Rehearsal,
+) (*model.Rehearsal, error) {
 	began := time.Now()
 	for last := ""; o.EndedAt == nil; {
 		text := string(o.Status) + ": " + output.OneLine(o.StatusReason)
@@ -141,7 +143,8 @@ func PrintChecks(w io.Writer, o *model.Rehearsal) {
 	t := &output.Table{Whole: []int{0, 1}}
 	t.AddRow("APP", "CHECK", "BEFORE", "AFTER")
 	for _, c := range o.Checks {
-		t.AddRow(c.App, cmp.Or(c.Host, strings.ReplaceAll(strings.ToLower(string(c.Kind)), "_", "-")), c.Before, c.After)
+		kind := strings.ReplaceAll(strings.ToLower(string(c.Kind)), "_", "-")
+		t.AddRow(c.App, cmp.Or(c.Host, kind), c.Before, c.After)
 	}
 	t.Print(w)
 	const unit = 100 * time.Millisecond

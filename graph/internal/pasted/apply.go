@@ -27,7 +27,9 @@ func Apply(ctx context.Context, r *registry.Registry, in model.ComposeInput) (*m
 }
 
 // Rehearse is Apply after a rehearsal.
-func Rehearse(ctx context.Context, r *registry.Registry, in model.RehearseComposeInput) (*model.Rehearsal, int64, error) {
+func Rehearse(
+	ctx context.Context, r *registry.Registry, in model.RehearseComposeInput,
+) (*model.Rehearsal, int64, error) {
 	p, err := provide(ctx, r, in.Update)
 	if err != nil {
 		return nil, 0, err

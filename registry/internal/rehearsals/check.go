@@ -137,7 +137,8 @@ func replicasOf(v View, a *model.App) []*model.Service {
 		return nil
 	}
 	return slices.Collect(state.Where(v.ReplicasOf(a.ID), func(s *model.Service) bool {
-		return s.Replica.Release == a.TargetRelease && s.Replica.Number > 0 && s.Desired == model.WantRunning && !s.Gone()
+		return s.Replica.Release == a.TargetRelease && s.Replica.Number > 0 &&
+			s.Desired == model.WantRunning && !s.Gone()
 	}))
 }
 

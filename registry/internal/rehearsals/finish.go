@@ -50,7 +50,8 @@ func (r *Area) finishRehearsal(ctx context.Context, id string) error {
 // updateOriginal applies the update and ends the rehearsal, in one commit.
 func (r *Area) updateOriginal(ctx context.Context, o *state.Rehearsal) error {
 	if r.now().Sub(o.Work.StepAt) > resultLifetime {
-		return model.Errorf(model.Conflict, "the server could not apply it within %.0f minutes", resultLifetime.Minutes())
+		return model.Errorf(model.Conflict, "the server could not apply it within %.0f minutes",
+			resultLifetime.Minutes())
 	}
 	ctx, revoked := r.asRequester(ctx, o)
 	held, lost := loadUpdate(r.core.View(), o)

@@ -48,7 +48,8 @@ func (r *Area) Rehearse(
 func (r *Area) start(
 	ctx context.Context, request *core.Request, update versions.Update, options model.RehearsalOptions,
 ) (*model.Rehearsal, int64, error) {
-	if err := cmp.Or(core.RequireProject(ctx, update.Project), model.CheckProjectName("name", update.Project)); err != nil {
+	err := cmp.Or(core.RequireProject(ctx, update.Project), model.CheckProjectName("name", update.Project))
+	if err != nil {
 		return nil, 0, err
 	}
 	o, held, refusal := r.prepareRehearsal(ctx, update, options)

@@ -254,7 +254,8 @@ func (t *trial) orderCopy(ctx context.Context) error {
 func (t *trial) runControl(ctx context.Context) error {
 	err := t.checkCopy(ctx, t.Work.Before, &t.ControlTime)
 	if found, ok := errors.AsType[*verdict](err); ok {
-		return inconclusive("the old version does not work in the copy, which cannot reach the outside: %s", found.reason)
+		return inconclusive("the old version does not work in the copy, which cannot reach the outside: %s",
+			found.reason)
 	} else if err != nil {
 		return err
 	}

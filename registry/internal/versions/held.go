@@ -73,7 +73,9 @@ func Hold(ctx context.Context, r *Area, u Update, trial *model.ProjectCopy, insp
 }
 
 // ApplyToCopy applies the update to a copy of its project, once for a request.
-func (h Held) ApplyToCopy(ctx context.Context, r *Area, request *core.Request, name string) (*model.ProjectPlan, error) {
+func (h Held) ApplyToCopy(
+	ctx context.Context, r *Area, request *core.Request, name string,
+) (*model.ProjectPlan, error) {
 	t, err := r.heldTarget(ctx, h)
 	if err != nil {
 		return nil, err
@@ -136,13 +138,17 @@ func (r *Area) presentTarget(ctx context.Context, project string, images map[str
 		return nil, err
 	}
 	t := &target{
-		ApplyProjectInput: model.ApplyProjectInput{Name: latest.Project, Source: applied.Source, Checkout: applied.Checkout},
-		file:              parts.file,
-		actor:             model.PrincipalOf(ctx).Actor().Name,
-		runsOneShots:      true,
-		commit:            latest.Commit,
-		valueIDs:          latest.ValueIDs,
-		keepsValues:       true,
+		ApplyProjectInput: model.ApplyProjectInput{
+			Name:     latest.Project,
+			Source:   applied.Source,
+			Checkout: applied.Checkout,
+		},
+		file:         parts.file,
+		actor:        model.PrincipalOf(ctx).Actor().Name,
+		runsOneShots: true,
+		commit:       latest.Commit,
+		valueIDs:     latest.ValueIDs,
+		keepsValues:  true,
 	}
 	for _, a := range versionApps(v, project) {
 		m := formerMember(v, t.Name, a)

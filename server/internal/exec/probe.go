@@ -68,7 +68,8 @@ func readOutput(agent *execPeer, yield func([]byte)) (exited model.ExecExited, e
 func (e *Sessions) RunCommand(
 	ctx context.Context, id model.ServiceID, command []string,
 ) (exited model.ExecExited, output string, err error) {
-	err = e.withAgent(ctx, InService, string(id), model.ExecRequest{Command: command}, func(agent *execPeer) (err error) {
+	request := model.ExecRequest{Command: command}
+	err = e.withAgent(ctx, InService, string(id), request, func(agent *execPeer) (err error) {
 		_ = agent.write(websocket.BinaryMessage, []byte{model.ExecEOF}) // a quick command has ended already
 		exited, err = readOutput(agent, func(data []byte) {
 			output += string(data)
@@ -131,7 +132,8 @@ func requestStatus(ctx context.Context, conn net.Conn, h model.Host) int {
 		at.Path = "/"
 		header.Set("X-Forwarded-Prefix", h.Path)
 	}
-	response, err := transport.RoundTrip((&http.Request{Method: http.MethodGet, URL: at, Header: header}).WithContext(ctx))
+	request := &http.Request{Method: http.MethodGet, URL: at, Header: header}
+	response, err := transport.RoundTrip(request.WithContext(ctx))
 	if err != nil {
 		return 0
 	}

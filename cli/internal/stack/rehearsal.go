@@ -60,6 +60,9 @@ func (u *up) rehearse(ctx context.Context, in model.ApplyProjectInput) error {
 	o, err := project.AwaitRehearsal(ctx, u.CLI, u.api, begun)
 	if err != nil {
 		u.cancelRehearsal(ctx, begun)
+		if ctx.Err() != nil { // the usual message says that the server continues
+			return exit.Status(exit.Interrupted)
+		}
 		return err
 	}
 	u.hideSecretsIn(o)

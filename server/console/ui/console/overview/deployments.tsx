@@ -1,11 +1,13 @@
 import { Rocket } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { useCluster } from '../context';
+import { projectOf } from '../line';
 import { HomeDeployments, type HomeDeploymentsQuery } from '../operations';
 import { Card } from '../parts/card';
 import { Trouble } from '../parts/page';
 import { State, type Verdict } from '../parts/state';
 import { Ago } from '../parts/time';
+import { useOriginals } from '../project/originals';
 import { ofKinds, useQuery } from '../query';
 import { hrefOf } from '../route';
 
@@ -49,8 +51,9 @@ function listDeployments(result?: HomeDeploymentsQuery): Deployment[] {
 export function Deployments(): ReactNode {
   const { at, lines } = useCluster();
   const loaded = useQuery(HomeDeployments, { until: at }, ofKinds('RELEASE'));
+  const originals = useOriginals();
   const shown = listDeployments(loaded.data)
-    .filter((d) => lines.APP.get(d.appId))
+    .filter((d) => lines.APP.get(d.appId) && !originals.has(projectOf(lines.APP.get(d.appId)!)))
     .slice(0, mostDeployments);
   return (
     <Card icon={Rocket} title="Deployments">

@@ -99,7 +99,7 @@ export function RemoveCopy({ copy: { name, copyOf, purpose, status }, look }: Pr
 }
 
 // CopyNotice keeps a copy from being taken for its original.
-export function CopyNotice({ copy }: Props): ReactNode {
+export function CopyNotice({ copy, app }: Props & { app?: string }): ReactNode {
   return (
     <Card
       icon={Copy}
@@ -128,7 +128,12 @@ export function CopyNotice({ copy }: Props): ReactNode {
         )
       }
     >
-      {copy.status === 'STARTED' && <Code text={`muster forward ${copy.name}/APP`} />}
+      {app && (
+        <>
+          <p>To reach it, add a host with a login, or forward its port:</p>
+          <Code text={`muster forward ${copy.name}/${app}`} />
+        </>
+      )}
     </Card>
   );
 }

@@ -1,7 +1,7 @@
 import { CalendarClock, History, RefreshCw, Rocket, Square, Tag } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { useConsole } from '../context';
-import { sentence, some } from '../format';
+import { some } from '../format';
 import * as api from '../operations';
 import { Action, Opens } from '../parts/action';
 import { Card } from '../parts/card';
@@ -154,7 +154,7 @@ function TagUpdates({ name, of: { updates, tags, status } }: { name: string; of:
             cell: (u) => (
               <>
                 {u.rehearsalId && <RehearsalLink id={u.rehearsalId} />}
-                <Note>{[u.version > 0 && `Version ${u.version}`, sentence(u.reason)].filter(Boolean).join(' · ')}</Note>
+                <Note>{[u.version > 0 && `Version ${u.version}`, u.reason].filter(Boolean).join(' · ')}</Note>
               </>
             ),
           },

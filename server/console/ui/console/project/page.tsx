@@ -19,7 +19,7 @@ import { Copies, CopyNotice } from './copies';
 import { Following } from './following';
 import { PastApps } from './past';
 import { Picture } from './picture';
-import { type App, isProblem, type Project, verdictOf, volumeNamesOf } from './project';
+import { type App, inOrder, isProblem, type Project, verdictOf, volumeNamesOf } from './project';
 import { RehearsalNotice, Rehearsals } from './rehearsal';
 import { OffersUndo, RollbackDialog, UndoNotice } from './rollback';
 import { Variables } from './variables';
@@ -75,7 +75,7 @@ export function ProjectPage({ name }: { name: string }): ReactNode {
       source={{ op: api.ProjectPage, variables: { name }, command: `muster project show ${quoted(name)}` }}
     >
       <Trouble of={{ ...loaded, error: loaded.error ?? stored.error }} />
-      {project.copy && <CopyNotice copy={project.copy} />}
+      {project.copy && <CopyNotice copy={project.copy} app={inOrder(project.apps)[0]?.name} />}
       {project.applied?.undo && <UndoNotice undo={project.applied.undo} />}
       <RehearsalNotice of={rehearsals.data?.rehearsals[0]} />
       <Problems project={project} />

@@ -46,7 +46,7 @@ export function RehearsalNotice({ of }: { of?: Summary }): ReactNode {
     <Card
       icon={FlaskConical}
       title={<RehearsalLink id={of.id} />}
-      hint={<bdi>{sentence(of.statusReason)}</bdi>}
+      hint={<bdi>{of.statusReason}</bdi>}
       actions={<State of={results[of.result]} />}
     />
   );
@@ -89,7 +89,7 @@ export function Rehearsals({
               long: true,
               cell: (r) => (
                 <bdi className="clamp">
-                  {r.version > 0 ? `Applied as version ${r.version}` : sentence(r.notApplied || r.statusReason)}
+                  {r.version > 0 ? `Applied as version ${r.version}` : r.notApplied || r.statusReason}
                 </bdi>
               ),
             },
@@ -165,7 +165,7 @@ export function RehearsalPage({ project, id }: { project: string; id: string }):
           <Card
             title={describeEffect(r)}
             icon={FlaskConical}
-            hint={<bdi role="status">{sentence(r.notApplied || r.statusReason)}</bdi>}
+            hint={<bdi role="status">{r.notApplied || r.statusReason}</bdi>}
             actions={
               (r.status === 'CONTROL' || r.status === 'TRYING') && (
                 <Name kind="PROJECT" id={r.copy} name="See the copy" />

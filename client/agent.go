@@ -143,7 +143,8 @@ func (c *Client) heartbeat(ctx context.Context, input model.HeartbeatInput) (*mo
 // Assignments returns everything that the node should run. Only the changes since the last call are transferred, so
 // results share the maps and lists of unchanged instances: do not modify those.
 func (c *Client) Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error) {
-	if all, err := c.followAssignments(ctx, uid, incarnation); !model.ServerLacks(err, "assignmentChanges") {
+	// An older server may name any field that it lacks.
+	if all, err := c.followAssignments(ctx, uid, incarnation); !model.ServerLacks(err) {
 		return all, err
 	}
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*model.Assignments, error) {

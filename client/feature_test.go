@@ -31,9 +31,6 @@ func (s *upgradable) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	_ = json.NewDecoder(r.Body).Decode(&in)
 	document, refused := gqlparser.LoadQueryWithRules(s.schema.Load(), in.Query, rules.NewDefaultRules())
-	for _, e := range refused {
-		e.Extensions = map[string]any{"code": "INVALID"}
-	}
 	if refused == nil {
 		if _, err := validator.VariableValues(s.schema.Load(), document.Operations[0], in.Variables); err != nil {
 			e := gqlerror.WrapIfUnwrapped(err) // servers move the path below variable.input to the extensions

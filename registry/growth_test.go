@@ -5,6 +5,7 @@ import (
 	"maps"
 	"runtime"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -153,6 +154,9 @@ func compareCosts(t *testing.T, cluster sizedCluster, size int, times int64) {
 		t.Logf("%s: %d among 100, %d among %d", name, small[name], large[name], size)
 		if large[name]*2 > small[name]*3 {
 			t.Errorf("%s has grown by more than 1.5 times", name)
+		}
+		if strings.HasSuffix(name, " rows") && large[name]-small[name] >= int64(size-100) {
+			t.Errorf("%s has grown as by a walk over all objects", name)
 		}
 	}
 }

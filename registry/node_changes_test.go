@@ -50,7 +50,7 @@ func (f *farm) fetchBothWays(n *model.Node) (*model.Assignments, error) {
 	return whole, err
 }
 
-func TestAssignmentChanges_FollowOnlyTheLastAnswer(t *testing.T) {
+func TestAssignmentChanges_FollowTheLastReceivedAnswer(t *testing.T) {
 	t.Parallel()
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		f.runs(webApp(3))
@@ -65,7 +65,8 @@ func TestAssignmentChanges_FollowOnlyTheLastAnswer(t *testing.T) {
 		second := fetch(first, "false 0")
 		f.launch(t, launch(model.Nano))
 		fetch(second, "false 1")
-		fetch(second, "true 4") // the answer was lost
+		fetch(second, "false 1") // the answer was lost
+		fetch(first, "true 4")
 	})
 }
 

@@ -104,7 +104,7 @@ func queries() map[string]rule {
 		"parseVariables":      only(admin+operator+scopedOperator, plain(`parseVariables(text: "A=b") { notes }`)),
 		"planApp":             only(admin+operator, plain(`planApp(input: {name: "planned", command: ["x"]}) { release }`)),
 		"projectMove":         none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`projectMove(name: "none") { to }`)),
-		"projectFollowing":    none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`projectFollowing(name: "none") { to }`)),
+		"projectFollowing":    none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`projectFollowing(name: "none") { project }`)),
 		"planProjectMove":     none(admin+operator, plain(`planProjectMove(input: {name: "none", to: "a1"}) { to }`)),
 		"rehearsal":           none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`rehearsal(id: "none.1") { id }`)),
 		"rehearsals":          none(admin+operator+scopedOperator+viewer+scopedViewer, plain(`rehearsals(project: "none") { id }`)),

@@ -1,5 +1,5 @@
 // Package nodelink lets an agent work with whole assignments and whole reports, while only their changes are
-// transferred. It stores nothing: after any failure or restart, the next transfer is complete.
+// transferred. It stores nothing: after a failed report or a restart, the next transfer is complete.
 package nodelink
 
 import (

@@ -10,11 +10,13 @@ import (
 func TestCopies_APreviewRunsOnTheBackup(t *testing.T) {
 	s := startRealStack(t, "undo", "web", "toolbox", "postgres")
 	s.fails("muster project backup undo", "project", "copy", "undo", "try")
-	s.in("undo/web", `psql -c "INSERT INTO orders VALUES ('coffee')"`)
+	const psql = "PGPASSWORD=only-for-this-test psql -U postgres"
+	s.in("undo/web", psql+` -h db -c "INSERT INTO orders VALUES ('coffee')"`)
 	s.runLogged("project", "backup", "undo")
-	s.in("undo/web", `psql -c "INSERT INTO orders VALUES ('cake')"`)
+	s.in("undo/web", psql+` -h db -c "INSERT INTO orders VALUES ('cake')"`)
 	rows := func(app, host string) string {
-		return s.mustCLI("exec", app, "--", "psql", "-h", host, "-Atc", "SELECT string_agg(item, '+') || '.' FROM orders")
+		return s.mustCLI("exec", app, "--", "sh", "-c",
+			psql+" -h "+host+` -Atc "SELECT string_agg(item, '+') || '.' FROM orders"`)
 	}
 
 	s.runLogged("project", "copy", "undo", "try", "--for", "2d")

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"sync"
 	"sync/atomic"
 
 	"github.com/muster-cloud/muster/registry/internal/access"
@@ -27,6 +28,7 @@ type Area struct {
 
 	CheckOutputs checkOutputs
 	sawOveruse   atomic.Bool // since the last PlaceOnFreedMemory, memory beyond a reservation was counted
+	overuses     sync.Map    // of overuse, by the name of the node
 }
 
 // Areas are the other areas that this one calls.

@@ -13,15 +13,35 @@ func (r *Area) taken(v View, n *model.Node, u *state.Allocation) model.Capacity 
 	if u.UnreservedMB == 0 {
 		return taken
 	}
-	for i := range v.InstancesOn(n.UID) {
-		if i.Reserved {
-			taken.MemoryMB += r.CountedMemory(i) - i.Reservation().MemoryMB
-		}
-	}
+	taken.MemoryMB += r.overuseOn(v, n, u)
 	if taken != u.Held {
 		r.sawOveruse.Store(true)
 	}
 	return taken
+}
+
+// overuse is the memory that the instances of a node use beyond their reservations. Each change of one of them replaces
+// the allocation, and each measurement the usage.
+type overuse struct {
+	allocation *state.Allocation
+	usage      any
+	mb         int
+}
+
+func (r *Area) overuseOn(v View, n *model.Node, u *state.Allocation) int {
+	now := overuse{allocation: u, usage: r.heartbeats.UsageOf(n.UID)}
+	stored, _ := r.overuses.Load(n.ID)
+	if last, _ := stored.(overuse); last.allocation == u && last.usage == now.usage {
+		return last.mb
+	}
+	v.Scope = state.Scope{}
+	for i := range v.InstancesOn(n.UID) {
+		if i.Reserved {
+			now.mb += r.CountedMemory(i) - i.Reservation().MemoryMB
+		}
+	}
+	r.overuses.Store(n.ID, now)
+	return now.mb
 }
 
 // CountedMemory returns the larger of the memory that an instance has reserved and has recently used, in MiB.

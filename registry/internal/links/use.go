@@ -27,7 +27,7 @@ func usesOf(v View, from model.LinkSource) (u uses) {
 		u.addApp(v, from.App)
 	case from.Job != nil:
 		u.addJob(v, from.Job)
-	case from.Project != nil:
+	case from.Project != nil && from.Project.Name != "":
 		for _, a := range projects.AppsOf(v, from.Project.Name) {
 			u.addApp(v, a)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"maps"
+	mathrand "math/rand/v2"
 	"reflect"
 	"slices"
 	"time"
@@ -19,7 +20,8 @@ import (
 type lastAnswer struct {
 	tag        string
 	revision   int64
-	completeAt time.Time
+	completeAt time.Time   // when the node gets everything again
+	base       *lastAnswer // what the node still has if this answer is lost; may be nil
 	volatile   map[model.InstanceID]*model.Assignment
 	// Every assignment depends on these.
 	lineage  *state.Lineage // another one after the state was loaded again
@@ -28,7 +30,7 @@ type lastAnswer struct {
 }
 
 // AssignmentChanges returns how the assignments of a node differ from the answer with the tag since. Unless that was
-// the last one, it returns all. Its errors are those of Assignments.
+// the last one that the node has received, it returns all. Its errors are those of Assignments.
 func (r *Area) AssignmentChanges(
 	ctx context.Context, uid model.NodeUID, incarnation int64, since string,
 ) (*model.AssignmentChanges, error) {
@@ -38,9 +40,12 @@ func (r *Area) AssignmentChanges(
 	}
 	stored, _ := r.answers.Load(uid)
 	last, _ := stored.(*lastAnswer)
-	instances, known := last.outdated(v, n, since)
+	last = last.withTag(since)
+	base := last
+	instances, known := last.outdated(v, n)
 	if !known {
-		last = &lastAnswer{completeAt: time.Now()}
+		// Nodes that start together must not stay in step.
+		last = &lastAnswer{completeAt: time.Now().Add(controller.FullPassEvery + mathrand.N(controller.FullPassEvery))}
 		instances = slices.Collect(v.InstancesOn(uid))
 	}
 	next := &lastAnswer{
@@ -51,6 +56,10 @@ func (r *Area) AssignmentChanges(
 		lineage:    v.Meta().Lineage,
 		features:   n.Features,
 		drill:      core.IsDrill(v),
+	}
+	if base != nil { // a server that answers too slowly must not get more work for that
+		next.base = new(*base)
+		next.base.base, next.base.completeAt = nil, next.completeAt
 	}
 	a, assigned := r.assign(v, n, instances), map[model.InstanceID]bool{}
 	for _, wanted := range a.Instances {
@@ -72,9 +81,17 @@ func (r *Area) AssignmentChanges(
 	return out, nil
 }
 
+// withTag returns the answer or its base, or nil. last may be nil.
+func (last *lastAnswer) withTag(tag string) *lastAnswer {
+	for last != nil && last.tag != tag {
+		last = last.base
+	}
+	return last
+}
+
 // outdated returns the instances whose assignments may differ by now, if that is known. last may be nil.
-func (last *lastAnswer) outdated(v View, n *model.Node, tag string) (_ []*model.Instance, known bool) {
-	if last == nil || last.tag != tag || time.Since(last.completeAt) >= controller.FullPassEvery ||
+func (last *lastAnswer) outdated(v View, n *model.Node) (_ []*model.Instance, known bool) {
+	if last == nil || time.Now().After(last.completeAt) ||
 		last.lineage != v.Meta().Lineage || last.drill != core.IsDrill(v) || !slices.Equal(last.features, n.Features) {
 		return nil, false
 	}

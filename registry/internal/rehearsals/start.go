@@ -19,8 +19,9 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/versions"
-) // RehearseImages rehearses the present settings of a project with other images, which are given by app.
+)
 
+// RehearseImages rehearses the present settings of a project with other images, which are given by app.
 func (r *Area) RehearseImages(
 	ctx context.Context, project string, images map[string]*model.Image, apply bool, requestID string,
 ) (*model.Rehearsal, error) {

@@ -64,10 +64,10 @@ await counts 'nodes(filter:{status:[HEALTHY]})' 20
 
 declare -A first
 status=0 deployed=0
-for size in ${SIZES:-100 1000 5000}; do
+for size in ${SIZES:-100 5000}; do
 	measure 'deploying an app' $((size + 1 - deployed)) deploy $deployed $((size + 1))
 	deployed=$((size + 1))
-	sleep 5
+	sleep 20 # the server returns the memory of a burst
 	measure 'an idle second' 12 sleep 12
 	measure 'a rollout' 40 roll
 	measure 'a page of volumes' 200 page

@@ -38,7 +38,6 @@ func TestIsolation_NoMockHearsFromACopy(t *testing.T) {
 	m.muster("up", "-p", "try", isolationFile, "--yes", "--wait")
 	says(t, m.muster("logs", "try/migrate"), "release 2 of try has tried all mocks")
 	m.hearsOnlyOriginal("replica")
-	m.testRestores()
 
 	m.reboot(m.second, false)
 	m.reboot(m.first, true)
@@ -46,6 +45,7 @@ func TestIsolation_NoMockHearsFromACopy(t *testing.T) {
 	m.hearsOnlyOriginal("replica")
 	m.awaitCallsOfCopy()
 	says(t, m.muster("job", "run", "try/bill"), "release 2 of try has tried all mocks")
+	m.testRestores()
 	m.hearsOnlyOriginal("replica")
 }
 
@@ -115,10 +115,15 @@ func (m *mocked) awaitCallsOfCopy() {
 	m.t.Helper()
 	const script = `psql -Atc "table orders"; for round in 1 2; do rm -f /tmp/tried; until test -e /tmp/tried; do sleep 1; done; done`
 	for _, replica := range []string{"1", "2"} {
-		until(m.t, "replica "+replica+" of the copy calls", func() bool {
-			out, err := m.try("exec", "try/web", "--replica", replica, "--", "sh", "-ec", script)
+		var out string
+		var err error
+		if !poll(func() bool {
+			out, err = m.try("exec", "try/web", "--replica", replica, "--", "sh", "-ec", script)
 			return err == nil && strings.Contains(out, "4711")
-		})
+		}) {
+			why, _ := m.try("why", "try/web", "--to", "db:5432")
+			m.t.Fatalf("replica %s of the copy does not call: %v: %s%s", replica, err, out, why)
+		}
 	}
 	if hosts := m.hostsOf("try/web"); !slices.Contains(hosts, m.first) || !slices.Contains(hosts, m.second) {
 		m.t.Error("the copy does not run on both machines")

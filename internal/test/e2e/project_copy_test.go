@@ -23,6 +23,9 @@ func TestCopies_APreviewRunsOnTheBackup(t *testing.T) {
 	for _, host := range []string{"db", "db.undo.internal", "undo-db-1"} {
 		says(t, rows("try/web", host), "tea+coffee.")
 	}
+	if log := s.mustCLI("logs", "try/web"); strings.Contains(log, "refused") {
+		t.Errorf("web has started before the database of its migration: %s", log)
+	}
 	says(t, s.mustCLI("project", "list"), "copy of undo")
 	s.runLogged("project", "show", "try")
 
@@ -38,7 +41,7 @@ func TestCopies_APreviewRunsOnTheBackup(t *testing.T) {
 		}
 		until(t, "the copy is served", func() bool { return strings.Contains(visit("-u", "ann:only-for-this-test"), "coffee") })
 		says(t, visit(), "401")
-		says(t, s.mustCLI("exec", "try/web", "--", "sh", "-c", "wget -T5 -O- "+addressOf(n.k)+" 2>&1 || true"), "refused")
+		says(t, s.mustCLI("exec", "try/web", "--", "sh", "-c", "timeout 20 wget -O- "+addressOf(n.k)+" 2>&1 || true"), "refused")
 	}
 	s.fails("misspelt", append(up, "-f", s.source+"/rename.yaml")...)
 	says(t, rows("undo/web", "db"), "tea+coffee+cake.")

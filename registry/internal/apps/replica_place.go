@@ -98,7 +98,9 @@ func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*
 	if reason, known := p.refused[need.Pinned]; known && cacheable && p.app.Rollout.Unavailable == 0 {
 		return nil, reason
 	}
-	verdict := p.r.fleet.ApplyVerdict(v, i, p.chooseAfterFailures(v, release, need, s))
+	verdict := fleet.PlaceBy(p.r.fleet, v, i, need, func(need scheduler.Ask) scheduler.Verdict {
+		return p.chooseAfterFailures(v, release, need, s)
+	})
 	if verdict.Node == nil {
 		reason := refusalOf(verdict, v.NodeByUID(need.Pinned))
 		if cacheable {

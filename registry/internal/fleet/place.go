@@ -119,7 +119,34 @@ func (r *Area) candidate(v View, n *model.Node, u *state.Allocation) scheduler.C
 // PlaceInstance assigns a node, an address and the first machine name to i, which must be a copy. If no node fits, it
 // leaves i as it is and returns the reasons.
 func (r *Area) PlaceInstance(v View, i *model.Instance, services ...*model.Service) scheduler.Verdict {
-	return r.ApplyVerdict(v, i, r.ChooseNode(v, NeedOf(v, i, services...)))
+	choose := func(need scheduler.Ask) scheduler.Verdict { return r.ChooseNode(v, need) }
+	return PlaceBy(r, v, i, NeedOf(v, i, services...), choose)
+}
+
+// PlaceBy applies the verdict of choose. The scheduler does not count resting addresses, so choose is asked again
+// without each node that turns out to have none.
+func PlaceBy(
+	r *Area, v View, i *model.Instance, need scheduler.Ask, choose func(scheduler.Ask) scheduler.Verdict,
+) scheduler.Verdict {
+	chosen := choose(need)
+	verdict := r.ApplyVerdict(v, i, chosen)
+	full, refuse := map[model.NodeUID]bool{}, need.Refuse
+	need.Refuse = func(n *model.Node) string {
+		switch {
+		case full[n.UID]:
+			return noAddress
+		case refuse != nil:
+			return refuse(n)
+		}
+		return ""
+	}
+	for verdict.Node == nil && chosen.Node != nil && !full[chosen.Node.UID] {
+		full[chosen.Node.UID] = true
+		if chosen = choose(need); chosen.Node != nil {
+			verdict = r.ApplyVerdict(v, i, chosen)
+		}
+	}
+	return verdict
 }
 
 // ApplyVerdict does the same as place for a verdict of the scheduler.

@@ -35,7 +35,13 @@ func (u Unmet) String() string {
 func (u Unmet) Failure() string { return "its dependency " + u.App + " has failed" }
 
 // UnmetDependencies returns what an applied app would have to wait for. Apps without replicas are not awaited.
-func UnmetDependencies(v View, a *model.App) (unmet []Unmet) {
+func UnmetDependencies(v View, a *model.App) []Unmet {
+	return findUnmet(v, a, map[model.AppID]bool{a.ID: true})
+}
+
+// findUnmet also looks behind completed one-shots, for apps that are starting: many apps name only their migration, and
+// need its database.
+func findUnmet(v View, a *model.App, seen map[model.AppID]bool) (unmet []Unmet) {
 	for _, d := range a.Member.DependsOn {
 		other := v.AppAt(model.AppPath(a.Project, d.App))
 		if other == nil || other.Replicas == 0 || other.Desired == model.WantTerminated {
@@ -51,6 +57,10 @@ func UnmetDependencies(v View, a *model.App) (unmet []Unmet) {
 				Advances:   other.Status == model.AppDeploying || other.Status == model.AppPaused,
 				Starts:     !met && !served && other.Desired == model.WantRunning && other.TargetRelease > 0,
 			})
+		} else if other.HasCompleted() && other.Member != nil && !seen[other.ID] {
+			seen[other.ID] = true
+			isOver := func(u Unmet) bool { return u.Failed || !u.Advances && !u.Starts || u.App == a.Name }
+			unmet = append(unmet, slices.DeleteFunc(findUnmet(v, other, seen), isOver)...)
 		}
 	}
 	return unmet

@@ -19,6 +19,7 @@ type isolation struct {
 
 	local    *ruleset.Set   // their addresses
 	visited  *ruleset.Set   // the addresses of those in copies whose apps have a host
+	peers    *ruleset.Set   // the addresses with which the other nodes have registered
 	ports    *ruleset.Set   // their ports
 	orphans  *ruleset.Set   // the ports of those without a record
 	projects []*ruleset.Set // for each of their projects, its instances on all nodes
@@ -28,6 +29,7 @@ func newIsolation() isolation {
 	return isolation{
 		local:   newSet("isolated", nftables.TypeIPAddr),
 		visited: newSet("visited", nftables.TypeIPAddr),
+		peers:   newSet("visitors", nftables.TypeIPAddr),
 		ports:   newSet("isolated", nftables.TypeIFName),
 		orphans: newSet("orphans", nftables.TypeIFName),
 	}
@@ -92,6 +94,9 @@ func (x *isolation) addTo(ip, bridge *ruleset.Table, s site, f *filter) {
 	answer := join(in(x.visited, sender()), isTCP, direction.isByte(replyDirection))
 	output.add(request, accept())
 	input.add(answer, accept())
+	x.peers.Replace(s.peerKeys())
+	forward.add(request, in(x.peers, sender()), accept())
+	forward.add(answer, in(x.peers, receiver()), accept())
 	if s.Cluster().Filtered {
 		forward.add(request, in(f.nodes, sender()), accept())
 		forward.add(answer, in(f.nodes, receiver()), accept())
@@ -102,7 +107,7 @@ func (x *isolation) addTo(ip, bridge *ruleset.Table, s site, f *filter) {
 	input.add(inputName().is(nameKey(s.Bridge)), in(x.local, sender()), goTo("refuse"))
 	output.add(in(x.local, receiver()), isRelated(), accept())
 	output.add(in(x.local, receiver()), goTo("refuse"))
-	ip.Sets = append(append(ip.Sets, x.local, x.visited), x.projects...)
+	ip.Sets = append(append(ip.Sets, x.local, x.visited, x.peers), x.projects...)
 	ip.Chains = append(ip.Chains,
 		filterChain("isolate-forward", nftables.ChainHookForward, beforeFilter+1, forward),
 		filterChain("isolate-input", nftables.ChainHookInput, beforeFilter, input),

@@ -24,13 +24,7 @@ type outsiders struct {
 func (o *outsiders) addTo(table *ruleset.Table, s site, f *filter) {
 	var forward, source rules
 	if c := s.Cluster(); c.GuardsOpen || c.Guarded && c.Filtered {
-		var keys []string
-		for _, addr := range s.PeerAddresses {
-			if addr.Is4() {
-				keys = append(keys, addressKey(addr))
-			}
-		}
-		o.machines.Replace(keys)
+		o.machines.Replace(s.peerKeys())
 		table.Sets = append(table.Sets, o.machines)
 
 		forward.add(isEstablished(), accept())
@@ -49,6 +43,15 @@ func (o *outsiders) addTo(table *ruleset.Table, s site, f *filter) {
 	table.Chains = append(table.Chains,
 		filterChain("outsiders", nftables.ChainHookForward, beforeFilter, forward),
 		natChain("own-source", nftables.ChainHookPostrouting, beforeSNAT, source))
+}
+
+func (s site) peerKeys() (keys []string) {
+	for _, addr := range s.PeerAddresses {
+		if addr.Is4() {
+			keys = append(keys, addressKey(addr))
+		}
+	}
+	return keys
 }
 
 // addAllowed returns the rules for the networks that projects allow, and adds their sets to a table.

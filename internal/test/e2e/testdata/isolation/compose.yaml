@@ -36,5 +36,5 @@ services:
     healthcheck: {test: test -e /tmp/ready, interval: 3s, start_period: 3m}
     depends_on:
       migrate: {condition: service_completed_successfully}
-    x-muster: {stable_for: 1s}
+    x-muster: {stable_for: 1s, deadline: 1m}
 volumes: {data: {}}

@@ -203,7 +203,7 @@ func scopeOf(p model.Principal) string {
 
 // anyOf returns a principal that represents all callers with the same access rights.
 func anyOf(p model.Principal) model.Principal {
-	return model.Principal{Name: "shared", Role: p.Role, Scope: p.Scope, NodeUID: p.NodeUID}
+	return model.Principal{Name: "shared", Role: p.Role, Scope: p.Scope, NodeUID: p.NodeUID, HasCopy: p.HasCopy}
 }
 
 type callerKey struct{}

@@ -85,6 +85,9 @@ func (p *liveProject) refresh(ctx context.Context) error {
 	} else if err != nil {
 		return explainOlderServer(err)
 	}
+	if err := checkCopyNamed(p.CLI, p.source.Name, project.Copy); err != nil {
+		return err
+	}
 	apps, appsErr := kit.Collect(p.api.AllApps(ctx, &model.AppFilter{Project: &p.name}))
 	services, servicesErr := kit.Collect(p.api.AllServices(ctx, &model.ServiceFilter{Project: &p.name}))
 	if err := cmp.Or(appsErr, servicesErr); err != nil {

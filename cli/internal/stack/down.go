@@ -73,6 +73,9 @@ func (d *down) run(ctx context.Context) error {
 	}
 	r := &Result{Project: strings.ToLower(name)}
 	if p, err := api.Project(ctx, name); err == nil && p.Copy != nil {
+		if err := checkCopyNamed(d.CLI, d.project.Name, p.Copy); err != nil {
+			return err
+		}
 		return d.removeCopy(ctx, api, r)
 	}
 	if applied == nil { // like Docker Compose, so that scripts can begin with down

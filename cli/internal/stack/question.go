@@ -17,10 +17,11 @@ import (
 
 // The codes of the questions that are no warnings of the server.
 const (
-	codeTakeOver    = "TAKE_OVER"
-	codeClose       = "CLOSE_PROJECT"
-	codeLargeCopy   = "LARGE_COPY"
-	codeIgnoredFile = "IGNORED_FILE"
+	codeTakeOver     = "TAKE_OVER"
+	codeTakeOverCopy = "TAKE_OVER_COPY"
+	codeClose        = "CLOSE_PROJECT"
+	codeLargeCopy    = "LARGE_COPY"
+	codeIgnoredFile  = "IGNORED_FILE"
 )
 
 // Question is an effect that needs the consent of the user.
@@ -56,7 +57,7 @@ func (c *consent) declare(f *pflag.FlagSet, yesUsage string) {
 
 // normalizeCodes accepts lower case and hyphens, and refuses unknown codes.
 func (c *consent) normalizeCodes() error {
-	known := slices.Concat(codesOfYes(), askedWarnings(), []string{codeIgnoredFile})
+	known := slices.Concat(codesOfYes(), askedWarnings(), []string{codeIgnoredFile, codeTakeOverCopy})
 	for k, code := range c.codes {
 		c.codes[k] = strings.ToUpper(strings.ReplaceAll(strings.TrimSpace(code), "-", "_"))
 		if !slices.Contains(known, c.codes[k]) {
@@ -102,7 +103,11 @@ func refuseUnanswered(open []Question) error {
 // questions returns the effects of a plan that need consent.
 func (u *up) questions(plan *model.ProjectPlan) (all []Question) {
 	if plan.TakesOver != "" {
-		all = append(all, Question{codeTakeOver, plan.TakesOver + " (-p chooses another project)"})
+		code := codeTakeOver
+		if u.isCopy {
+			code = codeTakeOverCopy
+		}
+		all = append(all, Question{code, plan.TakesOver + " (-p chooses another project)"})
 	}
 	if plan.Closes != "" && !u.flags.open {
 		all = append(all, Question{codeClose, plan.Closes + " (--open avoids that)"})

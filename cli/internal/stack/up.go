@@ -33,6 +33,7 @@ type up struct {
 	selection *compose.Selection
 	base      model.AppliedProject // before this run
 	checkout  *model.Checkout      // nil for a server that does not know checkouts
+	isCopy    bool
 	asked     []Question
 	fills     map[*compose.Bind]*volumefill.Plan
 	result    Result
@@ -172,12 +173,15 @@ func (u *up) readBinds(ctx context.Context, project string) (_ []model.Bind, err
 	if u.api, err = u.Connect(); err != nil {
 		return nil, err
 	}
-	applied, err := projectdir.Applied(ctx, u.api, project)
-	if applied == nil {
+	p, err := u.api.Project(ctx, project)
+	if model.CodeOf(err) == model.NotFound {
+		return nil, nil
+	} else if err != nil {
 		return nil, explainOlderServer(err)
 	}
-	u.base = *applied
-	return applied.Binds, nil
+	u.base = *cmp.Or(p.Applied, &u.base)
+	u.isCopy = p.Copy != nil
+	return u.base.Binds, checkCopyNamed(u.CLI, u.flags.Name, p.Copy)
 }
 
 func explainOlderServer(err error) error {

@@ -180,12 +180,12 @@ func TestCopy_RefusesWhatReachesBeyondIt(t *testing.T) {
 			"discovery feed": deploy(func(in *input) {
 				in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "shop", Protocol: "tcp"}}
 			}),
-			"has media":          deploy(func(in *input) { in.Volumes = mounts("media") }),
-			"has try.mine":       deploy(func(in *input) { in.Volumes = mounts("try.mine") }),
-			"shop/web cannot":    deploy(func(in *input) { in.Project, in.Volumes = "shop", mounts("try.data") }),
-			"writable host path": deploy(func(in *input) { in.Volumes = []model.VolumeMount{{HostPath: "/srv", Path: "/a"}} }),
+			"has media":         deploy(func(in *input) { in.Volumes = mounts("media") }),
+			"has try.mine":      deploy(func(in *input) { in.Volumes = mounts("try.mine") }),
+			"shop/web cannot":   deploy(func(in *input) { in.Project, in.Volumes = "shop", mounts("try.data") }),
+			"host path /srv of": deploy(func(in *input) { in.Volumes = []model.VolumeMount{{HostPath: "/srv", Path: "/a"}} }),
 			"sockets": deploy(func(in *input) {
-				in.Volumes = []model.VolumeMount{{HostPath: "/srv/a.sock", Path: "/a", ReadOnly: true}}
+				in.Volumes = []model.VolumeMount{{HostPath: "/srv/mysql", Path: "/a", ReadOnly: true}}
 			}),
 			"the device":         deploy(func(in *input) { in.Runtime.Devices = []string{"/dev/fuse"} }),
 			"its own secrets":    deploy(func(in *input) { in.Runtime.NamedSecrets = []model.NamedSecret{{Name: "shop/token"}} }),
@@ -308,15 +308,7 @@ func TestCopy_OfAppsThatWereDeployedOneByOne(t *testing.T) {
 func TestCopy_IsCoveredByTheKeyOfItsProject(t *testing.T) {
 	t.Parallel()
 	inCopiedShop(t, func(t *testing.T, s *shop) {
-		keyOf := func(project string) context.Context {
-			scope := model.KeyScope{Project: project, Grants: []string{"system-images"}}
-			_, text, _, err := s.CreateAccessKey(ctx, model.CreateAccessKeyInput{Name: project, Role: model.Deployer, Scope: &scope})
-			wantCode(t, err, "")
-			p, err := s.Authenticate(text, "")
-			wantCode(t, err, "")
-			return model.WithPrincipal(ctx, p)
-		}
-		own, other, in := keyOf("shop"), keyOf("blog"), model.CopyProjectInput{Name: "shop", As: "try"}
+		own, other, in := s.systemKeyOf("shop"), s.systemKeyOf("blog"), model.CopyProjectInput{Name: "shop", As: "try"}
 		_, _, err := s.Versions().Copy(own, in)
 		s.has(err, "use the secret main/mail")
 
@@ -340,4 +332,13 @@ func TestCopy_IsCoveredByTheKeyOfItsProject(t *testing.T) {
 		s.hasOnlyTheOriginal()
 		wantCode(t, s.CheckOwnName(own, model.KindProject, "try"), model.Forbidden)
 	})
+}
+
+func (s *shop) systemKeyOf(project string) context.Context {
+	scope := model.KeyScope{Project: project, Grants: []string{"system-images"}}
+	_, text, _, err := s.CreateAccessKey(ctx, model.CreateAccessKeyInput{Name: project, Role: model.Deployer, Scope: &scope})
+	wantCode(s.t, err, "")
+	p, err := s.Authenticate(text, "")
+	wantCode(s.t, err, "")
+	return model.WithPrincipal(ctx, p)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/confine"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -44,10 +45,9 @@ func testedWith(v View, app *model.App) (tested []*model.App) {
 	var refused []string
 	for _, a := range projects.InOrder(projects.MembersOf(v, app.Project)) {
 		release := replicaOf(v, a, 1).Release
-		writes := func(m model.VolumeMount) bool { return !m.ReadOnly }
 		needs := func(name string) bool { return projects.DependsOn(a, name) }
 		switch {
-		case len(release.Spec.Runtime.Devices) > 0, slices.ContainsFunc(hostPaths(release), writes),
+		case len(release.Spec.Runtime.Devices) > 0, slices.ContainsFunc(hostPaths(release), confine.ReachesNode),
 			slices.ContainsFunc(refused, needs):
 			refused = append(refused, a.Name)
 		case isOneShot(a), a.Replicas == 0, a.Desired != model.WantRunning:

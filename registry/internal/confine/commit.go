@@ -80,8 +80,6 @@ func (r *review) checkChange(after View, c *model.Change) {
 		r.checkWorkload(after, ofInstance(after, after.AnyInstance(c.Service.InstanceID))...)
 	case c.VolumeJob != nil && c.PreviousRevision == 0:
 		r.checkVolumeJob(after, c.VolumeJob)
-	case c.Kind == model.KindProjectCopy && c.PreviousRevision == 0:
-		r.checkCopyName(state.Copies.Changed(c).Name)
 	case c.Kind == model.KindJob:
 		r.checkWorkload(after, r.ofJob(after, state.Jobs.Changed(c)))
 	case c.Kind == model.KindHost:

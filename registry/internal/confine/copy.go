@@ -52,6 +52,9 @@ func (r copyReview) checkChange(c *model.Change) error {
 		}
 	case c.VolumeRecord != nil && c.VolumeRecord.Every > 0:
 		return r.refuseBackup(c.VolumeRecord.Name)
+	case c.Key != nil && isNew:
+		return refuseInCopy(state.CopyNamed(v, c.Key.Scope.Project),
+			"has no keys of its own: use a key of the original, or give a new project another name")
 	case c.Kind == model.KindJob:
 		return r.checkJob(state.Jobs.Changed(c))
 	case c.Kind == model.KindHost:
@@ -198,20 +201,15 @@ func CheckCopyMounts(o *model.ProjectCopy, app string, mounts []model.VolumeMoun
 			devices[0], app)
 	}
 	for _, m := range mounts {
-		switch {
-		case m.HostPath == "":
-		case !m.ReadOnly:
-			return refuseInCopy(o, "cannot have the writable host path %s of %s: make it read-only, or a volume",
-				m.HostPath, app)
-		case mayHaveSockets(m.HostPath):
-			return refuseInCopy(o, "cannot have the host path %s of %s, because sockets also work in a read-only "+
-				"mount: move that app into a project of its own", m.HostPath, app)
+		if ReachesNode(m) {
+			return refuseInCopy(o, "cannot have the host path %s of %s, because sockets work even in a read-only "+
+				"one: use a volume or a relative path, or move that app into a project of its own", m.HostPath, app)
 		}
 	}
 	return nil
 }
 
-func mayHaveSockets(path string) bool {
-	return path == "/" || model.Within(path, "/run") || model.Within(path, "/var/run") ||
-		strings.HasSuffix(path, ".sock") || strings.HasSuffix(path, ".socket")
+// ReachesNode reports whether a mount lets an app affect its node. Any directory can get a socket or a pipe later.
+func ReachesNode(m model.VolumeMount) bool {
+	return m.HostPath != "" && (!m.ReadOnly || !model.IsTimeZoneFile(m.HostPath))
 }

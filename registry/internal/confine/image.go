@@ -61,15 +61,6 @@ func (k Key) CheckPull(v View, ref imageref.Ref, name string) error {
 	return r.result()
 }
 
-// checkCopyName refuses a name for a copy that would give the key the images of another project.
-func (r *review) checkCopyName(name string) {
-	for image := range state.InUse(r.before, state.ImageName, state.AnyUser) {
-		if (model.KeyScope{Project: name}).OwnsName(image) {
-			r.refuse("name a copy %s, because images in use begin with that: choose another name", name)
-		}
-	}
-}
-
 func (r *review) refuseImage(name string) {
 	r.refuse("write the image %s: use a name that begins with %q", name, r.Scope.Project+".")
 }

@@ -13,7 +13,7 @@ func (r *Core) ViewFor(ctx context.Context) View { return r.ViewOf(state.ScopeOf
 // ViewOf returns a snapshot of the part of the state that is within a scope.
 func (r *Core) ViewOf(scope state.Scope) View {
 	v := r.View()
-	v.Scope = scope
+	v.Scope = scope.InView(v)
 	return v
 }
 

@@ -62,7 +62,8 @@ func (r *Area) Difference(
 
 // seen returns the newest change of an object, or nil when the object did not exist or is outside of the scope.
 func (p *past) seen(scope state.Scope, id string) *model.Change {
-	if c := p.newest[id]; c != nil && (scope.All() || scope.SeesChange(p.commits.Snapshot(), c)) {
+	v := p.commits.Snapshot()
+	if c := p.newest[id]; c != nil && (scope.All() || scope.InView(v).SeesChange(v, c)) {
 		return c
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Assignments returns everything that a node should run. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it
@@ -99,6 +100,7 @@ func withIsolation(v View, n *model.Node, a *model.Assignment) *model.Assignment
 		return a
 	}
 	a.Runtime.Internal = new(true)
+	a.StartsOffline = a.StartsOffline && state.CopyNamed(v, a.Project) == nil // the agent after a boot may be older
 	if a.Desired == model.WantRunning && !slices.Contains(n.Features, model.FeatureIsolation) {
 		a.Desired = model.WantStopped
 	}

@@ -60,6 +60,7 @@ func SeesCondition(s Scope, name model.ConditionName) bool { return s.seesCondit
 // SeesProblem reports whether the subject of a problem is in a scope.
 func SeesProblem(v View, s Scope, p *Problem) bool {
 	if s.Project() != "" {
+		s = s.asOf(v, p.Since)
 		return s.SeesProject(p.Project) || p.Kind == model.KindVolume && s.SeesVolume(v, p.Subject)
 	}
 	if name := model.ConditionName(p.Code); p.Kind == model.KindCluster {

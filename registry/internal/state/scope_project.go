@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/internal/grant"
 	"github.com/muster-cloud/muster/model"
@@ -28,6 +29,25 @@ func (s Scope) seesCopy(name string) bool {
 // WithCopiesIn returns the scope with the copies that its project has in a view.
 func (s Scope) WithCopiesIn(v View) Scope {
 	s.hasCopy = func(project string) bool { return IsCopyOf(v, project, s.Key.Project) }
+	return s
+}
+
+// InView returns the scope without the copies that a view lacks. In a past state, others may have had their names.
+func (s Scope) InView(v View) Scope {
+	if has, original := s.hasCopy, s.Key.Project; has != nil {
+		s.hasCopy = func(project string) bool { return has(project) && IsCopyOf(v, project, original) }
+	}
+	return s
+}
+
+// asOf returns the scope without the copies that were made after a time, when others may have had their names.
+func (s Scope) asOf(v View, at time.Time) Scope {
+	if has := s.hasCopy; has != nil {
+		s.hasCopy = func(project string) bool {
+			o := CopyNamed(v, project)
+			return (o == nil || !o.CreatedAt.After(at)) && has(project)
+		}
+	}
 	return s
 }
 
@@ -56,6 +76,7 @@ func (s Scope) OwnsName(name string) bool {
 }
 
 func (s Scope) seesVolumeJob(v View, j *model.VolumeJob) bool {
+	s = s.asOf(v, j.CreatedAt)
 	return s.Project() == "" || len(j.Volumes) > 0 && !slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool {
 		return !s.SeesVolume(v, o.Name) || !s.SeesVolume(v, cmp.Or(o.As, o.Name))
 	})
@@ -79,7 +100,7 @@ func (s Scope) seesReplica(v View, service *model.Service) bool {
 
 func (s Scope) projectHasInstance(v View, i *model.Instance) bool {
 	if i.AppPath != "" { // earlier versions stored none
-		return s.SeesPath(i.AppPath)
+		return s.asOf(v, i.CreatedAt).SeesPath(i.AppPath)
 	}
 	return slices.ContainsFunc(v.ServicesOf(i.ID), func(o *model.Service) bool { return s.seesReplica(v, o) })
 }

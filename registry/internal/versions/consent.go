@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // appliedOf returns a copy of the state of an applied project, or the zero value.
@@ -66,6 +68,10 @@ func (c *change) describeTakeOver(v View) string {
 	if len(names) > 0 {
 		effects = append(effects, fmt.Sprintf("project %s has apps that were deployed one by one, whose settings "+
 			"would be replaced (%s)", c.Name, core.JoinFirst(names, ", ")))
+	}
+	if o := state.CopyNamed(v, c.Name); o != nil && len(effects) > 0 {
+		effects = append(effects, fmt.Sprintf("it is a copy of %s, whose keys can read it, and is deleted with its "+
+			"data at %s", o.CopyOf, o.ExpiresAt.UTC().Format(time.RFC3339)))
 	}
 	return strings.Join(effects, "; ")
 }

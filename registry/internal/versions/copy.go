@@ -3,17 +3,14 @@ package versions
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/backups"
-	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/confine"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
-	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // CopyOrder requests a copy, with the choices that only other areas have.
@@ -159,6 +156,9 @@ func (order CopyOrder) validate() error {
 	if order.As != strings.ToLower(order.As) {
 		return model.InvalidField("as", "the name of a copy is in lower case")
 	}
+	if order.Owner == "" && isRehearsalName(order.As) {
+		return model.InvalidField("as", "a rehearsal may need the name %.80q; choose another one", order.As)
+	}
 	return cmp.Or(checkRequest(order.Name, order.RequestID), model.CheckProjectName("as", order.As),
 		checkCount("without", len(order.Without), model.MaxVolumes))
 }
@@ -171,48 +171,6 @@ func checkOriginal(v View, name string) error {
 		return model.Errorf(model.NotFound, "there is no project %s with apps: see muster project list", name)
 	}
 	return checkBase(v, name, nil)
-}
-
-// checkCopyName refuses a name under which anything exists, because the copy would get it, and take it along at its end.
-func checkCopyName(v View, name string) error {
-	if what := holderOfName(v, name); what != "" {
-		err := model.Errorf(model.Conflict, "the name %s is in use by %s: choose another one for the copy", name, what)
-		err.Field = "as"
-		return err
-	}
-	return nil
-}
-
-func holderOfName(v View, name string) string {
-	switch {
-	case name == model.DefaultProject, core.Projects.Get(v, name) != nil, projects.IsInUse(v, name),
-		len(jobsOfCopy(v, name)) > 0:
-		return "a project"
-	case len(catalog.SecretKeysOf(v, name))+len(catalog.VariablesOf(v, name)) > 0:
-		return "secrets or variables"
-	}
-	isOwn := model.KeyScope{Project: name}.OwnsName
-	for n := range volumes.NodesWithVolumes(v) {
-		if slices.ContainsFunc(n.Volumes, isOwn) {
-			return "volumes"
-		}
-	}
-	for o := range v.VolumeRecords() {
-		if isOwn(o.Name) {
-			return "volumes or their backups"
-		}
-	}
-	for j := range v.OpenVolumeJobs() {
-		if slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return isOwn(o.As) }) {
-			return "volumes"
-		}
-	}
-	for k := range v.Keys() {
-		if k.Scope.Project == name && k.RevokedAt == nil {
-			return "the project of an access key"
-		}
-	}
-	return ""
 }
 
 func jobsOfCopy(v View, name string) (all []*state.Job) {

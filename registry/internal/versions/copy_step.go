@@ -246,6 +246,7 @@ func (r *Area) continueCopyRemoval(v View, w *Writes, o *model.ProjectCopy) erro
 	}
 	volumes.ForgetCopied(v, w, o, reason)
 	catalog.DeleteValuesOf(v, w, o, reason)
+	releaseCopyName(v, w, o.Name, reason)
 	core.Projects.Delete(v, w, o.Name, reason)
 	state.Copies.Delete(v, w, o.Name, reason)
 	return nil

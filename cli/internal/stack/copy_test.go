@@ -2,17 +2,17 @@ package stack_test
 
 import (
 	"regexp"
-	"strings"
 	"testing"
 )
 
-const copiedFile = "services: {web: {image: stand-in, x-muster: {stable_for: 1s}}}"
+const copiedFile = "services: {web: {image: minimal, command: serve, x-muster: {stable_for: 1s}}}"
 
 func TestUp_WaitsForACopyWithTheKeyOfItsProject(t *testing.T) {
 	c := newCluster(t, 1)
 	c.enter("shop", copiedFile)
 	c.muster(0, "up --wait")
-	c.env["MUSTER_KEY"] = regexp.MustCompile(`muster_\S+`).FindString(c.muster(0, "key create ci --project shop"))
+	created := c.muster(0, "key create ci --project shop --grant system-images")
+	c.env["MUSTER_KEY"] = regexp.MustCompile(`muster_\S+`).FindString(created)
 	c.muster(0, "project copy shop try")
 	c.write("compose.override.yaml", "services: {web: {environment: {A: b}}}")
 	c.muster(0, "up -p try --wait", "try/web RUNNING")
@@ -27,8 +27,9 @@ func TestUp_EntersNoCopyByChance(t *testing.T) {
 	c.muster(0, "up -p try")
 
 	c.enter("try", copiedFile)
-	for line := range strings.SplitSeq("up --yes,down --yes,compose up -d,compose stop,compose down", ",") {
-		c.muster(4, line, "try is a copy of shop", "add -p try")
+	codes := map[string]int{"up -y": 4, "down -y": 4, "compose up -d": 1, "compose stop": 1, "compose down": 1}
+	for line, code := range codes {
+		c.muster(code, line, "try is a copy of shop", "add -p try")
 	}
 	c.muster(4, "up -p try --yes", "TAKE_OVER_COPY", "whose keys can read it")
 	c.muster(0, "up -p try --acknowledge TAKE_OVER_COPY")

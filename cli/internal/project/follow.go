@@ -82,7 +82,9 @@ func followProject(ctx context.Context, cli *kit.CLI, f followFlags) error {
 	case f.stop:
 		p, err = api.UnfollowProject(ctx, f.in.Name)
 	case f.in.Schedule != "":
-		p, err = api.FollowProject(ctx, f.in)
+		if p, err = api.FollowProject(ctx, f.in); err == nil {
+			warnOfNoTarget(ctx, cli, api)
+		}
 	case !f.now:
 		p, err = api.ProjectFollowing(ctx, f.in.Name)
 	}
@@ -93,6 +95,17 @@ func followProject(ctx context.Context, cli *kit.CLI, f followFlags) error {
 		return err
 	}
 	return errors.Join(err, cli.PrintResult(p, func(w io.Writer) { printFollowing(w, p) }))
+}
+
+// warnOfNoTarget says nothing to the key of a project, which sees no targets.
+func warnOfNoTarget(ctx context.Context, cli *kit.CLI, api *client.Client) {
+	getsAlerts := func(t *model.AlertTarget) bool { return t.HeartbeatEvery == 0 }
+	if all, err := api.Alerting(ctx); err != nil || slices.ContainsFunc(all.Targets, getsAlerts) {
+		return
+	}
+	if key, err := api.Whoami(ctx); err == nil && (key == nil || key.Role != model.Deployer) {
+		cli.Notify("warning: there is no alert target, so nobody is told of updates: see muster alert add")
+	}
 }
 
 // lookNow prints the steps of a look. If that ends badly, it returns both the result and an error.
@@ -136,7 +149,7 @@ func failureOfLook(p *model.ProjectFollowing, after time.Time) error {
 	return nil
 }
 
-func printFollowing(w io.Writer, p *model.ProjectFollowing) {
+func printSchedule(w io.Writer, p *model.ProjectFollowing) {
 	if p.NextAt == nil {
 		_, _ = fmt.Fprintf(w, "%s follows its tags on no schedule.\n", p.Project)
 	} else {
@@ -147,6 +160,10 @@ func printFollowing(w io.Writer, p *model.ProjectFollowing) {
 		_, _ = fmt.Fprintf(w, "%s follows its tags at '%s', with the key %s. Updates are %s.\nNext look: %s\n",
 			p.Project, p.Schedule, output.OneLine(p.Actor), effect, schedule.Format(*p.NextAt, p.TimeZone))
 	}
+}
+
+func printFollowing(w io.Writer, p *model.ProjectFollowing) {
+	printSchedule(w, p)
 	if p.Status != model.FollowingIdle {
 		_, _ = fmt.Fprintf(w, "Now: %s\n", p.Status)
 	}

@@ -32,7 +32,7 @@ func (r *rollback) confirmUndo(ctx context.Context, api *client.Client) error {
 	}
 	r.printPlan(r.Std.Err, plan)
 	r.printWarnings(plan)
-	r.shown = true
+	r.shown = plan.Undo
 	question := fmt.Sprintf("Stop %s, and set aside what it has written since %s?", r.input.Name,
 		output.FormatTime(plan.Undo.DataAt))
 	if agreed, err := access.Confirm(ctx, r.CLI, question); agreed || err != nil {

@@ -130,7 +130,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, from origi
 	}
 	base := &model.Release{}
 	if before != nil {
-		if a = before.Clone(); a.Desired == model.WantTerminated {
+		if a = before.Clone(); a.Desired == model.WantTerminated && !from.revives(v, a) {
 			return nil, beingRemoved(a)
 		}
 		base = baseRelease(v, a)

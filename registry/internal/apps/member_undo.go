@@ -70,6 +70,11 @@ func (from origin) checkUnlocked(v View, a *model.App) error {
 	return volumes.CheckNotMoving(v, a)
 }
 
+// revives reports whether the rollback of a project cancels the removal of an app, which still waits for a backup.
+func (from origin) revives(v View, a *model.App) bool {
+	return from.project && from.restores != nil && a.Member != nil && volumes.PendingUndoPoint(v, a.Project) != nil
+}
+
 // DropFallback keeps an app from running its current release while its target waits, or after that has failed.
 func DropFallback(v View, w *Writes, a *model.App, reason string) {
 	current := v.Release(a.ID, a.CurrentRelease)

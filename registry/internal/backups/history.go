@@ -118,6 +118,27 @@ func protectedBackups(v View, o model.JobVolume, policy *model.BackupPolicy) (id
 	return ids
 }
 
+// scheduledHistory returns the ids of a project's last backups in each of the intervals that the schedule of a volume
+// would retain alone, so that the backups of updates and rehearsals do not displace them. next is the one being made.
+func scheduledHistory(v View, name string, keep int, next time.Time) (ids []string) {
+	record := v.VolumeRecord(name)
+	if record == nil || record.Every == 0 {
+		return nil
+	}
+	seen := map[int64]bool{next.Truncate(record.Every).Unix(): true}
+	own := backupsOf(v, name)
+	if !slices.ContainsFunc(own, func(b model.VolumeBackup) bool { return b.ProjectVersion > 0 }) {
+		return nil
+	}
+	for _, b := range own {
+		if interval := b.At.Truncate(record.Every).Unix(); !b.Former && !seen[interval] && len(seen) < keep {
+			seen[interval] = true
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}
+
 // defaultBackup returns the id of a volume's newest backup if a former volume has a newer one. Otherwise it returns "",
 // and the node chooses.
 func defaultBackup(v View, name string) string {

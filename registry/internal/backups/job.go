@@ -209,6 +209,7 @@ func (r *Area) Assign(v View, n *model.Node, to *model.Assignments) {
 		for _, o := range j.Volumes {
 			t.Retain = append(t.Retain, protectedBackups(v, o, t.Policy)...)
 			t.Retain = append(t.Retain, pinnedBackups(v, o.Name)...)
+			t.Retain = append(t.Retain, scheduledHistory(v, o.Name, t.Policy.Keep, j.CreatedAt)...)
 		}
 	}
 	to.VolumeTasks = tasks

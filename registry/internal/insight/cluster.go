@@ -22,7 +22,7 @@ func (r *Area) ClusterHealth(scope state.Scope) *model.ClusterHealth {
 	for n := range v.LiveNodes() {
 		nodes[n.Status]++
 		inNodes = append(inNodes, n.Conditions...)
-		why.node(n)
+		why.node(v, n)
 	}
 	for i := range v.Instances() {
 		instances[i.Status]++

@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // degradedReasons collects the reasons why the cluster is DEGRADED: one for each status or condition that needs
@@ -58,20 +59,31 @@ func (d *degradedReasons) conditions(all []*model.Condition) {
 	}
 }
 
-// node adds a node that is UNHEALTHY, and its conditions except notices.
-func (d *degradedReasons) node(n *model.Node) {
+// node adds a node that is UNHEALTHY, and its conditions except notices and those of copies.
+func (d *degradedReasons) node(v state.View, n *model.Node) {
 	if n.Status == model.Unhealthy {
 		d.add(ofNodes, string(n.Status), string(n.ID))
 	}
 	for _, c := range n.Conditions {
 		switch {
-		case c.Notice:
+		case c.Notice, concernsCopy(v, c):
 		case c.Object != "" && c.Code != model.MissingVolume: // muster why does not explain volumes
 			d.add(ofCondition, c.Code, c.Object)
 		default:
 			d.add(ofCondition, c.Code, string(n.ID))
 		}
 	}
+}
+
+func concernsCopy(v state.View, c model.NodeCondition) bool {
+	if c.Code == model.MissingVolume {
+		return state.CopyWithVolume(v, c.Object) != nil
+	}
+	i := v.AnyInstance(model.InstanceID(c.Object))
+	if s := v.Service(model.ServiceID(c.Object)); s != nil {
+		i = v.AnyInstance(s.InstanceID)
+	}
+	return i != nil && state.CopyAt(v, i.AppPath) != nil
 }
 
 // instance adds an instance that failed, is lost or is not in the registry.

@@ -110,11 +110,39 @@ func (t *target) addVersionToCopy(v View, o *model.ProjectCopy) error {
 		return err
 	}
 	for _, a := range version.Apps {
-		t.members = append(t.members, formerMember(v, version.Project, a))
+		if a, ran := withoutFailure(v, version, a); ran {
+			t.members = append(t.members, formerMember(v, version.Project, a))
+		}
+	}
+	if len(t.members) < len(version.Apps) {
+		for _, m := range t.members {
+			m.DependsOn = slices.DeleteFunc(slices.Clone(m.DependsOn),
+				func(d model.Dependency) bool { return t.member(d.App) == nil })
+		}
 	}
 	parts, err := decodeSealed(v, version)
 	t.Jobs, t.file, t.commit = parts.jobs, parts.file, version.Commit
+	t.Jobs = slices.DeleteFunc(t.Jobs, func(in model.JobInput) bool { return t.member(in.App) == nil })
 	return cmp.Or(err, t.restoreValueIDs(v, version))
+}
+
+// withoutFailure replaces a release that has failed by the one that the app kept running. It reports false if there was
+// none.
+func withoutFailure(v View, version *model.ProjectVersion, a model.VersionApp) (model.VersionApp, bool) {
+	if v.Release(a.AppID, a.Release).Status != model.ReleaseFailed {
+		return a, true
+	}
+	for a.Release--; a.Release > 0; a.Release-- {
+		status := core.ValueOrZero(v.Release(a.AppID, a.Release)).Status
+		if status != model.ReleaseCurrent && status != model.ReleaseReplaced {
+			continue
+		}
+		hasEnded := func(old model.VersionApp) bool { return old.AppID == a.AppID && old.Release == a.Release && old.Ended }
+		a.Ended = slices.ContainsFunc(core.VersionsOf(v, version.Project),
+			func(old *model.ProjectVersion) bool { return slices.ContainsFunc(old.Apps, hasEnded) })
+		return a, true
+	}
+	return a, false
 }
 
 func singleMember(v View, a *model.App) *member {

@@ -151,7 +151,7 @@ func (t *target) restoreHosts(v View, version *model.ProjectVersion, encoded []b
 	for _, m := range t.members {
 		routes := hosts.RoutesOf(v, hosts.KeysOf(former[m.App.Name]))
 		appPath := model.AppPath(t.Name, m.App.Name)
-		exists := v.AppAt(appPath) != nil
+		exists := v.AppAt(appPath) != nil && v.AppAt(appPath).Desired != model.WantTerminated
 		for _, h := range former[m.App.Name] {
 			now, served := present[h.Host]
 			if stays[h.Host] || *h.Pinned && exists && !served {

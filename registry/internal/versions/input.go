@@ -21,6 +21,7 @@ type target struct {
 	actor         string
 	rollbackOf    int
 	undoes        *model.UndoPoint // of a rollback with data
+	failedPoint   *model.UndoPoint // whose failure has caused this rollback
 	runsOneShots  bool
 	needsConsent  bool
 	assumedImages []*model.Image  // of a plan

@@ -82,6 +82,8 @@ func (r *Area) beginRemoval(v View, w *Writes, in model.RemoveProjectInput, plan
 		}
 		plan.Warnings = append(plan.Warnings, remembered.forgetApps(&target{})...)
 		warnOfKeptVariables(v, in.Name, plan)
+	} else {
+		plan.Warnings = append(plan.Warnings, warnOfDroppedPoints(v, in.Name)...)
 	}
 	plan.Jobs = r.removeJobs(v, w, in.Name, members)
 	rememberNodes(applied, members)

@@ -100,6 +100,25 @@ func warnOfOmitted(omitted []string) []model.Warning {
 	}}
 }
 
+// warnOfDroppedPoints tells a user who removes a project after a bad update how to get its earlier data.
+func warnOfDroppedPoints(v View, project string) []model.Warning {
+	point := defaultPoint(v, project, appliedOf(v, project).UndoPoints)
+	if point == nil {
+		return nil
+	}
+	var ids []string
+	for _, name := range slices.Sorted(maps.Keys(point.Backups)) {
+		ids = append(ids, point.Backups[name]+" of "+name)
+	}
+	return []model.Warning{{
+		Code: model.WarnNotUndone,
+		Message: fmt.Sprintf("%s can then no longer return to version %d with its data; until they expire, muster "+
+			"volume restore has the backups %s", project, point.Version, core.JoinFirst(ids, ", ")),
+		Avoid:       "use muster compose stop instead",
+		Acknowledge: "do nothing",
+	}}
+}
+
 // mayMigrate reports whether the change gives an app another image, or runs a one-shot.
 func (c *change) mayMigrate(v View) bool {
 	return slices.ContainsFunc(c.members, func(m *member) bool {
@@ -149,6 +168,9 @@ func (c *change) recordUndoPoints(applied *model.AppliedProject) {
 	points := slices.DeleteFunc(slices.Clone(applied.UndoPoints), func(p model.UndoPoint) bool {
 		return p.Status == model.JobFailed || p.Status == model.JobRunning && c.skipsBackup()
 	})
+	if c.failedPoint != nil {
+		points = slices.Insert(points, 0, *c.failedPoint)
+	}
 	if p := c.point; p != nil && p.started {
 		p.Before = applied.Version + 1
 		for _, j := range p.jobs {

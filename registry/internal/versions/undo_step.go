@@ -21,7 +21,14 @@ func (r *Area) reconcileUndo(ctx context.Context, name string) (busy bool) {
 	if len(applied.UndoPoints) == 0 && applied.Undo == nil {
 		return false
 	}
+	failing := failingPoint(r.core.View(), name)
+	if failing != nil {
+		r.withdrawVersion(ctx, name, failing)
+	}
 	r.core.CommitIfChanged(ctx, func(v View, w *Writes) error {
+		if failing == nil && failingPoint(v, name) != nil { // the next pass may withdraw its version
+			return nil
+		}
 		if u := volumes.RunningUndo(v, name); u != nil {
 			return r.advanceUndo(v, w, name, *u)
 		}

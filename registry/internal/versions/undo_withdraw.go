@@ -1,0 +1,64 @@
+package versions
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// failingPoint returns the point for which a version still waits although its backup has failed, or nil.
+func failingPoint(v View, project string) *model.UndoPoint {
+	pending := volumes.PendingUndoPoint(v, project)
+	if pending == nil {
+		return nil
+	}
+	point := new(*pending)
+	if collectBackups(v, point); point.Status != model.JobFailed {
+		return nil
+	}
+	return point
+}
+
+// withdrawVersion rolls a version back whose backup has failed, if failing its releases would leave a part of it in
+// effect. After a refusal, the releases only fail.
+func (r *Area) withdrawVersion(ctx context.Context, project string, point *model.UndoPoint) {
+	v := r.core.View()
+	former := core.ProjectVersions.Get(v, core.VersionKey(project, point.Version))
+	if former == nil || !stillRuns(v, former) || differOnlyInReleases(v, former, new(latestVersion(v, project))) {
+		return
+	}
+	ctx = model.WithPrincipal(ctx, model.Principal{Name: core.SystemActor.Name})
+	t, err := r.versionTarget(ctx, model.RollbackProjectInput{Name: project, Version: former.Number})
+	if err == nil {
+		t.failedPoint = point
+		err = r.core.MutateAsSystem(ctx, func(v View, w *Writes) error {
+			if !sameJSON(failingPoint(v, project), point) {
+				return nil
+			}
+			return r.newChange(t, newPlan()).write(v, w)
+		})
+	}
+	if err != nil && ctx.Err() == nil {
+		r.core.Logger.Warn("cannot take back a version whose backup has failed", "project", project, "err", err)
+	}
+}
+
+// stillRuns reports whether a rollback to a version would start no other code than runs now.
+func stillRuns(v View, version *model.ProjectVersion) bool {
+	return !slices.ContainsFunc(version.Apps, func(entry model.VersionApp) bool {
+		current := v.Release(entry.AppID, core.ValueOrZero(v.App(entry.AppID)).CurrentRelease)
+		return entry.Replicas > 0 && (current == nil || !current.SameReplicas(v.Release(entry.AppID, entry.Release)))
+	})
+}
+
+// differOnlyInReleases reports whether two versions have the same apps, numbers of replicas, hosts and jobs.
+func differOnlyInReleases(v View, a, b *model.ProjectVersion) bool {
+	same := func(a, b model.VersionApp) bool { return a.AppID == b.AppID && a.Replicas == b.Replicas }
+	x, _ := decodeSealed(v, a) // the rollback reports the error
+	y, _ := decodeSealed(v, b)
+	return slices.EqualFunc(a.Apps, b.Apps, same) && bytes.Equal(x.hosts, y.hosts) && sameJSON(x.jobs, y.jobs)
+}

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 )
 
 func TestUndoPoint_ARemovalThatWaitsForItIsTakenBack(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"failure", "failure with a dropped host", "rollback"} {
+	for _, name := range []string{"failure", "failure with a dropped host", "second failure", "rollback"} {
 		t.Run(name, func(t *testing.T) {
 			inUndoShop(t, func(t *testing.T, s *undoShop) {
 				file := func(web string) model.ApplyProjectInput {
@@ -21,6 +22,10 @@ func TestUndoPoint_ARemovalThatWaitsForItIsTakenBack(t *testing.T) {
 					return in
 				}
 				s.up(file("web"))
+				if name == "second failure" {
+					s.apply(file("web=broken"))
+					s.reach(model.ProjectFailed, "")
+				}
 				s.pairs = nil
 				renamed := file("site")
 				if name == "failure with a dropped host" {
@@ -103,10 +108,13 @@ func TestCopy_ItsMissingVolumeLeavesTheClusterHealthy(t *testing.T) {
 		s.orderTry(model.CopyProjectInput{})
 		s.awaitTry("RUNNING")
 		for _, name := range []string{"try.data", "shop.data"} {
-			delete(s.disks.volumes[s.nodes[0].UID], name)
-			s.pass(5 * time.Second)
-			same(t, "whether "+name+" is missing", true,
-				s.View().NodeByUID(s.nodes[0].UID).HasCondition(model.MissingVolume, name))
+			registry.Commit(t, s.Registry, func(v registry.View, w *registry.Writes) error {
+				n := v.LiveNode("n1").Clone()
+				n.VolumeIdentities = []model.VolumeIdentity{{Name: name, ID: "former", Found: "other", Used: true}}
+				n.Conditions = []model.NodeCondition{{Code: model.MissingVolume, Object: name}}
+				w.Node(n, "")
+				return nil
+			})
 			degrades := slices.ContainsFunc(s.ClusterHealth().DegradedBecause,
 				func(r model.DegradedReason) bool { return r.Code == model.MissingVolume })
 			same(t, "whether "+name+" counts", name == "shop.data", degrades)

@@ -27,12 +27,15 @@ func failingPoint(v View, project string) *model.UndoPoint {
 // effect. After a refusal, the releases only fail.
 func (r *Area) withdrawVersion(ctx context.Context, project string, point *model.UndoPoint) {
 	v := r.core.View()
-	former := core.ProjectVersions.Get(v, core.VersionKey(project, point.Version))
-	if former == nil || !stillRuns(v, former) || differOnlyInReleases(v, former, new(latestVersion(v, project))) {
+	former := core.ProjectVersions.Get(v, core.VersionKey(project, point.Before-1))
+	if former == nil || differOnlyInReleases(v, former, new(latestVersion(v, project))) {
 		return
 	}
 	ctx = model.WithPrincipal(ctx, model.Principal{Name: core.SystemActor.Name})
 	t, err := r.versionTarget(ctx, model.RollbackProjectInput{Name: project, Version: former.Number})
+	if err == nil {
+		err = t.keepCurrentReleases(v)
+	}
 	if err == nil {
 		t.failedPoint = point
 		err = r.core.MutateAsSystem(ctx, func(v View, w *Writes) error {
@@ -47,12 +50,17 @@ func (r *Area) withdrawVersion(ctx context.Context, project string, point *model
 	}
 }
 
-// stillRuns reports whether a rollback to a version would start no other code than runs now.
-func stillRuns(v View, version *model.ProjectVersion) bool {
-	return !slices.ContainsFunc(version.Apps, func(entry model.VersionApp) bool {
-		current := v.Release(entry.AppID, core.ValueOrZero(v.App(entry.AppID)).CurrentRelease)
-		return entry.Replicas > 0 && (current == nil || !current.SameReplicas(v.Release(entry.AppID, entry.Release)))
-	})
+// keepCurrentReleases lets a rollback start no other code than runs now.
+func (t *target) keepCurrentReleases(v View) error {
+	for _, m := range t.members {
+		if a := v.App(m.restores.AppID); a != nil && a.CurrentRelease > 0 {
+			m.restores = v.Release(a.ID, a.CurrentRelease)
+			m.ended = m.ended || a.Member.OneShot || a.Member.CompletedRelease == a.CurrentRelease
+		} else if *m.App.Replicas > 0 {
+			return model.Errorf(model.Conflict, "no release of %s runs", m.App.Name)
+		}
+	}
+	return nil
 }
 
 // differOnlyInReleases reports whether two versions have the same apps, numbers of replicas, hosts and jobs.

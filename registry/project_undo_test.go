@@ -265,6 +265,7 @@ func TestUndoPoint_PinsBackupVersionImageAndSecret(t *testing.T) {
 			}))
 			in := shopFile(fmt.Sprint("db=db", command, " @data"))
 			in.Prune, in.Apps[0].App.Image = true, &name
+			in.Apps[0].App.BackupKeep = new(1) // so that only the point retains its backup
 			in.Apps[0].App.Runtime.SecretEnv = []model.SecretVariable{{Variable: "PW", Name: "pw"}}
 			return in
 		}

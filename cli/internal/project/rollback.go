@@ -36,7 +36,7 @@ type rollback struct {
 
 	withData, yes bool
 	decisions     model.UndoInput
-	shown         *model.ProjectUndo // the plan that the user has confirmed
+	shown         bool // the user has confirmed the plan
 }
 
 func rollbackCommand(cli *kit.CLI) *cobra.Command {
@@ -96,7 +96,7 @@ func (r *rollback) run(ctx context.Context) error {
 	if err := r.PrintResult(plan, func(w io.Writer) { r.printPlan(w, plan) }); err != nil {
 		return err
 	}
-	if r.shown == nil {
+	if !r.shown {
 		r.printWarnings(plan)
 	}
 	if r.planOnly || !r.wait.Wanted {
@@ -125,12 +125,11 @@ func (r *rollback) printPlan(w io.Writer, plan *model.ProjectPlan) {
 		verb = "would return"
 	}
 	_, _ = fmt.Fprintf(w, "%s %s to version %d, as version %d\n", r.input.Name, verb, plan.RollbackOf, plan.Version)
-	if r.shown != nil && slices.Equal(r.shown.Volumes, plan.Undo.Volumes) { // a job in between changes the kept names
+	if r.shown {
+		printKeptVolumes(w, plan.Undo)
 		return
 	}
-	if r.shown == nil {
-		r.printApps(w, plan)
-	}
+	r.printApps(w, plan)
 	if plan.Undo != nil {
 		r.printUndo(w, plan.Undo)
 	}

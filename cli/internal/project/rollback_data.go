@@ -32,7 +32,7 @@ func (r *rollback) confirmUndo(ctx context.Context, api *client.Client) error {
 	}
 	r.printPlan(r.Std.Err, plan)
 	r.printWarnings(plan)
-	r.shown = plan.Undo
+	r.shown = true
 	question := fmt.Sprintf("Stop %s, and set aside what it has written since %s?", r.input.Name,
 		output.FormatTime(plan.Undo.DataAt))
 	if agreed, err := access.Confirm(ctx, r.CLI, question); agreed || err != nil {
@@ -67,6 +67,15 @@ func (r *rollback) printUndo(w io.Writer, u *model.ProjectUndo) {
 	if len(u.ChangedSecrets) > 0 {
 		_, _ = fmt.Fprintf(w, "Secrets have changed since: %s. Until the next deployment, the apps get the earlier "+
 			"values.\n", strings.Join(u.ChangedSecrets, ", "))
+	}
+}
+
+// printKeptVolumes prints the names that a plan does not have yet.
+func printKeptVolumes(w io.Writer, u *model.ProjectUndo) {
+	for _, o := range u.Volumes {
+		if o.KeptAs != "" {
+			_, _ = fmt.Fprintf(w, "The present data of %s is kept as %s.\n", o.Name, o.KeptAs)
+		}
 	}
 }
 

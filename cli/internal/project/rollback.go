@@ -125,9 +125,11 @@ func (r *rollback) printPlan(w io.Writer, plan *model.ProjectPlan) {
 		verb = "would return"
 	}
 	_, _ = fmt.Fprintf(w, "%s %s to version %d, as version %d\n", r.input.Name, verb, plan.RollbackOf, plan.Version)
-	if !r.shown {
-		r.printApps(w, plan)
+	if r.shown {
+		printKeptVolumes(w, plan.Undo)
+		return
 	}
+	r.printApps(w, plan)
 	if plan.Undo != nil {
 		r.printUndo(w, plan.Undo)
 	}

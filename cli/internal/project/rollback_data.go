@@ -70,6 +70,15 @@ func (r *rollback) printUndo(w io.Writer, u *model.ProjectUndo) {
 	}
 }
 
+// printKeptVolumes prints the names that a plan does not have yet.
+func printKeptVolumes(w io.Writer, u *model.ProjectUndo) {
+	for _, o := range u.Volumes {
+		if o.KeptAs != "" {
+			_, _ = fmt.Fprintf(w, "The present data of %s is kept as %s.\n", o.Name, o.KeptAs)
+		}
+	}
+}
+
 // describeUndoPoints returns the versions to which a rollback with data can return; only the newest few.
 func describeUndoPoints(p *model.AppliedProject) string {
 	var texts []string

@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/miekg/dns"
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/internal/companion"
@@ -78,6 +79,11 @@ func (a *attachment) adoptSockets(udp, tcp *os.File) (err error) {
 
 func (p *process) openSockets(a *attachment) error {
 	return a.enter(func() (err error) {
+		// After a boot, the journal can name a namespace that the agent is still setting up. A socket that is bound
+		// before the loopback is up answers from 127.0.0.1 for good, and clients ignore that.
+		if err := netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}); err != nil {
+			return fmt.Errorf("set up the loopback of %s: %w", a.Namespace, err)
+		}
 		port := hiddenPort
 		if err := ensureRedirect(a.namespace); err != nil {
 			p.log.Warn("without nftables, DNS takes port 53 of the instance", "instance", a.ID, "err", err)

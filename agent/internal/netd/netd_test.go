@@ -44,6 +44,16 @@ func TestNet_Forwards(t *testing.T) {
 	n.expect("shop", "db", shopDB)
 }
 
+// After a boot, net finds namespaces in its journal that the agent has only begun to set up again.
+func TestNet_AnswersInANamespaceThatItHasEnteredEarly(t *testing.T) {
+	n := newNode(t)
+	n.launch("blog")
+	n.run("ip netns add shop")
+	n.Attach(t.Context(), netd.Instance{Machine: "shop", ID: "shop", Project: "shop", Namespace: "/run/netns/shop"})
+	n.run("ip -n shop link set lo up")
+	n.expect("shop", "db", shopDB)
+}
+
 func TestSources_Resolvers(t *testing.T) {
 	file := func(servers ...string) string {
 		path, text := t.TempDir()+"/resolv.conf", ""

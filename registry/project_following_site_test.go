@@ -169,8 +169,8 @@ func plantFollowingFailed(p *troubled, on bool) {
 	}
 	tags := &movingTags{}
 	tags.digits.Store(webTag, "1")
+	p.pass(time.Second) // two starts of a server at one instant look like a restore
 	p.attach(tags.attach)
-	p.pass(time.Second)
 	in := shopFile("web")
 	in.Apps[0].App.Image = new(webTag)
 	p.up(in)

@@ -1,7 +1,6 @@
 package registry_test
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -31,8 +30,7 @@ func inShop(t *testing.T, memory []int, test func(*testing.T, *shop)) {
 		f.alter = func(_ *model.Node, m *model.InstanceReportInput) {
 			for k := range m.Services {
 				r := &m.Services[k]
-				// After a restart of the server, nodes may know a service by a longer id.
-				command := cmp.Or(f.View().Service(r.ID), f.View().ServicesOf(m.ID)[0]).Command[0]
+				command := f.View().Service(r.ID).Command[0]
 				if !seen[r.ID] {
 					seen[r.ID] = true
 					s.starts = append(s.starts, command)

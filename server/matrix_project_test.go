@@ -125,7 +125,8 @@ func TestMatrix_Deployer(t *testing.T) {
 
 func (w *projectTown) checkOwnCall(kind, call string) {
 	code, text := w.read(deployer, kind, call)
-	if !slices.Contains(passes(), code) {
+	// No project of the town runs, so none has a rehearsal.
+	if !slices.Contains(passes(), code) && !(code == "NOT_FOUND" && strings.HasPrefix(call, "cancelRehearsal")) {
 		w.t.Errorf("%s: %.400s", call, text)
 	}
 	w.expectNothingHidden(call, text)

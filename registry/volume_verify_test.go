@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -130,6 +131,24 @@ func TestVerify_TestsAppsAloneWithoutRoomForAll(t *testing.T) {
 		s.verified("rows", "true true")
 		s.verifyBackup("media")
 		s.verified("media", "true false the app has never passed its checks without a network")
+	})
+}
+
+func TestVerify_StartsNoAppWithAHostPath(t *testing.T) {
+	t.Parallel()
+	withTestedShop(t, []string{"db @rows"}, func(t *testing.T, s *shop) {
+		registry.Commit(t, s.Registry, func(v state.View, w *state.Writes) error {
+			n := v.NodeByUID(s.nodes[0].UID).Clone()
+			n.HostPaths = []string{"/srv"}
+			w.Node(n, "")
+			return nil
+		})
+		s.up(shopFile("db @rows /srv/sockets"))
+		s.backUpShop(t)
+		s.starts = nil
+		s.verifyBackup("rows")
+		s.verified("rows", "true false an app with a device or a host path")
+		same(t, "the apps that have started", 0, len(s.starts))
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/confine"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -149,6 +150,10 @@ func (r *Area) launchIsolatedReplica(v View, w *Writes, j *model.VolumeJob) {
 		return
 	}
 	s, i, err := r.isolatedReplica(v, sets[j.Replica-1], j)
+	if err == nil && (len(s.Runtime.Devices) > 0 || slices.ContainsFunc(i.Volumes, confine.ReachesNode)) {
+		r.endWithFilesOnly(v, w, j, "an app with a device or a host path cannot be isolated, so it was not started")
+		return
+	}
 	if err == nil {
 		i.PinnedNode = j.NodeUID
 		if verdict := r.fleet.PlaceInstance(v, i, s); verdict.Node == nil {

@@ -47,7 +47,7 @@ function useLoaded<T>(key: string, load: () => Promise<T | undefined>, { concern
       }
       run.busy = false;
     };
-    void refresh();
+    if (at || present.connection !== 'connecting') void refresh(); // or the first connection loads it
     const stop = present.watch((update) => {
       if (update.reset || (!at && latest.current.concerns?.(update))) void refresh();
     });

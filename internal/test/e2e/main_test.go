@@ -43,6 +43,7 @@ func TestMain(m *testing.M) {
 	}
 	os.Exit(isolate.Run(m, isolate.Options{
 		Around:      runInOwnHome,
+		Ahead:       []string{"TestJourney", "TestPaths_Journey", "TestIsolation_NoMockHearsFromACopy"},
 		First:       longTests(),
 		Alone:       []string{"TestDirectory_AmongManyReplicas"},
 		HostNetwork: downloadingTests(),
@@ -53,7 +54,7 @@ func TestMain(m *testing.M) {
 // longTests returns the tests that start first, so that none of them is left to run alone at the end.
 func longTests() []string {
 	return []string{
-		"TestKill_AtEachStep", "TestJourney", "TestKill_AtEachStepOfUnits", "TestLoss_ReplicasMove", "TestWeather",
+		"TestKill_AtEachStep", "TestKill_AtEachStepOfUnits", "TestLoss_ReplicasMove", "TestWeather",
 		"TestServers_LoseTheLeader", "TestApps_BehindLoadBalancers", "TestOCI_PostgreSQLIsRecovered", "TestServices",
 		"TestStack_Prometheus", "TestOCI_Pull", "TestOCI_Built", "TestUpgrade", "TestScripts", "TestConsole_Project",
 		"TestConsole_Actions", "TestLoss_Drain", "TestLoss_Exclusive", "TestBackups_OfBusyVolumes", "TestBackups_OfAVolume",

@@ -19,6 +19,7 @@ import (
 
 // Options configures Run. The lists have names of top-level tests.
 type Options struct {
+	Ahead       []string // tests whose hosts would starve the others, which run one at a time before them
 	First       []string // long tests, which start before the others
 	Alone       []string // tests that need all processors, which run one at a time after the others
 	HostNetwork []string // tests that stay in the machine's network, because they download packages
@@ -49,13 +50,17 @@ func Run(m *testing.M, o Options) int {
 		return m.Run() // prints that nothing matches
 	}
 	r := &run{o: o}
-	isAlone := func(name string) bool { return slices.Contains(o.Alone, name) }
-	r.runTests(slices.DeleteFunc(slices.Clone(names), isAlone))
-	for _, name := range names {
-		if isAlone(name) {
-			r.runTests([]string{name})
+	runAlone := func(list []string) {
+		for _, name := range list {
+			if slices.Contains(names, name) {
+				r.runTests([]string{name})
+			}
 		}
 	}
+	isAlone := func(name string) bool { return slices.Contains(o.Ahead, name) || slices.Contains(o.Alone, name) }
+	runAlone(o.Ahead)
+	r.runTests(slices.DeleteFunc(slices.Clone(names), isAlone))
+	runAlone(o.Alone)
 	if r.failed.Load() {
 		fmt.Println(frame() + "FAIL")
 		return 1

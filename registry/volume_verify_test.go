@@ -179,6 +179,7 @@ func TestVerify_ItsCopyIsUnlistedAndRemoved(t *testing.T) {
 					s.must(s.CancelVolumeJob(ctx, j.ID))
 				case "down":
 					s.must(s.Versions().Remove(ctx, model.RemoveProjectInput{Name: all[3].Project}))
+					time.Sleep(3 * time.Second) // a copy that is gone before the job looks is made again
 				}
 				s.alter = usual
 				s.pass(30 * time.Second)

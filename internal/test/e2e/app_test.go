@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -85,7 +86,7 @@ func TestApps_FailingReleases(t *testing.T) {
 	s.first("--replicas", "2", "--publish", "80")
 	load := s.load("http://" + addressOf(1) + "/")
 	for k, c := range []struct{ args, reason, output string }{
-		{"--env FAULT=crash", "exited with status 1", "out of luck"},
+		{"--env FAULT=crash", "exited with status 1|check http is CRITICAL", "out of luck"}, // whichever is seen first
 		{"--env FAULT=flap", "did not stay healthy for 30s", "503"},
 		{"--before-deploy false", "web-before-deploy on light1: exited with status 1", ""},
 		{"--env FAULT=sick --stable-for 1s --deadline 12s", "no progress within the deadline of 12s", "503"},
@@ -93,7 +94,7 @@ func TestApps_FailingReleases(t *testing.T) {
 		said, err := s.cli(append(strings.Fields("deploy prod/web --wait --stable-for 30s --env VERSION=bad"),
 			strings.Fields(c.args)...)...)
 		r := s.release(k + 2)
-		if err == nil || r.Status != model.ReleaseFailed || !strings.Contains(r.StatusReason, c.reason) ||
+		if err == nil || r.Status != model.ReleaseFailed || !regexp.MustCompile(c.reason).MatchString(r.StatusReason) ||
 			!strings.Contains(r.Output, c.output) || !strings.Contains(said, r.StatusReason) {
 			t.Errorf("%s: the release is %+v, and the command ended with %v: %s", c.args, r, err, said)
 		}

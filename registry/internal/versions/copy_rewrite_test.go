@@ -103,7 +103,7 @@ func TestCopy_ClassesEverySetting(t *testing.T) {
 	r := copyRewrite{writes: &Writes{}, copy: &model.ProjectCopy{Name: "try", CopyOf: "shop"}}
 	checkClasses(t, "", classes, func(in *model.ProjectAppInput) error {
 		r.rewriteInput(&in.App, nil)
-		return confine.CheckCopyMounts(r.copy, "web", in.App.Volumes, in.App.Runtime.Devices)
+		return confine.CheckCopyMounts(r.copy, "web", nil, in.App.Runtime.Devices) // mounts follow, field by field
 	})
 	checkClasses(t, "mount.", classes, func(m *model.VolumeMount) error {
 		mounts := r.rewriteSettings(model.AppSettings{Volumes: []model.VolumeMount{*m}}, nil).Volumes

@@ -143,6 +143,7 @@ func BenchmarkRegistry_Read(b *testing.B) {
 	dir := b.TempDir()
 	crowd(b, dir, 10_000, 50_000)
 	w := open(b, setup{dir: dir, opts: bigNetwork()})
+	time.Sleep(firstPasses)
 	n := w.Node("node-77")
 	uid := string(n.UID)
 	b.Run("InstanceByID", func(b *testing.B) {

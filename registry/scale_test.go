@@ -43,6 +43,15 @@ func rowsRead(t *testing.T, nodes int) map[string]int64 {
 			synctest.Wait()
 			read[calls[k]] = rows.Load() - before
 		}
+		time.Sleep(2*time.Minute + 5500*time.Millisecond)
+		synctest.Wait()
+		if w.Node("node-1").Status == model.Healthy {
+			t.Fatal("a silent node is healthy")
+		}
+		before := rows.Load()
+		w.join(t, "later", 4, 4096)
+		synctest.Wait()
+		read["registerNode among silent nodes"] = rows.Load() - before
 		w.stop()
 	})
 	return read
@@ -179,12 +188,16 @@ func TestScale_ASweepReadsNoInstances(t *testing.T) {
 	})
 }
 
+// firstPasses is how long a benchmark lets the controllers visit all objects after a start.
+const firstPasses = 8 * time.Second
+
 // BenchmarkScale times the same calls in a small and in a large cluster.
 func BenchmarkScale(b *testing.B) {
 	for _, nodes := range []int{100, 10_000} {
 		dir := b.TempDir()
 		crowd(b, dir, nodes, nodes)
 		w := open(b, setup{dir: dir, opts: bigNetwork()})
+		time.Sleep(firstPasses)
 		n, joined := w.Node("node-1"), 0
 		join := func(b *testing.B) {
 			joined++

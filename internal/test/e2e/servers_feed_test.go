@@ -83,7 +83,7 @@ func TestServers_LoseTheFeed(t *testing.T) {
 
 	kinds := []string{"kill -9", "freeze", "cut inwards", "full disk", "cut", "cut outwards", hangingDisk, "kill -9"}
 	gaps := map[string][]time.Duration{}
-	for round, kind := range slices.Repeat(kinds, 3)[:sized(1, 24)] {
+	for round, kind := range slices.Repeat(kinds, 3)[:sized(1, min(24, *lossLimit))] {
 		registry := c.settle(3)
 		l.longestGap(time.Now())
 		lost, began := c.feedLeader(js), time.Now()

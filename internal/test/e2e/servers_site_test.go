@@ -23,6 +23,8 @@ import (
 
 var wholeServers = flag.Bool("servers.whole", false, "lose 100 leaders under 64 writers and 50 agents, and join after 100,000 changes")
 
+var lossLimit = flag.Int("servers.losses", 100, "lose at most this many leaders of each sort")
+
 // sized returns the first number in CI, and the second in the proof.
 func sized(short, whole int) int {
 	if *wholeServers {

@@ -78,7 +78,7 @@ func TestServers_LoseTheLeader(t *testing.T) {
 
 	kinds := []string{"kill -9", "freeze", "cut inwards", "full disk", "cut", "cut outwards", "kill -9", "kill -9", "kill -9", "kill -9"}
 	gaps := map[string][]time.Duration{}
-	rounds := append(slices.Repeat(kinds, 10)[:sized(6, 100)], slices.Repeat([]string{hangingDisk}, sized(1, 3))...)
+	rounds := append(slices.Repeat(kinds, 10)[:sized(6, min(100, *lossLimit))], slices.Repeat([]string{hangingDisk}, sized(1, 3))...)
 	for round, kind := range rounds {
 		l.longestGap(time.Now())
 		leader, began := c.settle(3), time.Now()

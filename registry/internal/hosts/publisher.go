@@ -131,6 +131,7 @@ func routeOf(v View, h *model.Host) routing.Route {
 		route.LogKey = a.AccessLogKey()
 		route.Stopped = isStopped(a)
 		addTargets(v, &route, h, a)
+		routeToPredecessor(v, &route, h, a)
 	}
 	addRules(v, &route, h)
 	return route

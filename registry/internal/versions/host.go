@@ -114,6 +114,7 @@ func (t *target) prunedHosts(v View) (all []model.HostInput) {
 }
 
 // encodeHosts returns the hosts of a version's apps. They stay out of the change log, because of their logins.
+// Package hosts reads them too, while a version waits for its backup.
 func encodeHosts(v View, version *model.ProjectVersion) []byte {
 	byApp := map[string][]model.HostInput{}
 	for _, a := range version.Apps {

@@ -45,7 +45,8 @@ func describeClosedPort(dir string, at endpoint, err error) model.NodeConditionI
 		c.Code = model.IngressPortInUse
 		c.Message = fmt.Sprintf("another program had port %d and may be restarting; the ingress takes the port when "+
 			"it has been free for %.0f minutes, or after this command", at.Port, foreignRest.Minutes())
-		c.Fix = "rm '" + strings.ReplaceAll(at.foreignMark(dir), "'", `'\''`) + "'"
+		// It covers both ports, because views show one condition of a code. A port that is in use is marked again.
+		c.Fix = "rm '" + strings.ReplaceAll(dir, "'", `'\''`) + "'/" + foreignMarkPrefix + "*"
 		return c
 	}
 	if !errors.Is(err, syscall.EADDRINUSE) {

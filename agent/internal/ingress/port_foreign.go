@@ -17,6 +17,8 @@ const (
 	foreignAfter = 3 * time.Second
 	// foreignRest is the time for which such a port has to be free before the ingress takes it.
 	foreignRest = 2 * time.Minute
+
+	foreignMarkPrefix = "foreign-port-"
 )
 
 // errReserved says that a free port is left to the program that had it.
@@ -29,7 +31,7 @@ type foreignPorts struct {
 }
 
 func (e endpoint) foreignMark(dir string) string {
-	return filepath.Join(dir, "foreign-port-"+strconv.Itoa(e.Port))
+	return filepath.Join(dir, foreignMarkPrefix+strconv.Itoa(e.Port))
 }
 
 func (e endpoint) isForeign(dir string) bool {

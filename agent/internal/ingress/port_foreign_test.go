@@ -3,6 +3,8 @@ package ingress
 import (
 	"errors"
 	"net"
+	"os"
+	"os/exec"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -42,4 +44,17 @@ func TestForeignPorts(t *testing.T) {
 		ports = foreignPorts{}
 		expect("after the next boot", time.Second, nil)
 	})
+}
+
+func TestForeignPorts_OneCommandTakesBoth(t *testing.T) {
+	dir, ports := t.TempDir(), []endpoint{{Port: 80}, {Port: 443}}
+	for _, at := range ports {
+		if err := os.WriteFile(at.foreignMark(dir), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	fix := describeClosedPort(dir, ports[0], errReserved).Fix
+	if err := exec.Command("sh", "-c", fix).Run(); err != nil || ports[0].isForeign(dir) || ports[1].isForeign(dir) {
+		t.Errorf("a port is still reserved after %s: %v", fix, err)
+	}
 }

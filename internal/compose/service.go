@@ -222,6 +222,7 @@ func (s *Service) translateRestart() {
 	}
 	switch {
 	case when == "":
+		s.noteRepeatedOneShot()
 		return
 	case slices.Contains([]string{"always", "unless-stopped", "any"}, when):
 		policy.When = model.RestartAlways
@@ -234,4 +235,15 @@ func (s *Service) translateRestart() {
 	}
 	policy.Attempts = cmp.Or(int(attempts), -1)
 	s.App.Restart = &policy
+}
+
+// noteRepeatedOneShot notes the default policy of a service whose completion another one waits for.
+func (s *Service) noteRepeatedOneShot() {
+	for _, other := range s.project.spec.Services {
+		if other.DependsOn[s.Name].Condition == types.ServiceConditionCompletedSuccessfully {
+			s.note(s.key(), `unlike Docker, muster runs it again after a failure, also on half-migrated data; `+
+				`choose with restart: "no" or restart: on-failure:5`)
+			return
+		}
+	}
 }

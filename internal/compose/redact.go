@@ -67,9 +67,12 @@ func (s *Service) variablesOf(setting string) map[string]string {
 	return all
 }
 
-// Hide replaces by ${NAME} the values of the variables from which a setting of the app comes.
+// Hide replaces by ${NAME} the values of the variables from which a setting of the app comes. A single digit
+// stays, because it would also match in addresses and versions.
 func (s *Service) Hide(setting, text string) string {
-	return composefile.HideValues(text, s.variablesOf(setting))
+	variables := s.variablesOf(setting)
+	maps.DeleteFunc(variables, func(_, value string) bool { return len(value) == 1 && "0" <= value && value <= "9" })
+	return composefile.HideValues(text, variables)
 }
 
 // HideChanges removes from a plan the values that may come from variables, now or in an earlier version of the file.

@@ -51,6 +51,9 @@ func (t *traefik) applyMiddlewares(r *route, names []string, overlooked bool) {
 			d.name = routing.NoAuthService + d.name
 			d.text += ", whose address names a service that the file lacks"
 		}
+		if settings["basicauth.usersfile"] != "" || slices.ContainsFunc(settings.list("basicauth.users"), lacksBcrypt) {
+			d.text += " (to keep its login, put the output of htpasswd -nB USER into basicauth.users, with $$ for each $)"
+		}
 		r.addDoubt(d, overlooked)
 	}
 }
@@ -76,9 +79,8 @@ func (t *traefik) translateMiddleware(middleware traefikLabels, path string) (h 
 		return h, s.hasOnly("prefixes") && (slices.Contains(prefixes, path) || slices.Contains(prefixes, path+"/"))
 	case "basicauth":
 		h.Logins = s.list("users")
-		notBcrypt := func(login string) bool { return !strings.Contains(login, ":$2") }
 		return h, s.hasOnly("users", "realm", "removeheader") && len(h.Logins) > 0 &&
-			!slices.ContainsFunc(h.Logins, notBcrypt)
+			!slices.ContainsFunc(h.Logins, lacksBcrypt)
 	case "ipallowlist", "ipwhitelist":
 		h.AllowFrom = s.list("sourcerange")
 		return h, s.hasOnly("sourcerange", "rejectstatuscode") && len(h.AllowFrom) > 0
@@ -101,6 +103,8 @@ func (t *traefik) translateMiddleware(middleware traefikLabels, path string) (h 
 	}
 	return h, false
 }
+
+func lacksBcrypt(login string) bool { return !strings.Contains(login, ":$2") }
 
 func translateRateLimit(s traefikLabels) (h model.HostInput, ok bool) {
 	period := cmp.Or(s["period"], "1s")

@@ -59,6 +59,8 @@ func labelCases() [][3]string {
 		{uses + "forwardauth.address=https://sso.example/x", "[{host:a.example,!m}]"},
 		{uses + "chain.middlewares=m", "[{host:a.example,!middlewares}]"},
 		{uses + "basicauth.users=u:$$apr1$$x", "[{host:a.example,!m}]", "--host web=a.example"},
+		{uses + "basicauth.users=u:{SHA}x", "[{host:a.example,!m}]", "htpasswd -nB"},
+		{uses + "basicauth.usersfile=/users", "[{host:a.example,!m}]", "htpasswd -nB"},
 		{shopRouter + "routers.a.middlewares=login@file", "[{host:a.example,!login@file}]", "the middleware login@file"},
 		{shopRouter + "routers.a.middlewares=$PLAIN", "[{host:a.example,!PLAIN}]"},
 		{shopRouter + "routers.a.middleware=m", "[{host:a.example,!middleware}]"},

@@ -96,6 +96,7 @@ func execCommand(cc *composeCLI) *cobra.Command {
 				command.Command = args[2:]
 			}
 			command.User, command.Dir, command.Tools = e.user, e.dir, tools
+			p.noteLocalEdits(args[0], replicas[0], e.noTTY)
 			return command.Exec(c.Context(), cc.CLI, p.api, replicas)
 		},
 	}

@@ -45,6 +45,8 @@ if [ "$1" = purge ]; then
 		await_net
 	fi
 	rm -f /var/lib/muster-init.unfinished
+	# The access to places of backups. That of a drill would let the next server read every file.
+	rm -f /etc/systemd/system/muster-server.service.d/backups-????????.conf
 	# Another file system that is mounted below is not ours to empty.
 	rm -rf --one-file-system "$state" /var/lib/muster-server /var/lib/private/muster-server || true
 fi

@@ -246,6 +246,7 @@ func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesIn
 				j.Task, j.StatusReason = "", "it waits for the apps of its project to stop"
 				w.VolumeJob(j, j.StatusReason)
 			case j.Kind == model.RestoreJob && j.Task == model.FetchTask, j.Task == model.ImportTask:
+				r.repeatMigrations(v, w, j)
 				r.install(v, w, j)
 			case j.Kind == model.ReceiveJob && j.Task != model.RenameTask:
 				j.Task, j.StatusReason = "", "it waits for the next step of its move"

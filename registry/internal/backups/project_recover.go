@@ -79,6 +79,7 @@ func (r *Area) recoverReplicas(v View, w *Writes, all group, in *model.RecoverPr
 	out.Warnings = append(out.Warnings,
 		affected.hostPathWarnings("is not restored", "provide its files on the new node")...)
 	out.Warnings = append(out.Warnings, emptyWarnings(v, whole.names)...)
+	out.Warnings = append(out.Warnings, migrationWarnings(v, in.Name, jobs)...)
 	for _, a := range affected.apps() {
 		a = a.Clone()
 		if a.Member != nil && len(jobs) > 0 {

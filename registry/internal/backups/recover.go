@@ -44,7 +44,7 @@ func (r *Area) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recov
 			return nil, err
 		}
 		r.abandonReplicas(v, w, replicas)
-		out.Warnings = returnWarnings(v, replicas)
+		out.Warnings = append(returnWarnings(v, replicas), migrationWarnings(v, a.Project, out.Jobs)...)
 		out.App = a.Clone()
 		r.apps.WriteChangedApp(w, out.App, "a recovery was requested")
 		return nil, nil

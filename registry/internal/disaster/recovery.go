@@ -328,6 +328,7 @@ func (r *Area) describeRecovery(v View) *model.ClusterRecovery {
 		out.Missing = append(out.Missing, "the instance "+name+" belongs to no app: launch it again")
 	}
 	if out.Phase == model.RecoveryDone {
+		out.Missing = append(out.Missing, backups.MissedMigrations(v, order.BeganAt)...)
 		for _, a := range absentApps(v) {
 			out.Missing = append(out.Missing, fmt.Sprintf("the app %s is %s: %s; see muster why %[1]s",
 				model.AppPath(a.Project, a.Name), a.Status, a.StatusReason))

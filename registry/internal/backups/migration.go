@@ -1,0 +1,141 @@
+package backups
+
+import (
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// warnNotMigrated is the code of the warning that a recovered volume is older than a one-shot.
+const warnNotMigrated = "BACKUP_BEFORE_MIGRATION"
+
+// repeatMigrations runs the one-shots again whose effect a recovery of the cluster would lose with a restore. It takes
+// only those that another app waits for, which every update of that app repeats too.
+func (r *Area) repeatMigrations(v View, w *Writes, j *model.VolumeJob) {
+	if !core.SuccessionOf(v).Restoring {
+		return
+	}
+	for _, o := range j.Volumes {
+		all := backupsOf(v, o.Name)
+		k := slices.IndexFunc(all, func(b model.VolumeBackup) bool { return b.ID == o.Backup })
+		if k < 0 || o.As != o.Name {
+			continue
+		}
+		for _, user := range volumes.AppsOf(v, o.Name) {
+			w.Then(func(v View, w *Writes) error {
+				r.repeatOneShots(v, w, user.Project, all[k])
+				return nil
+			})
+		}
+	}
+}
+
+func (r *Area) repeatOneShots(v View, w *Writes, project string, since model.VolumeBackup) {
+	for _, a := range projects.MembersOf(v, project) {
+		if a.Member.OneShot && a.HasCompleted() && ranAfter(v, a, v.Release(a.ID, a.TargetRelease), since) {
+			a = a.Clone()
+			a.EditMember().Waits = true
+			r.apps.RepeatRelease(v, w, a, core.SystemActor.Name)
+		}
+	}
+}
+
+// ranAfter reports whether a release of an app that should run is newer than the data of a backup. Times alone cannot
+// tell, because an update creates its releases before its backup.
+func ranAfter(v View, a *model.App, release *model.Release, b model.VolumeBackup) bool {
+	if release == nil || a.Desired != model.WantRunning || a.Replicas == 0 {
+		return false
+	}
+	hasRelease := func(entry model.VersionApp) bool { return entry.AppID == a.ID && entry.Release == release.Number }
+	for _, version := range slices.Backward(core.VersionsOf(v, a.Project)) {
+		switch {
+		case b.ProjectVersion == 0 || !slices.ContainsFunc(version.Apps, hasRelease):
+		case version.RollbackOf > 0: // an old migration may refuse newer data
+			return version.RollbackOf > b.ProjectVersion
+		default:
+			return version.Number > b.ProjectVersion || release.CreatedAt.After(b.At)
+		}
+	}
+	return release.CreatedAt.After(b.At)
+}
+
+// migrationOf returns the release with which an app may have changed data as a one-shot or by its beforeDeploy, or nil,
+// and the command that repeats this.
+func migrationOf(v View, a *model.App) (*model.Release, string) {
+	release, restart := v.Release(a.ID, a.TargetRelease), "muster app restart "+core.AppPath(a)
+	switch {
+	case release == nil:
+	case a.HasCompleted() && len(a.Member.DependsOn)+len(release.Spec.Volumes) > 0:
+		return release, restart
+	case len(release.BeforeDeploy) > 0:
+		for v.Release(a.ID, release.RestartOf) != nil { // a restart does not run the command
+			release = v.Release(a.ID, release.RestartOf)
+		}
+		return release, "muster run " + core.AppPath(a) + " -- " + phrase.Words(release.BeforeDeploy) + " && " + restart
+	}
+	return nil, ""
+}
+
+func notMigratedText(volume string, a *model.App) string {
+	return "the data of " + volume + " is from before the last deployment of " + core.AppPath(a) +
+		", and may lack its migration"
+}
+
+// migrationWarnings names the migrations of a project that are newer than the backups which some jobs restore.
+func migrationWarnings(v View, project string, jobs []*model.VolumeJob) (warnings []model.Warning) {
+	var restored []model.JobVolume
+	for _, j := range jobs {
+		restored = append(restored, j.Volumes...)
+	}
+	for _, a := range projects.AppsOf(v, project) {
+		release, command := migrationOf(v, a)
+		for _, o := range restored {
+			all := backupsOf(v, o.Name)
+			k := slices.IndexFunc(all, func(b model.VolumeBackup) bool { return o.Backup == "" || b.ID == o.Backup })
+			if k >= 0 && ranAfter(v, a, release, all[k]) {
+				warnings = append(warnings, model.Warning{
+					Code:        warnNotMigrated,
+					Message:     notMigratedText(o.Name, a),
+					Avoid:       "wait for the volume, and run " + command,
+					Acknowledge: "do nothing",
+				})
+				break
+			}
+		}
+	}
+	return warnings
+}
+
+// MissedMigrations has a sentence for each migration whose effect a recovery of the cluster has lost, until its app gets
+// another release.
+func MissedMigrations(v View, began time.Time) (sentences []string) {
+	for a := range v.Apps() {
+		release, command := migrationOf(v, a)
+		if release == nil || v.Release(a.ID, a.TargetRelease).CreatedAt.After(began) {
+			continue
+		}
+		if name := findOlderVolume(v, a, release, began); name != "" {
+			sentences = append(sentences, notMigratedText(name, a)+": run "+command)
+		}
+	}
+	return sentences
+}
+
+// findOlderVolume returns a volume of an app's project whose last backup before a time is older than a release, or "".
+func findOlderVolume(v View, a *model.App, release *model.Release, before time.Time) string {
+	for _, other := range projects.AppsOf(v, a.Project) {
+		for _, name := range projects.VolumesOf(v, other) {
+			all := backupsOf(v, name)
+			k := slices.IndexFunc(all, func(b model.VolumeBackup) bool { return !b.Former && b.At.Before(before) })
+			if k >= 0 && ranAfter(v, a, release, all[k]) {
+				return name
+			}
+		}
+	}
+	return ""
+}

@@ -59,3 +59,17 @@ func TestRecovery_WaitsForNoVolumeWithoutBackups(t *testing.T) {
 		s.up(in)
 	})
 }
+
+func TestRecovery_DropsCopies(t *testing.T) {
+	t.Parallel()
+	inCopiedShop(t, func(t *testing.T, s *shop) {
+		s.orderTry(model.CopyProjectInput{})
+		s.awaitTry("RUNNING")
+		s.has(s.backupStatus().Volumes, "shop.data", "!try")
+		same(t, "the recovery", "&{DONE [] []}", s.recoverCluster())
+		s.started("db web")
+		s.awaitTry("gone")
+		s.orderTry(model.CopyProjectInput{})
+		s.awaitTry("RUNNING")
+	})
+}

@@ -87,6 +87,9 @@ func summarize(v View) inventory.Cluster {
 	}
 	layers := map[string]int64{}
 	for a := range v.Apps() {
+		if state.CopyNamed(v, a.Project) != nil {
+			continue
+		}
 		c.Apps = append(c.Apps, model.AppPath(a.Project, a.Name))
 		if release := v.Release(a.ID, a.TargetRelease); release != nil && release.OCI != nil {
 			for _, l := range release.OCI.Layers {
@@ -106,7 +109,7 @@ func summarize(v View) inventory.Cluster {
 	return c
 }
 
-// coverageOf describes the volumes that are on a node, or were on a lost one.
+// coverageOf describes the volumes that are on a node, or were on a lost one, without those of copies.
 func coverageOf(v View) []model.VolumeCoverage {
 	scheduled := map[string]bool{}
 	for o := range v.VolumeRecords() {
@@ -118,7 +121,7 @@ func coverageOf(v View) []model.VolumeCoverage {
 	all := []model.VolumeCoverage{}
 	for _, name := range slices.Sorted(maps.Keys(scheduled)) {
 		o := cmp.Or(v.VolumeRecord(name), &model.VolumeRecord{})
-		if o.Home == "" && len(volumes.HoldingNodes(v, name)) == 0 {
+		if o.Home == "" && len(volumes.HoldingNodes(v, name)) == 0 || state.CopyWithVolume(v, name) != nil {
 			continue
 		}
 		c := model.VolumeCoverage{Name: name, Scheduled: scheduled[name]}

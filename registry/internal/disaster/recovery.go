@@ -143,7 +143,8 @@ func (r *Area) BeginRecovery(ctx context.Context) error {
 			former = append(former, string(n.ID), string(n.UID))
 		}
 		s := core.Succession{Former: core.Sorted(former), Restoring: true}
-		return cmp.Or(outcomes.Put(w, outcomeKey, o, nil, reason), s.Write(w, reason))
+		return cmp.Or(outcomes.Put(w, outcomeKey, o, nil, reason), s.Write(w, reason),
+			volumes.GiveUpCopies(v, w, r.core.Opts.Now()))
 	})
 }
 

@@ -73,7 +73,7 @@ func (r *recovery) makePlan(ctx context.Context) (*recoveryPlan, error) {
 		overlaps := func(b backup.Stored) bool { return b.Epoch == p.Epoch && !b.At.After(other.At) }
 		return other.Cluster() != p.Cluster() || slices.ContainsFunc(all, overlaps)
 	})
-	p.settings, p.omitted = adaptSettings(p.Inventory.Settings, r.drill)
+	p.settings, p.omitted = adaptSettings(p.Inventory.Settings, r.drill, r.machine.hasUnits)
 	return p, nil
 }
 

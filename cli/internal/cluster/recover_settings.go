@@ -13,8 +13,8 @@ import (
 )
 
 // adaptSettings returns the settings of a backup for a shell or systemd on this machine, and a sentence for each one
-// that would keep the server from starting here.
-func adaptSettings(stored string, drill bool) (file string, omitted []string) {
+// that would not work here.
+func adaptSettings(stored string, drill, hasUnits bool) (file string, omitted []string) {
 	values := map[string]string{}
 	for line := range strings.Lines(stored) {
 		if name, value, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "="); ok && strings.HasPrefix(name, "MUSTER_") {
@@ -34,6 +34,10 @@ func adaptSettings(stored string, drill bool) (file string, omitted []string) {
 	if drill {
 		omit("listen dns-listen backup-to nats-url nats-context nats-creds nats-listen nats-token-file "+
 			"registration-replicas", "")
+	}
+	// The backup has neither the drop-ins of the former unit nor its credentials.
+	if to := values[kit.VariableOf("backup-to")]; hasUnits && !strings.Contains(to, "credentials=") {
+		omit("backup-to", "the new unit has no access to "+to+"; the backups of muster backup setup include the server")
 	}
 	// The first of each group is examined, and the others cannot do without it.
 	for _, group := range []string{"listen", "dns-listen", "nats-listen nats-token-file"} {

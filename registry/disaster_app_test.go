@@ -70,6 +70,8 @@ func TestRecovery_DropsCopies(t *testing.T) {
 		s.started("db web")
 		s.awaitTry("gone")
 		s.orderTry(model.CopyProjectInput{})
+		s.awaitTry("DEPLOYING")
+		same(t, "the recovery beside a new copy", "&{DONE [] []}", fmt.Sprint(s.backupStatus().Recovery))
 		s.awaitTry("RUNNING")
 	})
 }

@@ -284,12 +284,12 @@ func lacksVolume(v View, a *model.App) bool {
 	})
 }
 
-// absentApps returns the apps that should run and do not.
+// absentApps returns the apps that should run and do not, except in copies: a test restore may begin at any time.
 func absentApps(v View) (absent []*model.App) {
 	for a := range v.Apps() {
 		isBack := a.Status == model.AppRunning || a.Status == model.AppCompleted ||
 			a.Status == model.AppPaused && a.ReadyReplicas >= a.Replicas
-		if a.Desired == model.WantRunning && !isBack {
+		if a.Desired == model.WantRunning && !isBack && state.CopyNamed(v, a.Project) == nil {
 			absent = append(absent, a)
 		}
 	}

@@ -69,6 +69,8 @@ func TestRecovery_DropsCopies(t *testing.T) {
 		same(t, "the recovery", "&{DONE [] []}", s.recoverCluster())
 		s.started("db web")
 		s.awaitTry("gone")
+		same(t, "the volumes that a later recovery would seek", []string{"media", "shop.data"},
+			s.View().NodeByUID(s.nodes[0].UID).Volumes)
 		s.orderTry(model.CopyProjectInput{})
 		s.awaitTry("DEPLOYING")
 		same(t, "the recovery beside a new copy", "&{DONE [] []}", fmt.Sprint(s.backupStatus().Recovery))

@@ -1,8 +1,10 @@
 package volumes
 
 import (
+	"slices"
 	"time"
 
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -19,7 +21,7 @@ func GiveUpCopies(v View, w *Writes, now time.Time) error {
 			for _, name := range knownVolumes(n) {
 				if IsCreatedBy(o, n, name) {
 					w.Then(func(v View, w *Writes) error {
-						deleteCopiedOn(v, w, v.NodeByUID(n.UID), name)
+						dropLostVolume(v, w, v.NodeByUID(n.UID).Clone(), name)
 						return nil
 					})
 				}
@@ -27,4 +29,12 @@ func GiveUpCopies(v View, w *Writes, now time.Time) error {
 		}
 	}
 	return nil
+}
+
+// dropLostVolume takes a volume from the clone of a node. An order to delete it would not outlast the next restore of
+// the server.
+func dropLostVolume(v View, w *Writes, n *model.Node, name string) {
+	n.Volumes = slices.DeleteFunc(slices.Clone(n.Volumes), func(other string) bool { return other == name })
+	w.AssignNode(n, "its volume "+name+" ends with its copy")
+	forgetVolume(v, w, n, name)
 }

@@ -59,3 +59,21 @@ func TestRecovery_WaitsForNoVolumeWithoutBackups(t *testing.T) {
 		s.up(in)
 	})
 }
+
+func TestRecovery_DropsCopies(t *testing.T) {
+	t.Parallel()
+	inCopiedShop(t, func(t *testing.T, s *shop) {
+		s.orderTry(model.CopyProjectInput{})
+		s.awaitTry("RUNNING")
+		s.has(s.backupStatus().Volumes, "shop.data", "!try")
+		same(t, "the recovery", "&{DONE [] []}", s.recoverCluster())
+		s.started("db web")
+		s.awaitTry("gone")
+		same(t, "the volumes that a later recovery would seek", []string{"media", "shop.data"},
+			s.View().NodeByUID(s.nodes[0].UID).Volumes)
+		s.orderTry(model.CopyProjectInput{})
+		s.awaitTry("DEPLOYING")
+		same(t, "the recovery beside a new copy", "&{DONE [] []}", fmt.Sprint(s.backupStatus().Recovery))
+		s.awaitTry("RUNNING")
+	})
+}

@@ -143,7 +143,8 @@ func (r *Area) BeginRecovery(ctx context.Context) error {
 			former = append(former, string(n.ID), string(n.UID))
 		}
 		s := core.Succession{Former: core.Sorted(former), Restoring: true}
-		return cmp.Or(outcomes.Put(w, outcomeKey, o, nil, reason), s.Write(w, reason))
+		return cmp.Or(outcomes.Put(w, outcomeKey, o, nil, reason), s.Write(w, reason),
+			volumes.GiveUpCopies(v, w, r.core.Opts.Now()))
 	})
 }
 
@@ -283,12 +284,12 @@ func lacksVolume(v View, a *model.App) bool {
 	})
 }
 
-// absentApps returns the apps that should run and do not.
+// absentApps returns the apps that should run and do not, except in copies: a test restore may begin at any time.
 func absentApps(v View) (absent []*model.App) {
 	for a := range v.Apps() {
 		isBack := a.Status == model.AppRunning || a.Status == model.AppCompleted ||
 			a.Status == model.AppPaused && a.ReadyReplicas >= a.Replicas
-		if a.Desired == model.WantRunning && !isBack {
+		if a.Desired == model.WantRunning && !isBack && state.CopyNamed(v, a.Project) == nil {
 			absent = append(absent, a)
 		}
 	}
@@ -328,6 +329,7 @@ func (r *Area) describeRecovery(v View) *model.ClusterRecovery {
 		out.Missing = append(out.Missing, "the instance "+name+" belongs to no app: launch it again")
 	}
 	if out.Phase == model.RecoveryDone {
+		out.Missing = append(out.Missing, backups.MissedMigrations(v, order.BeganAt)...)
 		for _, a := range absentApps(v) {
 			out.Missing = append(out.Missing, fmt.Sprintf("the app %s is %s: %s; see muster why %[1]s",
 				model.AppPath(a.Project, a.Name), a.Status, a.StatusReason))

@@ -162,8 +162,7 @@ func (h *healthScope) wantsProblem(p *state.Problem) bool {
 
 func (h *healthScope) match(c *model.Change) (deliver, left bool) {
 	if c.Kind == model.KindService {
-		turned := c.Previous == nil || c.Previous.Health != c.Service.Health || c.Deleted
-		return turned && h.wantsService(c.Service), c.Deleted || c.Service.Gone()
+		return h.matchService(c)
 	}
 	if c.Status == c.PreviousStatus && !c.Deleted {
 		return false, false
@@ -183,6 +182,18 @@ func (h *healthScope) match(c *model.Change) (deliver, left bool) {
 		return h.wantsProblem(state.Problems.Changed(c)), false
 	}
 	return false, false
+}
+
+// matchService keeps a mere change of status from subscriptions that earlier clients make, which count on one event for
+// each change of health.
+func (h *healthScope) matchService(c *model.Change) (deliver, left bool) {
+	if c.PreviousStatus == string(model.ServiceRemoved) { // it has left already
+		return false, false
+	}
+	left = c.Deleted || c.Service.Gone()
+	newHealth := c.Previous == nil || c.Previous.Health != c.Service.Health
+	newStatus := c.Status != c.PreviousStatus && (h.all || h.project != "")
+	return (left || newHealth || newStatus) && h.wantsService(c.Service), left
 }
 
 func (h *healthScope) present(v View) []state.Walk {

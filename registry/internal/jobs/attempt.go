@@ -87,12 +87,8 @@ func (r *Area) placeAttempt(v View, j *state.Job, run *state.Run) (*model.Servic
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := checkRollout(v, a, release); err != nil {
+	if err := cmp.Or(checkRollout(v, a, release), checkProjectUp(v, j.Project)); err != nil {
 		return nil, nil, err
-	}
-	m := state.Moves.Get(v, strings.ToLower(j.Project))
-	if m != nil && m.EndedAt == nil && m.Status != model.MoveCopying { // the apps that it calls may be down
-		return nil, nil, fmt.Errorf("its project is being moved to %s", m.To)
 	}
 	release.Env[timeVariable] = run.DueAt.UTC().Format(time.RFC3339)
 	return r.uses.Apps.PlaceCommand(v, a, release, j.RunName(run.Number), func(n *model.Node) string {
@@ -101,6 +97,24 @@ func (r *Area) placeAttempt(v View, j *state.Job, run *state.Run) (*model.Servic
 		}
 		return ""
 	})
+}
+
+// checkProjectUp returns an error from when a move or an undo stops the apps of a project, which a run may call, until
+// they have started again.
+func checkProjectUp(v View, project string) error {
+	project = strings.ToLower(project)
+	if m := state.Moves.Get(v, project); m != nil && m.EndedAt == nil && m.Status != model.MoveCopying {
+		return fmt.Errorf("its project is being moved to %s", m.To)
+	}
+	p := core.ValueOrZero(state.Projects.Get(v, project)).Applied
+	if p == nil || p.Undo == nil || p.Undo.Status == model.UndoDownloading || p.Status != model.ProjectDeploying {
+		return nil
+	}
+	version := core.ValueOrZero(core.ProjectVersions.Get(v, core.VersionKey(project, p.Version)))
+	if p.Undo.EndedAt == nil || !version.Completed {
+		return errors.New("the data of its project is being rolled back")
+	}
+	return nil
 }
 
 // checkOverlap returns an error if a run has to wait for others, or for the process of its last attempt.

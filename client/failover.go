@@ -236,7 +236,8 @@ func rewind(request *http.Request) bool {
 	return err == nil
 }
 
-// sendWatched sends a request, and aborts it if the client moves before the response begins.
+// sendWatched sends a request, and aborts it if the client moves before the response begins. A response that
+// has begun is aborted only if it stalls, because a server that shuts down still completes it.
 func (c *Client) sendWatched(stay context.Context, request *http.Request) (_ *http.Response, sent bool, err error) {
 	var connected atomic.Bool
 	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(request.Context(), &httptrace.ClientTrace{
@@ -249,17 +250,37 @@ func (c *Client) sendWatched(stay context.Context, request *http.Request) (_ *ht
 		cancel(nil)
 		return nil, connected.Load(), err
 	}
-	response.Body = releasing{response.Body, cancel}
+	body := &watchedBody{ReadCloser: response.Body, cancel: cancel}
+	body.release = context.AfterFunc(stay, func() { body.abortWhenStalled(ctx) })
+	response.Body = body
 	return response, true, nil
 }
 
-// releasing ends the context of a request when its response is closed.
-type releasing struct {
+// watchedBody ends the context of a request when its response is closed.
+type watchedBody struct {
 	io.ReadCloser
-	cancel context.CancelCauseFunc
+	cancel  context.CancelCauseFunc
+	release func() bool
+	steps   atomic.Int64 // the beginnings and ends of reads: odd while one waits
 }
 
-func (r releasing) Close() error {
-	defer r.cancel(nil)
-	return r.ReadCloser.Close()
+func (b *watchedBody) Read(p []byte) (int, error) {
+	b.steps.Add(1)
+	defer b.steps.Add(1)
+	return b.ReadCloser.Read(p)
+}
+
+// abortWhenStalled ends a read that waits for a dead machine, which TCP would take minutes to notice.
+func (b *watchedBody) abortWhenStalled(ctx context.Context) {
+	for seen := b.steps.Load(); delay.Sleep(ctx, 2*suspectAfter); seen = b.steps.Load() {
+		if seen%2 == 1 && b.steps.Load() == seen {
+			b.cancel(errMoved)
+		}
+	}
+}
+
+func (b *watchedBody) Close() error {
+	defer b.cancel(nil)
+	b.release()
+	return b.ReadCloser.Close()
 }

@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -29,6 +30,11 @@ func (s *oneOfTwo) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodPost {
 		_ = r.Write(&strings.Builder{}) // after the body, the server notices that the client has left
 		s.mutations.Add(1)
+	}
+	if strings.HasSuffix(r.URL.Path, "/stalls") {
+		s.frozen.Store(true)
+		w.Header().Set(model.ServersHeader, *s.names)
+		_ = http.NewResponseController(w).Flush()
 	}
 	if s.frozen.Load() {
 		<-r.Context().Done()
@@ -81,6 +87,20 @@ func TestFailover(t *testing.T) {
 		err := c.RemoveServer(t.Context(), "x")
 		if model.CodeOf(err) != model.Unavailable || b.mutations.Load() != 0 || !strings.HasPrefix(c.URL(), b.URL) {
 			t.Errorf("%v, after %d calls of the second server, at %s", err, b.mutations.Load(), c.URL())
+		}
+	})
+	t.Run("a download that stalls ends after the client has moved", func(t *testing.T) {
+		_, _, c := pair(t, client.Options{Timeout: time.Minute})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		response, err := c.RepositoryRequest("job-1", httptest.NewRequestWithContext(ctx, http.MethodGet, "/stalls", nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		_ = c.RemoveServer(ctx, "x") // like an agent's heartbeat, it finds the server silent
+		if _, err := io.ReadAll(response.Body); err == nil || ctx.Err() != nil {
+			t.Errorf("the download has ended with %v, and its deadline with %v", err, ctx.Err())
 		}
 	})
 	t.Run("a call that times out may still be running", func(t *testing.T) {

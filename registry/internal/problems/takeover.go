@@ -1,6 +1,8 @@
 package problems
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/routing"
@@ -43,7 +45,7 @@ func (r *Area) awaitsObservation(e explain.Explainer, p *state.Problem) bool {
 	switch name := model.ConditionName(p.Code); {
 	case name == model.Insecure, !state.IsDerived(name):
 		return false
-	case p.Code == routing.WarnAuthMissing:
+	case p.Code == routing.WarnAuthMissing, name == model.ServersAtRisk && hasServerReturned(e, p):
 		return false
 	case (p.Code == model.HostNotServed || name == model.NoIngress) && e.Facts.HasIngressReports():
 		return false
@@ -55,4 +57,11 @@ func (r *Area) awaitsObservation(e explain.Explainer, p *state.Problem) bool {
 	inMemory := p.Kind == model.KindCluster || p.Kind == model.KindHost || p.Kind == model.KindAlertTarget ||
 		p.Code == model.ServiceFlapping
 	return inMemory && time.Since(r.began) < observeWithin
+}
+
+// hasServerReturned reports whether a problem is the silence of a server that answers this leader.
+func hasServerReturned(e explain.Explainer, p *state.Problem) bool {
+	answers := func(s *model.Server) bool { return s.Name == p.Subject && s.Status != model.ServerUnreachable }
+	return strings.HasSuffix(p.Key, " "+string(model.ServerUnreachable)) &&
+		slices.ContainsFunc(e.Facts.ListServers(), answers)
 }

@@ -10,7 +10,7 @@ import (
 // ProjectFollowing returns how a project follows its image tags. NOT_FOUND: it never has.
 func (c *Client) ProjectFollowing(ctx context.Context, name string) (*model.ProjectFollowing, error) {
 	pick := func(r *operations.ReadProjectFollowingResponse) *model.ProjectFollowing { return r.ProjectFollowing }
-	f, err := repeat(ctx, c, newCall(operations.ReadProjectFollowing, name, pick))
+	f, err := unwrap(ctx, c, repeat, with(operations.ReadProjectFollowing, name), pick)
 	if f == nil && err == nil {
 		err = model.Errorf(model.NotFound, "project %s follows no tags: see muster project follow --help", name)
 	}

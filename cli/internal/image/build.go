@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/distro"
 	"github.com/muster-cloud/muster/model"
 )
@@ -55,7 +57,11 @@ func imageBuildCommand(cli *kit.CLI) *cobra.Command {
 			if err := b.prepare(args[0]); err != nil {
 				return err
 			}
-			return buildImage(c.Context(), cli, b)
+			image, err := buildImage(c.Context(), cli, b)
+			if err != nil {
+				return err
+			}
+			return cli.PrintResult(image, func(w io.Writer) { printImages(w, []*client.Image{image}) })
 		},
 	}
 	f := c.Flags()
@@ -143,17 +149,17 @@ func (b *imageBuild) command(ctx context.Context, args ...string) *exec.Cmd {
 	return cmd
 }
 
-func buildImage(ctx context.Context, cli *kit.CLI, b imageBuild) error {
+func buildImage(ctx context.Context, cli *kit.CLI, b imageBuild) (*client.Image, error) {
 	api, err := cli.Connect()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if _, err := api.StoredLayers(ctx, []string{}); err != nil { // before a long build
-		return err
+		return nil, err
 	}
 	dir, err := os.MkdirTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "muster-build-") // /tmp may be in memory
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer os.RemoveAll(dir)
 	archive := filepath.Join(dir, "image.tar")
@@ -163,11 +169,11 @@ func buildImage(ctx context.Context, cli *kit.CLI, b imageBuild) error {
 		cmd.Stdout, cmd.Stderr = cli.Std.Err, cli.Std.Err
 		cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, 10*time.Second
 		if err := cmd.Run(); ctx.Err() != nil {
-			return exit.Status(exit.Interrupted)
+			return nil, exit.Status(exit.Interrupted)
 		} else if err != nil {
-			return model.Errorf(model.Invalid, "%s %s failed (%v), so nothing was imported: see its output above",
+			return nil, model.Errorf(model.Invalid, "%s %s failed (%v), so nothing was imported: see its output above",
 				b.builder, args[0], err)
 		}
 	}
-	return importImage(ctx, cli, imageImport{name: b.name, from: archive, source: sourceOf(b.dir)})
+	return uploadImage(ctx, cli, imageImport{name: b.name, from: archive, source: sourceOf(b.dir)})
 }

@@ -2,18 +2,18 @@ package image
 
 import (
 	"context"
-	"io"
 	"os"
 	"path/filepath"
 	"runtime"
 
 	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/compose"
 )
 
 // BuildService builds and imports the image of a Compose service. builder may be empty.
 // dir is the project's directory.
-func BuildService(ctx context.Context, cli *kit.CLI, from compose.Build, builder, dir string) error {
+func BuildService(ctx context.Context, cli *kit.CLI, from compose.Build, builder, dir string) (*client.Image, error) {
 	b := imageBuild{
 		name:    from.Name,
 		file:    from.Dockerfile,
@@ -24,7 +24,7 @@ func BuildService(ctx context.Context, cli *kit.CLI, from compose.Build, builder
 		env:     from.Env,
 	}
 	if err := b.chooseBuilder(); err != nil {
-		return err
+		return nil, err
 	}
 	if from.Platform != "" && from.Platform != "linux/"+runtime.GOARCH { // the builder's default
 		b.extra = append([]string{"--platform=" + from.Platform}, b.extra...)
@@ -32,15 +32,13 @@ func BuildService(ctx context.Context, cli *kit.CLI, from compose.Build, builder
 	if from.Inline != "" {
 		temporary, err := os.MkdirTemp("", "muster-build-")
 		if err != nil {
-			return err
+			return nil, err
 		}
 		defer os.RemoveAll(temporary)
 		b.file = filepath.Join(temporary, "Dockerfile")
 		if err := os.WriteFile(b.file, []byte(from.Inline), 0o600); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	withoutResult := *cli
-	withoutResult.Std.Out = io.Discard
-	return buildImage(ctx, &withoutResult, b)
+	return buildImage(ctx, cli, b)
 }

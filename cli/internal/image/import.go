@@ -68,25 +68,33 @@ func imageImportCommand(cli *kit.CLI) *cobra.Command {
 type imageImport struct{ name, from, source, digest string }
 
 func importImage(ctx context.Context, cli *kit.CLI, in imageImport) error {
-	api, err := cli.Connect()
+	image, err := uploadImage(ctx, cli, in)
 	if err != nil {
 		return err
 	}
+	return cli.PrintResult(image, func(w io.Writer) { printImages(w, []*client.Image{image}) })
+}
+
+func uploadImage(ctx context.Context, cli *kit.CLI, in imageImport) (*client.Image, error) {
+	api, err := cli.Connect()
+	if err != nil {
+		return nil, err
+	}
 	body, err := openImage(ctx, cli, in.from, in.digest)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if in.from != "-" && in.digest == "" {
 		if stored := storedFiles(ctx, api, in.from); len(stored) > 0 {
 			cli.Notify("skipping %s that the server already has", output.FormatCount(len(stored), "layer"))
 			if body, err = withoutLayers(body, stored); err != nil {
-				return err
+				return nil, err
 			}
 		}
 	}
 	image, err := api.ImportImage(ctx, in.name, in.source, body)
 	if err := errors.Join(err, body.Close()); err != nil {
-		return err
+		return nil, err
 	}
 	for _, name := range []string{"Dockerfile", "Containerfile", "manifest.json"} {
 		if _, err := os.Stat(filepath.Join(in.from, name)); err == nil && image.OCI == nil {
@@ -97,7 +105,7 @@ func importImage(ctx context.Context, cli *kit.CLI, in imageImport) error {
 	if listed, err := api.Image(ctx, in.name); err == nil && listed.Digest == image.Digest {
 		image = listed // has the shared size
 	}
-	return cli.PrintResult(image, func(w io.Writer) { printImages(w, []*client.Image{image}) })
+	return image, nil
 }
 
 // sourceOf returns the displayed source of an image: a URL without credentials and query.

@@ -162,8 +162,25 @@ func (u *up) buildImages(ctx context.Context, platform string) error {
 		b := *s.Image.Build
 		b.Platform = cmp.Or(b.Platform, platform)
 		u.Notify("building %s", b.Name)
-		if err := image.BuildService(ctx, u.CLI, b, u.flags.builder, u.project.Files.Dir()); err != nil {
+		built, err := image.BuildService(ctx, u.CLI, b, u.flags.builder, u.project.Files.Dir())
+		if err != nil {
 			return s.ExplainError("build", err)
+		}
+		u.built = append(u.built, built)
+	}
+	return nil
+}
+
+// checkBuilds refuses to deploy the build of another checkout, which has the same name on the server.
+func (u *up) checkBuilds(ctx context.Context) error {
+	for _, built := range u.built {
+		stored, err := u.api.Image(ctx, built.Name)
+		if err != nil {
+			return err
+		}
+		if stored.Digest != built.Digest {
+			return model.Errorf(model.Conflict, "another build, from %s, has replaced the image %s meanwhile, and no "+
+				"app has changed: try again when that one has ended", output.OneLine(stored.Source), built.Name)
 		}
 	}
 	return nil

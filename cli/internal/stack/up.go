@@ -34,6 +34,7 @@ type up struct {
 	base      model.AppliedProject // before this run
 	checkout  *model.Checkout      // nil for a server that does not know checkouts
 	isCopy    bool
+	built     []*client.Image // in this run
 	asked     []Question
 	fills     map[*compose.Bind]*volumefill.Plan
 	result    Result
@@ -244,6 +245,9 @@ func (u *up) applyPlan(ctx context.Context, plan *model.ProjectPlan) error {
 		return err
 	}
 	if err := u.sendFiles(ctx); err != nil || u.onlyChanges && !plan.Changed {
+		return err
+	}
+	if err := u.checkBuilds(ctx); err != nil {
 		return err
 	}
 	in := u.input()

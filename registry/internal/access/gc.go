@@ -15,6 +15,7 @@ func (r *Area) CollectGarbage(v View, w *Writes, now time.Time) {
 		next := k.Clone()
 		next.FormerHash, next.FormerUntil = "", nil
 		w.Key(next, "the previous secret has expired")
+		r.endSessions(v, w, k.ID, "the previous secret of its key has expired")
 	}
 	for _, t := range r.endedTokens(v, now) {
 		w.ForgetToken(t, "ended a while ago")

@@ -53,8 +53,8 @@ func CheckDeployerVolume(ctx context.Context, r *Core, name string) error {
 // RequireProject returns FORBIDDEN unless the caller's key is valid for all of a project.
 func RequireProject(ctx context.Context, name string) error {
 	if scope := state.ScopeOf(ctx); scope.Project() != "" && !scope.SeesProject(name) {
-		return model.PrincipalOf(ctx).BeyondProject("use the project %.80q: name its own, as with -p %s",
-			model.Redacted(name), scope.Project())
+		return model.PrincipalOf(ctx).BeyondProject("use the project %.80q: if that was a copy, it has expired or "+
+			"was removed; -p %s means the live project", model.Redacted(name), scope.Project())
 	}
 	return RequireWholeCluster(ctx)
 }

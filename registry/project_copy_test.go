@@ -96,6 +96,9 @@ func (s *shop) hasOnlyTheOriginal() {
 	same(s.t, "the volumes", []string{"n1 media: empty", "n1 shop.data: live"}, s.allVolumes())
 	s.running("db n1, web n1")
 	for o := range s.View().Objects() {
+		if o.ID == "setting:former-copies/shop" { // lets its keys read the end of the copy
+			continue
+		}
 		if o.Kind != model.KindAddress && o.Kind != model.KindProblem && o.Kind != model.KindCertificate { // as for any app
 			s.has(o.ID+" "+o.Body, "!:try", "!/try", `!"try`)
 		}

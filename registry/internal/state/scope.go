@@ -77,7 +77,7 @@ func (s Scope) SeesChange(v View, c *model.Change) bool {
 	case s.All():
 		return true
 	case s.Project() != "":
-		return s.asOf(v, c.At).projectHasChange(v, c)
+		return s.asOfChange(v, c).projectHasChange(v, c)
 	}
 	switch c.Kind {
 	case model.KindNode:

@@ -249,5 +249,6 @@ func (r *Area) continueCopyRemoval(v View, w *Writes, o *model.ProjectCopy) erro
 	releaseCopyName(v, w, o.Name, reason)
 	core.Projects.Delete(v, w, o.Name, reason)
 	state.Copies.Delete(v, w, o.Name, reason)
+	state.RecordFormerCopy(w, o, reason)
 	return nil
 }

@@ -38,7 +38,7 @@ func (r *Area) AccessKeys(page model.PageInput) (*model.AccessKeyConnection, err
 }
 
 // CreateAccessKey creates a key and returns it with its text, which is not stored and cannot be read again. A repeated
-// requestId returns the same key without its text.
+// requestId returns the same key without its text. CONFLICT: a removed project has left something under the name.
 func (r *Area) CreateAccessKey(
 	ctx context.Context, in model.CreateAccessKeyInput,
 ) (k *model.AccessKey, text string, revision int64, err error) {
@@ -46,6 +46,10 @@ func (r *Area) CreateAccessKey(
 		return nil, "", 0, err
 	}
 	scope, err := r.initialScope(ctx, in)
+	if err != nil {
+		return nil, "", 0, err
+	}
+	removal, err := r.findRemoval(ctx, scope.Project)
 	if err != nil {
 		return nil, "", 0, err
 	}
@@ -72,7 +76,7 @@ func (r *Area) CreateAccessKey(
 		}
 		w.Key(k, "created")
 		request.Record(w, string(k.ID))
-		return nil
+		return r.handOverName(v, w, scope.Project, removal)
 	})
 	if err != nil {
 		return nil, "", 0, err

@@ -129,6 +129,10 @@ func (r *Area) pastAt(ctx context.Context, field string, m model.Moment) (*past,
 	if err != nil {
 		return nil, err
 	}
+	if !state.SeesPast(r.View(), state.ScopeOf(ctx), cursor.Revision) {
+		return nil, model.Errorf(model.Compacted, "an earlier project had this name, so past states begin with the "+
+			"first key of the present one: choose a later time")
+	}
 	if p := r.Pasts.find(cursor); p != nil {
 		return p, nil
 	}

@@ -77,7 +77,7 @@ func (s Scope) SeesChange(v View, c *model.Change) bool {
 	case s.All():
 		return true
 	case s.Project() != "":
-		return s.asOfChange(v, c).projectHasChange(v, c)
+		return !s.precedesHandover(v, c) && s.asOfChange(v, c).projectHasChange(v, c)
 	}
 	switch c.Kind {
 	case model.KindNode:

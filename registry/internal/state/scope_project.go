@@ -76,6 +76,9 @@ func (s Scope) OwnsName(name string) bool {
 }
 
 func (s Scope) seesVolumeJob(v View, j *model.VolumeJob) bool {
+	if j.Ended() && j.CreatedAt.Before(s.lastHandover(v).At) {
+		return false
+	}
 	s = s.asOf(v, j.CreatedAt)
 	return s.Project() == "" || len(j.Volumes) > 0 && !slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool {
 		return !s.SeesVolume(v, o.Name) || !s.SeesVolume(v, cmp.Or(o.As, o.Name))
@@ -99,6 +102,9 @@ func (s Scope) seesReplica(v View, service *model.Service) bool {
 }
 
 func (s Scope) projectHasInstance(v View, i *model.Instance) bool {
+	if i.Desired == model.WantTerminated && i.CreatedAt.Before(s.lastHandover(v).At) {
+		return false
+	}
 	if i.AppPath != "" { // earlier versions stored none
 		return s.asOf(v, i.CreatedAt).SeesPath(i.AppPath)
 	}

@@ -82,6 +82,7 @@ func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, fi
 	if err := r.compareCheckout(ctx, t); err != nil {
 		return nil, err
 	}
+	r.noteLeftovers(ctx, t)
 	if t.Restart != nil {
 		return t, t.narrowToRestart(r.core.View())
 	}

@@ -60,6 +60,9 @@ func (c *change) describeTakeOver(v View) string {
 		effects = append(effects, fmt.Sprintf("project %s was deployed from %s, and its apps and volumes would be "+
 			"taken over", c.Name, cmp.Or(checkoutOf(applied).Repository, applied.Source, "another source")))
 	}
+	if c.inheritance != "" {
+		effects = append(effects, c.inheritance)
+	}
 	for _, m := range c.members {
 		if a := c.app(v, m); a != nil && a.Member == nil {
 			names = append(names, a.Name)

@@ -26,6 +26,7 @@ type target struct {
 	needsConsent  bool
 	assumedImages []*model.Image  // of a plan
 	warnings      []model.Warning // that are found before the commit
+	inheritance   string          // what it would get from a removed project, if that needs consent
 
 	commit   *model.GitCommit // may be nil
 	valueIDs model.Map        // of the variables of the project that it uses, by name

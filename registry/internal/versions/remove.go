@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
@@ -113,7 +115,7 @@ func (r *Area) removeApps(v View, w *Writes, apps []*model.App, plan *model.Proj
 }
 
 // finishRemoval writes a project whose apps are gone. If all its volumes were deleted too, it is forgotten.
-func finishRemoval(v View, w *Writes, p model.Project) error {
+func finishRemoval(v View, w *Writes, p model.Project, now time.Time) error {
 	const reason = "its removal has completed"
 	applied := new(*p.Applied)
 	applied.Status = model.ProjectRemoved
@@ -124,6 +126,10 @@ func finishRemoval(v View, w *Writes, p model.Project) error {
 	p.Applied = applied
 	if forgets {
 		p.Applied = nil
+		former := state.FormerProject{Source: applied.Source, Repository: checkoutOf(*applied).Repository, RemovedAt: now}
+		if err := state.RecordFormerProject(v, w, p.Name, former); err != nil {
+			return err
+		}
 	}
 	if forgets && !p.Isolated && len(p.Allowed) == 0 && (!p.Closed || !projects.IsInUse(v, p.Name)) {
 		core.Projects.Delete(v, w, p.Name, reason)

@@ -74,7 +74,7 @@ func (r *Area) reconcileProject(ctx context.Context, name string) (settled bool)
 		case awaited != "":
 			return writeStatus(v, w, *p, model.ProjectRemoving, awaited)
 		}
-		return finishRemoval(v, w, *p)
+		return finishRemoval(v, w, *p, r.core.Opts.Now())
 	}
 	if trial := new(Writes); update(v, trial) == nil && trial.Empty() {
 		return !emptied && renewed

@@ -1,0 +1,127 @@
+package state
+
+import (
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+const formerProjects = Kind[FormerProject](model.KindSetting)
+
+// FormerProject is a project that was removed with its volumes, and has left something under its name.
+type FormerProject struct {
+	Source     string    `json:"source"`
+	Repository string    `json:"repository"`
+	RemovedAt  time.Time `json:"removedAt"`
+	Revision   int64     `json:"revision"` // the last one before its removal
+}
+
+// Leftovers is what the next project with a name, and its keys, would get from a removed one.
+type Leftovers struct {
+	Keys, Variables, Secrets, Jobs, Images, Volumes, Silences, Allowances, Settings bool
+}
+
+func formerProjectKey(name string) string { return "former-project/" + name }
+
+// RecordFormerProject notes the end of a project whose record is about to be forgotten.
+func RecordFormerProject(v View, w *Writes, name string, o FormerProject) error {
+	const reason = "the project was removed"
+	o.Revision = v.Head().Revision
+	if o.findLeftovers(v, name, o.RemovedAt) == (Leftovers{}) {
+		formerProjects.Delete(v, w, formerProjectKey(name), reason)
+		return nil
+	}
+	return formerProjects.Put(w, formerProjectKey(name), &o, nil, reason)
+}
+
+// LeftoversOf returns the removed project of a name in lower case, and what is left of it. It returns nil if nothing is,
+// or if the name is in use again. v has no scope.
+func LeftoversOf(v View, name string, now time.Time) (*FormerProject, Leftovers) {
+	o, p := formerProjects.Get(v, formerProjectKey(name)), Projects.Get(v, name)
+	isRemembered := p != nil && p.Applied != nil
+	switch {
+	case isRemembered && p.Applied.Status == model.ProjectRemoved:
+		o = &FormerProject{Source: p.Applied.Source, RemovedAt: now, Revision: v.Head().Revision}
+	case isRemembered, o == nil:
+		return nil, Leftovers{}
+	}
+	left := o.findLeftovers(v, name, now)
+	left.Settings = isRemembered
+	if left == (Leftovers{}) || hasApps(v, name) {
+		return nil, Leftovers{}
+	}
+	return o, left
+}
+
+func hasApps(v View, project string) bool {
+	for range AppsIn(v, project) {
+		return true
+	}
+	return false
+}
+
+func (o FormerProject) findLeftovers(v View, name string, now time.Time) (left Leftovers) {
+	own := v
+	own.Scope = ProjectScope(model.KeyScope{Project: name})
+	left.Variables = o.hasLeftRows(v, model.KindProjectVariable, name)
+	left.Secrets = o.hasLeftRows(v, model.KindSecret, name)
+	for k := range v.Keys() {
+		isActive := k.Scope.Project == name && k.StatusAt(now) == model.KeyActive
+		left.Keys = left.Keys || isActive && !k.CreatedAt.After(o.RemovedAt)
+	}
+	for _, j := range Jobs.From(own, "") {
+		left.Jobs = left.Jobs || !j.CreatedAt.After(o.RemovedAt)
+	}
+	for i := range v.Images() {
+		left.Images = left.Images || own.Scope.OwnsName(i.Name) && i.Revision <= o.Revision
+	}
+	for record := range v.VolumeRecords() {
+		hasData := record.Owner != "" || len(record.Backups)+len(record.Kept) > 0
+		left.Volumes = left.Volumes || hasData && own.Scope.SeesVolume(v, record.Name)
+	}
+	for _, silence := range Kind[model.AlertSilence](model.KindAlertSilence).From(own, "") {
+		left.Silences = left.Silences || silence.Until.After(now)
+	}
+	for key, p := range Projects.From(v, "") {
+		for _, caller := range p.Allowed {
+			project, _, _ := strings.Cut(caller, "/")
+			left.Allowances = left.Allowances || key == name || strings.EqualFold(project, name)
+		}
+	}
+	return left
+}
+
+// hasLeftRows reports whether an object PROJECT/NAME of a kind is unchanged since the removal.
+func (o FormerProject) hasLeftRows(v View, kind model.ChangeKind, project string) bool {
+	prefix := Kind[any](kind).ID(project + "/")
+	for row := range tableObject.from(v, byID, prefix) {
+		if !strings.HasPrefix(row.ID, prefix) {
+			break
+		}
+		if row.Revision <= o.Revision {
+			return true
+		}
+	}
+	return false
+}
+
+// Describe names each kind of leftover of a project, with the command that shows or removes it.
+func (l Leftovers) Describe(project string) string {
+	var parts []string
+	add := func(isLeft bool, what, command string) {
+		if isLeft {
+			parts = append(parts, what+" (muster "+command+")")
+		}
+	}
+	add(l.Keys, "access keys that still work", "key list")
+	add(l.Variables, "variables", "project env list "+project)
+	add(l.Secrets, "secrets", "secret list")
+	add(l.Jobs, "jobs", "job list")
+	add(l.Images, "images", "image list")
+	add(l.Volumes, "volumes or backups", "volume list, muster volume list-backups")
+	add(l.Silences, "silences", "alert list")
+	add(l.Allowances, "allowed connections", "project list")
+	add(l.Settings, "settings", "down -p "+project+" --volumes")
+	return strings.Join(parts, ", ")
+}

@@ -10407,8 +10407,8 @@ func (v *WatchAllHealthHealthChangesHealthChange) GetCondition() *Condition { re
 
 // WatchAllHealthResponse is returned by WatchAllHealth on success.
 type WatchAllHealthResponse struct {
-	// Streams changes of health: the status of nodes, instances and services, and the conditions of the cluster. Pass
-	// `all: true` to get everything that `muster why` knows.
+	// Streams changes of health: the status of nodes and instances, the `reportedHealth` and the removal of services, and the
+	// conditions of the cluster. Pass `all: true` to get everything that `muster why` knows.
 	HealthChanges *WatchAllHealthHealthChangesHealthChange `json:"healthChanges"`
 }
 
@@ -10577,8 +10577,8 @@ func (v *WatchHealthHealthChangesHealthChange) GetCondition() *Condition { retur
 
 // WatchHealthResponse is returned by WatchHealth on success.
 type WatchHealthResponse struct {
-	// Streams changes of health: the status of nodes, instances and services, and the conditions of the cluster. Pass
-	// `all: true` to get everything that `muster why` knows.
+	// Streams changes of health: the status of nodes and instances, the `reportedHealth` and the removal of services, and the
+	// conditions of the cluster. Pass `all: true` to get everything that `muster why` knows.
 	HealthChanges *WatchHealthHealthChangesHealthChange `json:"healthChanges"`
 }
 

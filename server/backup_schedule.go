@@ -100,14 +100,27 @@ func (b *backups) Last() *model.Backup {
 func (b *backups) Late() (reason string, since time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	f := b.ofFlag
-	if f.err == nil && b.s.volumeTarget.files() != nil {
-		f = b.ofCluster
+	if b.ofCluster.err == nil || b.s.volumeTarget.files() == nil {
+		return describeFailures(b.ofFlag)
 	}
-	if f.err == nil {
-		return "", time.Time{}
+	return describeFailures(b.ofCluster, b.ofFlag)
+}
+
+// describeFailures names each place that fails, and returns the time of the oldest failure.
+func describeFailures(all ...backupFailure) (reason string, since time.Time) {
+	for _, f := range all {
+		if f.err == nil {
+			continue
+		}
+		if reason == "" || f.since.Before(since) {
+			since = f.since
+		}
+		reason += "no backup could be written to " + f.place + ": " + f.err.Error() + "; "
 	}
-	return "no backup could be written to " + f.place + ": " + f.err.Error() + "; trying again", f.since
+	if reason != "" {
+		reason += "trying again"
+	}
+	return reason, since
 }
 
 // note records a completed backup in memory and in the database. An error is only logged, because the backup itself is

@@ -262,18 +262,24 @@ type watchedBody struct {
 	cancel  context.CancelCauseFunc
 	release func() bool
 	steps   atomic.Int64 // the beginnings and ends of reads: odd while one waits
+	aborted atomic.Bool
 }
 
 func (b *watchedBody) Read(p []byte) (int, error) {
 	b.steps.Add(1)
 	defer b.steps.Add(1)
-	return b.ReadCloser.Read(p)
+	n, err := b.ReadCloser.Read(p)
+	if err != nil && b.aborted.Load() { // a server may answer the abort by ending its response as if it were whole
+		err = errMoved
+	}
+	return n, err
 }
 
 // abortWhenStalled ends a read that waits for a dead machine, which TCP would take minutes to notice.
 func (b *watchedBody) abortWhenStalled(ctx context.Context) {
 	for seen := b.steps.Load(); delay.Sleep(ctx, 2*suspectAfter); seen = b.steps.Load() {
 		if seen%2 == 1 && b.steps.Load() == seen {
+			b.aborted.Store(true)
 			b.cancel(errMoved)
 		}
 	}

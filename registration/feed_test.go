@@ -131,6 +131,10 @@ func TestFeed_HealsWhatOthersDo(t *testing.T) {
 		f.Replace(wanted(a))
 		wait(t, f.Keeper)
 		_, conn, _ := f.Parts()
+		eventually(t, "the stream is listed", func() bool { // NATS accepts messages for a new stream before that
+			_, err := conn.JetStream().Stream(t.Context(), "REGISTRATION")
+			return err == nil
+		})
 		soon := func(what string) { // not when it would be refreshed anyway
 			t.Helper()
 			if err := f.Wait(ended(t)); err != nil {

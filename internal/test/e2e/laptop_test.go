@@ -287,7 +287,9 @@ func (l *laptopSite) repeatAndUpgrade() {
 		l.t.Error("the upgrade has restarted nothing")
 	}
 	l.onMachine("systemctl stop muster-server")
-	l.asUser("fails muster ps; muster init root@203.0.113.7\n"+kept, "systemctl status muster-server", before)
+	l.asUser("fails muster ps; muster init root@203.0.113.7", "systemctl status muster-server")
+	l.asUser("await muster exec shop/web -- true") // the agent reconnects after its backoff
+	l.asUser(kept, before)
 }
 
 // deployByPush lets another user deploy each push from a fresh clone, with neither a shell nor a key beyond the project.

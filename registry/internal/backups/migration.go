@@ -14,8 +14,8 @@ import (
 // warnNotMigrated is the code of the warning that a recovered volume is older than a one-shot.
 const warnNotMigrated = "BACKUP_BEFORE_MIGRATION"
 
-// repeatMigrations runs the one-shots again whose effect a recovery of the cluster would lose with a restore. It takes
-// only those that another app waits for, which every update of that app repeats too.
+// repeatMigrations reruns one-shots that are newer than the backup which a cluster recovery restores. It reruns only
+// one-shots that another app waits for: updates rerun those too, so they must be safe to repeat.
 func (r *Area) repeatMigrations(v View, w *Writes, j *model.VolumeJob) {
 	if !core.SuccessionOf(v).Restoring {
 		return

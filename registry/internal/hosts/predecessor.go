@@ -30,8 +30,8 @@ func routeToPredecessor(v View, route *routing.Route, h *model.Host, a *model.Ap
 	route.Targets = nil
 }
 
-// hostBeforeBackup returns a host and the name of its app in the version before the one that waits for a backup. The
-// name is empty if there is none.
+// hostBeforeBackup looks a host up in the project's previous version, while an update waits for its backup. app is
+// empty if no update waits or the host is new.
 func hostBeforeBackup(v View, project, key string) (app string, _ model.HostInput) {
 	var byApp map[string][]model.HostInput
 	if point := volumes.PendingUndoPoint(v, project); point != nil {

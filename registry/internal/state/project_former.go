@@ -17,7 +17,7 @@ type FormerProject struct {
 	Revision   int64     `json:"revision"` // the last one before its removal
 }
 
-// Leftovers is what the next project with a name, and its keys, would get from a removed one.
+// Leftovers lists what a removed project has left behind. A new project with the same name would inherit it.
 type Leftovers struct {
 	Keys, Variables, Secrets, Jobs, Images, Volumes, Silences, Allowances, Settings bool
 }

@@ -152,10 +152,7 @@ func endNet(ctx context.Context, stateDir string) error {
 		if missing != nil || verb != verbNet || filepath.Dir(path) != stateDir || !sharesHost(pid) {
 			continue
 		}
-		err = errors.Join(err, p.Signal(unix.SIGTERM), machine.Poll(ctx, func() (bool, error) {
-			threads, _ := strconv.Atoi(machine.StatusField(pid, "Threads")) // its files close with the last one
-			return !p.Alive() && threads <= 1, nil
-		}))
+		err = errors.Join(err, p.Signal(unix.SIGTERM), machine.Poll(ctx, func() (bool, error) { return !p.Alive(), nil }))
 	}
 	return err
 }

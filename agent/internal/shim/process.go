@@ -31,7 +31,18 @@ func (p Process) Alive() bool {
 		return false
 	}
 	start, state, err := stat(p.PID)
-	return err == nil && start == p.Start && state != 'Z' && state != 'X'
+	return err == nil && start == p.Start && (state != 'Z' && state != 'X' || hasThreads(p.PID))
+}
+
+// hasThreads reports whether a process still runs although its main thread has ended. That is so after pthread_exit,
+// and for a moment when another thread executes a program, as supervisors do.
+func hasThreads(pid int) bool {
+	fd, err := unix.PidfdOpen(pid, 0)
+	if err != nil {
+		return false
+	}
+	defer unix.Close(fd)
+	return awaitReadable(0, FD(fd)) != FD(fd)
 }
 
 // Signal sends a signal. If the process has ended, it does nothing.

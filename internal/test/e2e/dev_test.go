@@ -151,7 +151,7 @@ func TestDev_Deleted(t *testing.T) {
 	if !strings.Contains(told, "instances still run whose files in "+d.dir+"/agent were deleted: ") {
 		t.Fatalf("the doctor says %q", advice)
 	}
-	inside("sh", "-c", remedy)
+	t.Log(inside("sh", "-c", remedy))
 	if left := inside("ip", "-br", "link"); strings.Count(left, "\n") != 1 {
 		t.Errorf("interfaces are left:\n%s", left)
 	}

@@ -142,7 +142,8 @@ func (b *tab) await(script string, args ...any) {
 func (b *tab) giveUp(why string) {
 	b.t.Helper()
 	b.shoot("failed")
-	b.t.Fatalf("%s\nthe page says:\n%.3000s", why, strings.Join(strings.Fields(evaluate[string](b, "document.body.innerText")), " "))
+	const text = `(document.querySelector(".modal") ?? document.body).innerText`
+	b.t.Fatalf("%s\nthe page says:\n%.3000s", why, strings.Join(strings.Fields(evaluate[string](b, text)), " "))
 }
 
 // shows waits until an element has all of the texts.
@@ -174,13 +175,19 @@ func (b *tab) visit(route string) {
 // nameOf is a function that returns the name of a control, as a screen reader does.
 const nameOf = `(e => (e.getAttribute("aria-label") ?? (e.ariaLabelledByElements?.[0] ?? e.labels?.[0]?.querySelector("span") ?? e.labels?.[0] ?? e).textContent).replace(/\s+/g, " ").trim())`
 
-// focus presses Tab until the control with a name has the focus. If a dialog is open, the control is in it.
+// controlsNamed returns an expression for the controls with a name. If a dialog is open, they are in it: the button that
+// opened the dialog may have the same name, and keeps the focus for a moment.
+func controlsNamed(name string) string {
+	const controls = `(document.querySelector(".modal") ?? document).querySelectorAll("a, button, input, select, textarea")`
+	return fmt.Sprintf(`[...%s].filter(e => %s(e) === %q)`, controls, nameOf, name)
+}
+
+// focus presses Tab until the control with a name has the focus.
 func (b *tab) focus(name string) {
 	b.t.Helper()
-	const controls = `(document.querySelector(".modal") ?? document).querySelectorAll("a, button, input, select, textarea")`
-	b.await(`[...%s].some(e => %s(e) === %q)`, controls, nameOf, name)
+	b.await(`%s.length`, controlsNamed(name))
 	for range 400 {
-		if evaluate[bool](b, `document.activeElement.matches("a, button, input, select, textarea") && %s(document.activeElement) === %q`, nameOf, name) {
+		if evaluate[bool](b, `%s.includes(document.activeElement)`, controlsNamed(name)) {
 			return
 		}
 		b.do(chromedp.KeyEvent(kb.Tab))

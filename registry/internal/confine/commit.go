@@ -46,6 +46,10 @@ func (r *review) isBookkeeping(after View, c *model.Change) bool {
 	case c.Kind == model.KindSetting: // the restrictions of removed hosts
 		project, found := strings.CutPrefix(c.ObjectID, "setting:former-hosts/")
 		return found && r.scope.SeesProject(project)
+	case c.Kind == model.KindHost && c.Deleted: // the project gets the host of a removed app, which the next change checks
+		former := hosts.Changed(c)
+		next := hosts.Get(after, former.Name+former.Path)
+		return next != nil && r.scope.SeesPath(next.AppName)
 	case c.Kind == model.KindAlertSilence:
 		return c.Deleted && !r.Now.Before(state.Kind[model.AlertSilence](c.Kind).Changed(c).Until)
 	}

@@ -127,6 +127,10 @@ func Apply(
 			change.To += " with another password"
 		}
 		changes = append(changes, change)
+		if former := storedHosts.Get(v, given.Host); former != nil && !inSameProject(former, h) {
+			// Its app is being removed. The watchers of that project do not get the next change.
+			storedHosts.Delete(v, w, given.Host, "removed from "+former.AppName)
+		}
 		if err := storedHosts.Put(w, given.Host, h, seal(secrets), "set for "+h.AppName); err != nil {
 			return nil, err
 		}

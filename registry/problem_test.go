@@ -62,11 +62,13 @@ func (p *troubled) liveThrough(code string, set plant) {
 	p.reopen(p.setup)
 	p.run(100 * time.Second)
 	p.checkReaders(first, true)
+	p.checkCondition(code, true)
 	p.on.Store(false)
 	set(p, false)
 	p.awaitProblems(code, 0)
 	p.run(50 * time.Second)
 	p.checkReaders(first, false)
+	p.checkCondition(code, false)
 
 	told, _ := ofCode(p.follow(t, ctx, &model.HealthFilter{All: true}, watch.Request{Since: &start})(), code)
 	var course []string
@@ -77,6 +79,32 @@ func (p *troubled) liveThrough(code string, set plant) {
 	told, statuses := ofCode(p.follow(t, ctx, nil, watch.Request{Since: &start})(), code)
 	same(t, "the problems of a released subscription", 0, len(told))
 	same(t, "its conditions", when(explain.IsCondition(code), []string{"HOLDS", "CLEAR"}), statuses)
+}
+
+// Only memory has the flaws of the feed, so a new leader knows of none at first.
+func TestProblems_ANewLeaderKeepsAConditionUntilItCanTell(t *testing.T) {
+	t.Parallel()
+	withTrouble(t, func(t *testing.T, p *troubled) {
+		const code = "FEED_FLAWED"
+		set := plants()[code]
+		set(p, true)
+		p.awaitProblems(code, 1)
+		p.run(10 * time.Second)
+		p.reopen(setup{})
+		for range 3 {
+			p.checkCondition(code, true)
+			same(t, "the cluster", model.ClusterDegraded, p.ClusterHealth().Status)
+			p.run(20 * time.Second)
+		}
+		p.awaitProblems(code, 0)
+		p.checkCondition(code, false)
+	})
+}
+
+func (p *troubled) checkCondition(code string, holds bool) {
+	p.t.Helper()
+	has := slices.ContainsFunc(p.ClusterHealth().Conditions, func(c *model.Condition) bool { return string(c.Name) == code })
+	same(p.t, "whether clusterHealth has its condition", holds && explain.IsCondition(code), has)
 }
 
 // checkSubject looks for a problem in the answers of why about its project and its volume.

@@ -17,7 +17,7 @@ func (r *Area) ClusterHealth(scope state.Scope) *model.ClusterHealth {
 	v, r := r.ViewOf(scope), r
 	nodes, instances := map[model.NodeStatus]int{}, map[model.InstanceStatus]int{}
 	why, inNodes := degradedReasons{}, []model.NodeCondition{}
-	conditions := r.conditions(v)
+	conditions := r.withInherited(v, r.conditions(v))
 	why.conditions(conditions)
 	for n := range v.LiveNodes() {
 		nodes[n.Status]++
@@ -46,6 +46,19 @@ func (r *Area) ClusterHealth(scope state.Scope) *model.ClusterHealth {
 		h.Status = model.ClusterDegraded
 	}
 	return h
+}
+
+// withInherited adds what a new leader cannot know yet, so that an election does not make the cluster HEALTHY.
+func (r *Area) withInherited(v View, known []*model.Condition) []*model.Condition {
+	if r.past != nil {
+		return known
+	}
+	for _, c := range r.problems.InheritedConditions(v) {
+		if !slices.ContainsFunc(known, func(other *model.Condition) bool { return other.Name == c.Name }) {
+			known = append(known, c)
+		}
+	}
+	return known
 }
 
 func tally[S ~string](order []S, counts map[S]int) []*model.StatusCount {

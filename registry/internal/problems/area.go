@@ -32,6 +32,7 @@ type Area struct {
 	episodes   map[string]*episode                 // by key; nil until the stored problems were taken over
 	tolerated  map[string]time.Time                // when such findings were first seen, by key
 	conditions map[model.ConditionName]bool        // those that this area has declared to hold
+	recalled   []*state.Problem                    // inherited, and neither observed nor ruled out yet
 	began      time.Time
 	judgedAt   time.Time // by the wall clock
 	polledAt   time.Time

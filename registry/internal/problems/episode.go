@@ -62,11 +62,11 @@ func (r *Area) observe(e explain.Explainer) (all []*explain.Finding) {
 			all = append(all, f)
 		}
 	}
-	r.tolerated = tolerated
+	r.tolerated, r.recalled = tolerated, nil
 	for key, o := range r.episodes {
 		if o.inherited && !seen[key] && r.awaitsObservation(e, o.open) {
-			all = append(all, e.Recall(o.open,
-				"this was found before the server started or took over, and has not been checked again yet"))
+			all = append(all, e.Recall(o.open, notCheckedAgain))
+			r.recalled = append(r.recalled, o.open)
 		}
 	}
 	return all

@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,38 @@ import (
 
 // observeWithin is the time in which a new leader learns again what only memory has, such as the reports of ingresses.
 const observeWithin = 90 * time.Second
+
+const notCheckedAgain = "this was found before the server started or took over, and has not been checked again yet"
+
+// InheritedConditions returns the conditions of a view that an earlier leader has found, until this one can check them.
+func (r *Area) InheritedConditions(v state.View) []*model.Condition {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.episodes == nil && !holdsDerived(v) {
+		return nil
+	}
+	if r.episodes == nil || len(r.recalled) > 0 {
+		r.judge(context.Background(), true)
+	}
+	var symptoms []state.Symptom
+	for _, p := range r.recalled {
+		if explain.IsCondition(p.Code) && state.SeesProblem(v, v.Scope, p) {
+			reason := p.Summary + "; " + notCheckedAgain
+			symptoms = append(symptoms, state.Symptom{Code: p.Code, Since: p.Since, Because: []string{reason}})
+		}
+	}
+	slices.SortFunc(symptoms, func(a, b state.Symptom) int { return slices.Compare(a.Because, b.Because) })
+	return state.ConditionsOf(symptoms)
+}
+
+func holdsDerived(v state.View) bool {
+	for c := range v.Conditions() {
+		if c.Status == model.Holds && state.IsDerived(c.Name) {
+			return true
+		}
+	}
+	return false
+}
 
 // takeOver continues the problems and the conditions that an earlier leader has stored.
 func (r *Area) takeOver(v state.View) {

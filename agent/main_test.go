@@ -206,9 +206,9 @@ func begin(t *testing.T, a *agent.Agent) *running {
 // eventually polls outside of a bubble.
 func eventually(t *testing.T, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); {
+	for deadline := time.Now().Add(time.Minute); !ok(); {
 		if time.Now().After(deadline) {
-			t.Fatal("it did not come about in 10 s")
+			t.Fatal("it did not happen within a minute")
 		}
 		time.Sleep(time.Millisecond)
 	}

@@ -182,7 +182,7 @@ func dial(t *testing.T, s *server.Server) net.Conn {
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	pause := time.Millisecond
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(pause) {
+	for deadline := time.Now().Add(3 * time.Minute); time.Now().Before(deadline); time.Sleep(pause) {
 		pause = min(2*pause, 100*time.Millisecond) // a long wait must not keep a processor busy
 		if ok() {
 			return

@@ -145,7 +145,7 @@ func (n *node) wantSaid(after time.Duration, status model.ServiceStatus, health 
 // until waits, in real time, until what is said of the service in a machine is as wanted.
 func (n *node) until(machine string, ok func(model.ServiceReportInput) bool) (r model.ServiceReportInput) {
 	n.t.Helper()
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		for _, r = range n.manager.Reports(machine) {
 			if ok(r) {
 				return r

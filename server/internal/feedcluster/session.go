@@ -48,11 +48,14 @@ func (s *session) close() { s.conn.Close() }
 
 // probe returns nil once streams can be created with all replicas.
 func (s *session) probe(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	asking, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	if _, err := s.js.CreateStream(ctx, jetstream.StreamConfig{Name: probeStream, Replicas: s.Replicas()}); err != nil {
+	config := jetstream.StreamConfig{Name: probeStream, Replicas: s.Replicas()}
+	if _, err := s.js.CreateStream(asking, config); err != nil {
 		return err
 	}
+	ctx, cancel = context.WithTimeout(ctx, requestTimeout) // a retry would have to create the stream again
+	defer cancel()
 	return s.js.DeleteStream(ctx, probeStream)
 }
 

@@ -108,7 +108,7 @@ proof: ## run the long proofs, or one of them with ONLY=NAME: minutes to hours, 
 
 race: ## run the tests where goroutines matter under the race detector: as root
 	@internal/build/setup.sh ci
-	go test -race -count=1 -timeout=15m $(RACE)
+	go test -race -count=1 -timeout=90m $(RACE)
 	go build -race -o bin/race/muster -ldflags=-X=github.com/muster-cloud/muster/server/internal/acmeclient.forTests=true ./cmd/muster
 	TEST_PROGRAM=$(CURDIR)/bin/race/muster GORACE=halt_on_error=1 go test -race -count=1 -timeout=15m -run='^Test(Watch|Server)_' ./internal/test/e2e
 

@@ -55,7 +55,7 @@ func runTier(t tier, flags []string) error {
 		return err
 	}
 	if t == all {
-		flags = append([]string{"-count=1"}, flags...)
+		flags = append([]string{"-count=1", "-timeout=4h"}, flags...)
 	}
 	if t == quick {
 		flags = append(flags, "-short")

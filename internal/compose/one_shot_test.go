@@ -3,10 +3,14 @@ package compose_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/muster-cloud/muster/internal/compose"
+	"github.com/muster-cloud/muster/internal/compose/composefile"
 )
 
+const awaits = "depends_on: {migrate: {condition: service_completed_successfully}}"
+
 func TestTranslate_NotesThatAFailedOneShotRunsAgain(t *testing.T) {
-	const awaits = "depends_on: {migrate: {condition: service_completed_successfully}}"
 	for file, want := range map[string]bool{
 		web(awaits) + "  migrate: {image: a}":                  true,
 		web(awaits) + "  migrate: {image: a, restart: 'no'}":   false,
@@ -15,5 +19,17 @@ func TestTranslate_NotesThatAFailedOneShotRunsAgain(t *testing.T) {
 		if said := findings(accept(t, write(t, file))); strings.Contains(said, `restart: "no"`) != want {
 			t.Errorf("%s gives %q", file, said)
 		}
+	}
+}
+
+func TestTranslate_RunsAOneShotOnceAsCompose(t *testing.T) {
+	for file, want := range map[string]string{
+		web(awaits) + "  migrate: {image: a}":                      "NEVER",
+		web(awaits+"\nprofiles: [off]") + "  migrate: {image: a}":  "NEVER",
+		web(awaits) + "  migrate: {image: a, restart: on-failure}": "ON_FAILURE",
+		web("depends_on: [migrate]") + "  migrate: {image: a}":     "null",
+	} {
+		p := compose.Translate(composefile.Load(t.Context(), composeSource(t, file)), compose.Options{})
+		contains(t, compact(p.Service("migrate").App.Restart), want)
 	}
 }

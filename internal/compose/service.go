@@ -220,15 +220,18 @@ func (s *Service) translateRestart() {
 		policy.Backoff = time.Duration(orZero(given.Delay))
 		policy.Window = time.Duration(orZero(given.Window))
 	}
-	switch {
-	case when == "":
-		s.noteRepeatedOneShot()
+	switch isOneShot := len(s.awaitedBy()) > 0; {
+	case when == "" && !isOneShot:
+		return
+	case when == "" && !s.project.Files.AsCompose():
+		s.note(s.key(), `unlike Docker and muster compose, muster up runs it again after a failure, also on `+
+			`half-migrated data; choose with restart: "no" or restart: on-failure:5`)
 		return
 	case slices.Contains([]string{"always", "unless-stopped", "any"}, when):
 		policy.When = model.RestartAlways
 	case when == "on-failure" && err == nil:
 		policy.When = model.RestartOnFailure
-	case when == "no", when == "none":
+	case when == "", when == "no", when == "none":
 		policy.When = model.RestartNever
 	default:
 		s.refuse(at, "this policy is unknown; use no, always, unless-stopped or on-failure[:COUNT]")
@@ -237,13 +240,13 @@ func (s *Service) translateRestart() {
 	s.App.Restart = &policy
 }
 
-// noteRepeatedOneShot notes the default policy of a service whose completion another one waits for.
-func (s *Service) noteRepeatedOneShot() {
-	for _, other := range s.project.spec.Services {
+// awaitedBy returns the services, of all profiles, that wait for this one to complete.
+func (s *Service) awaitedBy() (names []string) {
+	for name, other := range s.project.spec.AllServices() {
 		if other.DependsOn[s.Name].Condition == types.ServiceConditionCompletedSuccessfully {
-			s.note(s.key(), `unlike Docker, muster runs it again after a failure, also on half-migrated data; `+
-				`choose with restart: "no" or restart: on-failure:5`)
-			return
+			names = append(names, name)
 		}
 	}
+	slices.Sort(names)
+	return names
 }

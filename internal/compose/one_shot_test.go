@@ -33,3 +33,8 @@ func TestTranslate_RunsAOneShotOnceAsCompose(t *testing.T) {
 		contains(t, compact(p.Service("migrate").App.Restart), want)
 	}
 }
+
+func TestTranslate_NotesThatAMigrationRunsBesideTheFormerRelease(t *testing.T) {
+	p := accept(t, write(t, web(awaits)+"  migrate: {image: a, restart: 'no'}"))
+	contains(t, findings(p), "noted: services.migrate", "muster compose stop web")
+}

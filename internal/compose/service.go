@@ -27,6 +27,7 @@ func (s *Service) translate() {
 	s.translateCheck()
 	s.translateDependencies()
 	s.translateRestart()
+	s.noteRunningDependents()
 	s.translateSize()
 	s.translateRollout()
 	s.translatePlacement()
@@ -238,6 +239,14 @@ func (s *Service) translateRestart() {
 	}
 	policy.Attempts = cmp.Or(int(attempts), -1)
 	s.App.Restart = &policy
+}
+
+// noteRunningDependents notes that a migration runs beside the former release. Docker stops that first.
+func (s *Service) noteRunningDependents() {
+	if names := s.awaitedBy(); len(names) > 0 {
+		s.note(s.key(), "unlike Docker, an update runs it while the former release still serves; before a migration "+
+			"that allows no other writer, run muster compose stop %s", strings.Join(names, " "))
+	}
 }
 
 // awaitedBy returns the services, of all profiles, that wait for this one to complete.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"github.com/muster-cloud/muster/internal/compose/composefile"
 	"github.com/muster-cloud/muster/internal/upload"
 	"github.com/muster-cloud/muster/model"
 )
@@ -147,6 +148,11 @@ func (p *Project) readSecret(at keyPath, from types.FileObjectConfig) []byte {
 		if err != nil {
 			p.Files.Refuse(at.To("file"), "cannot read %s: %v", from.File, err)
 			return nil
+		}
+		local, _ := p.Files.LocalPath(from.File) // it has been read
+		read := composefile.Reading{Name: path.Join(at...), Value: string(value), From: local}
+		if !slices.Contains(p.SecretFiles, read) {
+			p.SecretFiles = append(p.SecretFiles, read)
 		}
 		return value
 	}

@@ -30,6 +30,8 @@ type Project struct {
 	Uploads  []Upload
 	// LocalFiles describes those of Uploads that come from local paths.
 	LocalFiles []model.CheckoutFile
+	// SecretFiles has the secrets that were read from files, each named secrets/KEY.
+	SecretFiles []composefile.Reading
 
 	options  Options
 	spec     *types.Project

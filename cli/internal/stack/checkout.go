@@ -40,13 +40,21 @@ func (u *up) describeCheckout(ctx context.Context) *model.Checkout {
 			Untracked: isUntracked(r.From),
 		}
 		if r.Value != "" {
-			o.Checksum = fmt.Sprintf("%x", sha256.Sum256([]byte(u.result.Project+"/"+r.Name+"="+r.Value)))
+			o.Checksum = u.checksumOf(r)
 		}
 		if o.EnvFile == "" || o.Untracked || u.project.Files.IsFromServer(r) {
 			c.Variables = append(c.Variables, o)
 		}
 	}
+	for _, r := range u.project.SecretFiles {
+		c.Variables = append(c.Variables,
+			model.CheckoutVariable{Name: r.Name, Checksum: u.checksumOf(r), Untracked: isUntracked(r.From)})
+	}
 	return c
+}
+
+func (u *up) checksumOf(r composefile.Reading) string {
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(u.result.Project+"/"+r.Name+"="+r.Value)))
 }
 
 // warnOfUnsetVariables stands in for the server's comparison if the live version has no record of its variables. If

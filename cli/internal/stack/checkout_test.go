@@ -95,3 +95,30 @@ a
 	c.muster(2, "up --keep-data other", "the project has ./certs")
 	c.muster(2, "up --keep-data certs/ --replace-data ./certs", "choose one")
 }
+
+func TestUp_AsksBeforeASecondCheckoutReplacesASecretFile(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", `services:
+  db: {image: minimal, command: serve, secrets: [pw, tracked], x-muster: {stable_for: 0s, drain_for: 0s}}
+secrets: {pw: {file: pw.txt}, tracked: {file: tracked.txt}}
+-- tracked.txt --
+a
+`)
+	c.sh("git init; git add .; git -c user.name=u -c user.email=u@shop.test commit -m one; git clone . ../ci/shop")
+	c.write("pw.txt", "first")
+	c.muster(0, "up"+wait)
+	c.write("pw.txt", secret)
+	c.muster(0, "compose restart", "~ secrets")
+
+	t.Chdir("../ci/shop")
+	for _, value := range []string{"development", "first", ""} {
+		c.write("pw.txt", value)
+		c.muster(4, "up --yes", "VARIABLE_CHANGED", "secrets/pw")
+		c.muster(1, "compose restart", "VARIABLE_CHANGED")
+	}
+	c.write("pw.txt", secret)
+	c.write("tracked.txt", "b")
+	c.muster(0, "up"+wait, "~ secrets")
+	c.write("pw.txt", "next")
+	c.muster(0, "up --acknowledge VARIABLE_CHANGED", "~ secrets")
+}

@@ -35,7 +35,7 @@ func (t *target) compareVariables(last model.Checkout) {
 	}
 	t.warnOfVariables(model.WarnVariableUnset, "variables have a value in the live version, and none here: ", unset)
 	t.warnOfVariables(model.WarnVariableChanged,
-		"variables would get the values of this checkout's env file, which may be for development: ", changed)
+		"live values would be replaced from this checkout's untracked files, which may be for development: ", changed)
 }
 
 func (t *target) warnOfVariables(code, effect string, names []string) {
@@ -43,8 +43,15 @@ func (t *target) warnOfVariables(code, effect string, names []string) {
 		t.warnings = append(t.warnings, model.Warning{
 			Code:        code,
 			Message:     effect + strings.Join(core.Sorted(names), ", "),
-			Avoid:       "give them their live values, in the environment or in the env file",
+			Avoid:       "give them their live values, in the environment or in their files",
 			Acknowledge: "do nothing",
 		})
 	}
+}
+
+// variablesAfterRestart returns the last variables with the present secrets from files: a restart sends only those.
+func variablesAfterRestart(last, now []model.CheckoutVariable) []model.CheckoutVariable {
+	secrets := slices.DeleteFunc(slices.Clone(now),
+		func(o model.CheckoutVariable) bool { return !strings.HasPrefix(o.Name, "secrets/") })
+	return replaceMatching(last, secrets, func(o model.CheckoutVariable) string { return o.Name })
 }

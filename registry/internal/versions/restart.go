@@ -149,7 +149,7 @@ func (t *target) narrowToRestart(v View) error {
 		t.Keep = append(t.Keep, a.Name)
 	}
 	if t.Checkout != nil {
-		t.Checkout.Variables = checkoutOf(applied).Variables
+		t.Checkout.Variables = variablesAfterRestart(checkoutOf(applied).Variables, t.Checkout.Variables)
 	}
 	return nil
 }

@@ -65,6 +65,10 @@ func (p *liveProject) listContainers(ctx context.Context, apps []*liveApp) (all 
 			if !present[number] {
 				c := describe(number, cmp.Or(a.TargetRelease, a.LatestRelease), a.CreatedAt)
 				c.describeAbsence(a)
+				if failed := failedRun(a, releases); failed != nil {
+					c = describe(number, failed.Number, failed.CreatedAt)
+					c.describeFailure(failed.StatusReason)
+				}
 				all = append(all, c)
 			}
 		}
@@ -97,10 +101,24 @@ func (p *liveProject) exposedPorts(a *liveApp) []string {
 	return p.files.Project.AllServices()[a.service].Expose
 }
 
+// failedRun returns the last release of a one-shot if it has failed. The app is then COMPLETED on the one before.
+func failedRun(a *liveApp, releases []*client.Release) *client.Release {
+	for _, r := range releases {
+		if a.Status == model.AppCompleted && r.Number == a.LatestRelease && r.Status == model.ReleaseFailed {
+			return r
+		}
+	}
+	return nil
+}
+
+func (c *container) describeFailure(reason string) {
+	c.State, c.Status, c.ExitCode = "exited", "Exited: "+reason, 1
+}
+
 func (c *container) describeAbsence(a *liveApp) {
 	switch {
 	case a.Status == model.AppFailed:
-		c.State, c.Status, c.ExitCode = "exited", "Exited: "+a.StatusReason, 1
+		c.describeFailure(a.StatusReason)
 	case a.Status == model.AppCompleted, a.Desired != model.WantRunning:
 		c.State, c.Status = "exited", "Exited (0)"
 	default:

@@ -23,7 +23,7 @@ services:
     volumes: ["data:/data", "./conf:/conf:ro", "only:/only", "./both:/both"]
   cache: {<<: *base, image: redis, command: sleep 1d, volumes: [/own]}
   setup: {<<: *base, profiles: [setup], volumes: ["only:/only"]}
-  tests: {<<: *base, profiles: [tools], command: sh -c "echo tested; exit 3"}
+  tests: {<<: *base, profiles: [tools], command: 'sh -c "echo tested; exit ${CODE:-3}"'}
   after: {<<: *base, profiles: [tools], depends_on: {tests: {condition: service_completed_successfully}}}
 volumes: {data: {}, only: {}}
 `
@@ -53,6 +53,8 @@ func TestComposeCommands(t *testing.T) {
 		{`echo edited >both; c restart web`, 1, "db can write to it too"},
 		{`c up --exit-code-from tests tests`, 3, "tests-1  | tested"},
 		{`c up -d after`, 1, "dependency failed to start"},
+		{`CODE=0 c up tests && CODE=3 c up -d after`, 1, "dependency failed to start"},
+		{`for _ in $(seq 60); do c ps -a tests | grep Exited: && break; sleep 1; done`, 0, "status 3"},
 		{`c --profile tools down -v`, 0, "muster volume remove shop.bind-both"},
 		{`c up --dry-run`, 0, "./rows is missing or empty here"},
 	} {

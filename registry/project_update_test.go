@@ -27,7 +27,7 @@ func TestApplyProject_ARenamedAppNeedsPruningForItsPort(t *testing.T) {
 	inShop(t, []int{4096, 4096}, func(t *testing.T, s *shop) {
 		s.up(shopFile("web 8002"))
 		renamed := shopFile("site 8002")
-		s.refuses(renamed, model.Conflict, "port 8002: run muster up --prune, which removes web first")
+		s.refuses(renamed, model.Conflict, "port 8002: run muster compose up --remove-orphans or muster up --prune")
 		renamed.Apps[0].App.NodeID = new("n1")
 		s.refuses(renamed, model.NoCapacity, "--prune frees the room and the ports of shop/web")
 		renamed.Prune = true

@@ -78,9 +78,7 @@ func UpCommand(cli *kit.CLI) *cobra.Command {
 	f.BoolVar(&flags.noBuild, "no-build", false, "use the images that were built before")
 	f.StringVar(&flags.builder, "builder", "",
 		"`PROGRAM` to build with: docker, podman or buildah; if unset, the first found")
-	f.StringArrayVar(&flags.hosts, "host", nil,
-		"serve `SERVICE=NAME[/PATH]` by HTTPS from now on, as muster deploy --host does; may be repeated")
-	f.StringArrayVar(&flags.removeHosts, "remove-host", nil, "forget the host `SERVICE=NAME[/PATH]`; may be repeated")
+	flags.declareHosts(f)
 	f.BoolVar(&flags.wait.Wanted, "wait", false, "show each step until all services run, or one has failed")
 	f.DurationVar(&flags.wait.Timeout, "wait-timeout", waitTimeout, "maximum time for --wait")
 
@@ -91,6 +89,12 @@ func UpCommand(cli *kit.CLI) *cobra.Command {
 		f.Lookup(name).Hidden = true
 	}
 	return c
+}
+
+func (flags *upFlags) declareHosts(f *pflag.FlagSet) {
+	f.StringArrayVar(&flags.hosts, "host", nil,
+		"serve `SERVICE=NAME[/PATH]` by HTTPS from now on, as muster deploy --host does; may be repeated")
+	f.StringArrayVar(&flags.removeHosts, "remove-host", nil, "forget the host `SERVICE=NAME[/PATH]`; may be repeated")
 }
 
 func (flags *upFlags) declareQuestions(f *pflag.FlagSet) {

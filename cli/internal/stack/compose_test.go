@@ -142,3 +142,14 @@ func TestComposeConfig_KnowsTheVariablesOnTheServer(t *testing.T) {
 	c.muster(0, "project env set shop TOKEN="+secret)
 	c.muster(0, "compose config", "{{muster.env:TOKEN}}")
 }
+
+func TestComposeUp_TakesTheFlagsThatItsMessagesName(t *testing.T) {
+	c := newCluster(t, 1)
+	file := strings.Replace(threeServices, "expose: [80]", "expose: [80], volumes: [./data:/data]", 1)
+	c.enter("shop", file)
+	c.muster(0, "compose up --dry-run --host web=shop.internal", "serves shop.internal")
+	c.muster(0, "compose up -d")
+	c.write("compose.yaml", strings.Replace(file, "web:", "site:", 1))
+	c.muster(1, "compose up -d", "muster compose up --remove-orphans")
+	c.muster(0, "compose up --dry-run --remove-orphans", "1 to remove")
+}

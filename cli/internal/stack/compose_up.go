@@ -112,6 +112,7 @@ func composeUpCommand(cc *composeCLI) *cobra.Command {
 	}
 	f := c.Flags()
 	u.declareFlags(f)
+	u.flags.declareHosts(f)
 	u.attach.declare(f)
 	f.BoolVarP(&u.detach, "detach", "d", false, "do not follow the logs")
 	f.BoolVar(&u.wait, "wait", false, "like -d, and wait until the services are healthy")

@@ -10,6 +10,11 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
+const (
+	pruneCommands = "muster compose up --remove-orphans or muster up --prune"
+	removeOrphan  = "run " + pruneCommands + ", which removes %[1]s first and keeps its volumes"
+)
+
 // lastRelease returns the target of an app, or its latest release if it has no target.
 func lastRelease(v View, a *model.App) *model.Release {
 	return v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
@@ -30,7 +35,6 @@ func writesTo(v View, a *model.App, m model.VolumeMount) bool {
 // checkOrphans refuses a release that newly takes the data or a port of an app that has left the file, as after a
 // renaming. before is nil for a new app.
 func (c *change) checkOrphans(v View, before *model.App, release *model.Release) error {
-	const advice = "run muster up --prune, which removes %[1]s first and keeps its volumes"
 	for _, old := range c.orphans {
 		if old.HasCompleted() {
 			continue
@@ -38,7 +42,7 @@ func (c *change) checkOrphans(v View, before *model.App, release *model.Release)
 		for _, m := range release.Spec.Volumes {
 			if !m.ReadOnly && writesTo(v, old, m) && !writesTo(v, before, m) {
 				return model.Errorf(model.Conflict, "the service %s is no longer in the file, but still has %s, and "+
-					"two writers destroy a database: "+advice, old.Name, m.Name+m.HostPath)
+					"two writers destroy a database: "+removeOrphan, old.Name, m.Name+m.HostPath)
 			}
 		}
 		if release.Spec.NodeID != nil || len(release.Spec.NodeSelector) > 0 || runningNode(v, old) == "" {
@@ -48,7 +52,7 @@ func (c *change) checkOrphans(v View, before *model.App, release *model.Release)
 		for p := range model.EachPort(release.Spec.Ports()...) {
 			if taken[p.NodePort()] && !own[p.NodePort()] {
 				return model.Errorf(model.Conflict, "the service %s is no longer in the file, but still publishes "+
-					"the port %s: "+advice, old.Name, p.NodePort())
+					"the port %s: "+removeOrphan, old.Name, p.NodePort())
 			}
 		}
 	}
@@ -61,7 +65,7 @@ func (c *change) checkHostsOfOrphans(v View, m *member) error {
 		for _, h := range hosts.Of(v, old.ID) {
 			if key := h.Name + h.Path; indexOfHost(m.App.Hosts, key) >= 0 {
 				return model.Errorf(model.Conflict, "the service %s is no longer in the file, but still has the host "+
-					"%s: run muster up --prune, which removes %[1]s first and keeps its volumes", old.Name, key)
+					"%s: "+removeOrphan, old.Name, key)
 			}
 		}
 	}
@@ -84,5 +88,5 @@ func (c *change) pruneAdvice() string {
 	if len(c.orphans) == 0 {
 		return ""
 	}
-	return ". muster up --prune frees the room and the ports of " + core.JoinFunc(c.orphans, ", ", core.AppPath)
+	return ". " + pruneCommands + " frees the room and the ports of " + core.JoinFunc(c.orphans, ", ", core.AppPath)
 }

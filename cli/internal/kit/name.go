@@ -82,7 +82,8 @@ func unknownName(ctx context.Context, api *client.Client, given string) error {
 	return model.Errorf(model.NotFound, "there is no app, service or instance %s: %s", output.Quote(given), next)
 }
 
-// SuggestApps returns a question that lists the apps with a name in all projects, or "" if there are none.
+// SuggestApps returns a question that lists the apps with a name in all projects, or else those whose container
+// has that name under Docker. It returns "" if there are none.
 func SuggestApps(ctx context.Context, api *client.Client, given string) string {
 	const most = 5
 	var similar []string
@@ -94,7 +95,32 @@ func SuggestApps(ctx context.Context, api *client.Client, given string) string {
 		similar = append(similar, output.AppPath(o))
 	}
 	if len(similar) == 0 {
+		similar = appsOfContainer(ctx, api, name, most)
+	}
+	if len(similar) == 0 {
 		return ""
 	}
 	return "did you mean " + output.JoinWords(similar, "or") + "?"
+}
+
+// appsOfContainer returns the apps with a replica that is called PROJECT-SERVICE-NUMBER, or has the name as an alias,
+// as it has its container_name. It searches only a part of a large cluster.
+func appsOfContainer(ctx context.Context, api *client.Client, name string, most int) (paths []string) {
+	const maxSearched = 500
+	searched := 0
+	for s, err := range api.AllServices(ctx, &model.ServiceFilter{}) {
+		searched++
+		if err != nil || searched > maxSearched || len(paths) == most {
+			break
+		}
+		isAlias := slices.Contains(s.Runtime.Aliases, name)
+		if s.Replica == nil || !isAlias && !strings.HasSuffix(name, "-"+s.Name) {
+			continue
+		}
+		o, err := api.App(ctx, s.Replica.AppID)
+		if err == nil && (isAlias || name == o.Project+"-"+s.Name) && !slices.Contains(paths, output.AppPath(o)) {
+			paths = append(paths, output.AppPath(o))
+		}
+	}
+	return paths
 }

@@ -153,3 +153,12 @@ func TestComposeUp_TakesTheFlagsThatItsMessagesName(t *testing.T) {
 	c.muster(1, "compose up -d", "muster compose up --remove-orphans")
 	c.muster(0, "compose up --dry-run --remove-orphans", "1 to remove")
 }
+
+func TestContainerName_LeadsToItsApp(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", strings.Replace(threeServices, "expose: [80]", "container_name: shop_front", 1))
+	c.muster(0, "compose up -d")
+	c.muster(125, "exec shop_front true", "did you mean shop/web?")
+	c.muster(3, "logs shop-db-1", "did you mean shop/db?")
+	c.muster(3, "logs blog-db-1", "not did you mean")
+}

@@ -107,7 +107,7 @@ func TestIngress_WaitsForItsPorts(t *testing.T) {
 	var fix string
 	n.await("the command that takes the port", func() bool {
 		fix = n.status.Conditions[1].Fix
-		return strings.HasPrefix(fix, "rm ")
+		return strings.HasPrefix(fix, "find ")
 	})
 	must(0, exec.Command("sh", "-c", fix).Run())
 	n.await("HTTPS alone", func() bool { return len(n.status.Conditions) == 1 && n.status.Problem == "" && n.serves() })

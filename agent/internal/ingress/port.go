@@ -46,7 +46,8 @@ func describeClosedPort(dir string, at endpoint, err error) model.NodeConditionI
 		c.Message = fmt.Sprintf("another program had port %d and may be restarting; the ingress takes the port when "+
 			"it has been free for %.0f minutes, or after this command", at.Port, foreignRest.Minutes())
 		// It covers both ports, because views show one condition of a code. A port that is in use is marked again.
-		c.Fix = "rm '" + strings.ReplaceAll(dir, "'", `'\''`) + "'/" + foreignMarkPrefix + "*"
+		// With sudo, the user's shell could not expand a pattern in this directory.
+		c.Fix = "find '" + strings.ReplaceAll(dir, "'", `'\''`) + "' -name '" + foreignMarkPrefix + "*' -delete"
 		return c
 	}
 	if !errors.Is(err, syscall.EADDRINUSE) {

@@ -54,7 +54,8 @@ func TestForeignPorts_OneCommandTakesBoth(t *testing.T) {
 		}
 	}
 	fix := describeClosedPort(dir, ports[0], errReserved).Fix
-	if err := exec.Command("sh", "-c", fix).Run(); err != nil || ports[0].isForeign(dir) || ports[1].isForeign(dir) {
+	// -f expands no pattern, like the shell of a user who needs sudo.
+	if err := exec.Command("sh", "-fc", fix).Run(); err != nil || ports[0].isForeign(dir) || ports[1].isForeign(dir) {
 		t.Errorf("a port is still reserved after %s: %v", fix, err)
 	}
 }

@@ -162,6 +162,10 @@ func (s *Server) serverTLS() *tls.Config {
 			if s.given != nil && hello.ServerName != auth.ServerName {
 				return s.given.current(), nil
 			}
+			// A client that dials an address sends no name. The machine may have got that address after the start.
+			if at, ok := hello.Conn.LocalAddr().(*net.TCPAddr); ok && hello.ServerName == "" {
+				s.authority.AddAddress(at.IP.String())
+			}
 			return s.authority.Certificate()
 		},
 	}

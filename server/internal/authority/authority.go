@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,6 +28,7 @@ type Authority struct {
 	ca      *auth.CA
 	own     *tls.Certificate // certificate of the server; nil: issue one on demand
 	renewAt time.Time        // when to replace own
+	added   []string         // by AddAddress, oldest first
 }
 
 // Options are the settings of an Authority. All but Names are required.
@@ -104,6 +106,23 @@ func (a *Authority) Issue(csr string, node model.NodeUID) (certificate, ca strin
 	return string(auth.EncodeBundle([]*x509.Certificate{c})), string(auth.EncodeBundle(by.Roots())), nil
 }
 
+// maxAdded limits the addresses from AddAddress, because a machine can answer for a whole network.
+const maxAdded = 16
+
+// AddAddress makes the server's certificate valid for a further IP address of this machine.
+func (a *Authority) AddAddress(address string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if slices.Contains(a.names, address) || slices.Contains(a.added, address) {
+		return
+	}
+	if len(a.added) == maxAdded {
+		a.added = a.added[1:]
+	}
+	a.added = append(a.added, address)
+	a.own = nil
+}
+
 // Certificate returns the server's own certificate for serving and for calling agents. It issues a new one after two
 // thirds of the validity. Existing connections are not affected.
 func (a *Authority) Certificate() (*tls.Certificate, error) {
@@ -117,7 +136,11 @@ func (a *Authority) Certificate() (*tls.Certificate, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create a key for the server's certificate: %w", err)
 	}
-	leaf, err := a.ca.Issue(auth.Wish{Public: key.Public(), Identity: auth.ServerIdentity(a.ca.ClusterUID()), Names: a.names}, now)
+	leaf, err := a.ca.Issue(auth.Wish{
+		Public:   key.Public(),
+		Identity: auth.ServerIdentity(a.ca.ClusterUID()),
+		Names:    slices.Concat(a.names, a.added),
+	}, now)
 	if err != nil {
 		return nil, fmt.Errorf("issue the server's certificate: %w", err)
 	}

@@ -80,3 +80,20 @@ func TestRecovery_NamesMigrationsThatItHasNotRepeated(t *testing.T) {
 		same(t, "the recovery", "&{DONE [] []}", fmt.Sprint(s.backupStatus().Recovery))
 	})
 }
+
+func TestRecovery_RepeatsTheMigrationInARetry(t *testing.T) {
+	t.Parallel()
+	inUndoShop(t, func(t *testing.T, s *undoShop) {
+		in := untested(threeTiers("rename", "web2"))
+		s.up(in)
+		s.disks.failure = "the place is away"
+		s.has(s.recoverCluster(), "DONE", "the place is away")
+		s.disks.failure = ""
+		_, err := s.RetryRecovery(ctx, "")
+		wantCode(t, err, "")
+		s.pass(90 * time.Second)
+		s.has(fmt.Sprint(s.starts), "db rename")
+		same(t, "the recovery", "&{DONE [] []}", fmt.Sprint(s.backupStatus().Recovery))
+		s.up(in)
+	})
+}

@@ -311,7 +311,10 @@ func (r *Area) RetryRecovery(ctx context.Context, reason string) (int64, error) 
 			return nil
 		}
 		o.HasVolumes, o.Done, o.Missing = false, false, nil
-		return outcomes.Put(w, outcomeKey, &o, nil, cmp.Or(model.Printable(reason, 200), "the recovery is retried"))
+		s := core.SuccessionOf(v)
+		s.Restoring = true
+		reason := cmp.Or(model.Printable(reason, 200), "the recovery is retried")
+		return cmp.Or(outcomes.Put(w, outcomeKey, &o, nil, reason), s.Write(w, reason))
 	})
 }
 

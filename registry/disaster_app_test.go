@@ -77,3 +77,20 @@ func TestRecovery_DropsCopies(t *testing.T) {
 		s.awaitTry("RUNNING")
 	})
 }
+
+func TestRecovery_HoldsJobsUntilTheAppsRun(t *testing.T) {
+	t.Parallel()
+	inUndoShop(t, func(t *testing.T, s *undoShop) {
+		s.setJob(model.JobInput{JobSettings: model.JobSettings{Name: "tidy", App: "shop/web", Command: []string{"tidy"}}})
+		s.burn()
+		s.acts["db"] = "sick"
+		s.runJob()
+		s.add(8192)
+		s.pass(20 * time.Second)
+		same(t, "the phase", model.RecoveryApps, s.backupStatus().Recovery.Phase)
+		s.ran("WAITING", "being recovered")
+		delete(s.acts, "db")
+		s.pass(time.Minute)
+		s.ran("RUNNING", "")
+	})
+}

@@ -14,9 +14,10 @@ const (
 
 // Succession says which node has replaced those that a recovery of the cluster has given up.
 type Succession struct {
-	Former    []string     `json:"former"`    // their names and uids, also of earlier recoveries
-	Node      model.NodeID `json:"node"`      // empty until it has joined
-	Restoring bool         `json:"restoring"` // the volumes are not back yet
+	Former     []string     `json:"former"`     // their names and uids, also of earlier recoveries
+	Node       model.NodeID `json:"node"`       // empty until it has joined
+	Restoring  bool         `json:"restoring"`  // the volumes are not back yet
+	Unfinished bool         `json:"unfinished"` // the recovery still waits for volumes or apps
 }
 
 // SuccessionOf returns the zero value if the cluster was never recovered.

@@ -142,7 +142,7 @@ func (r *Area) BeginRecovery(ctx context.Context) error {
 		for _, n := range formerNodes(v, r.server().Recovery()) {
 			former = append(former, string(n.ID), string(n.UID))
 		}
-		s := core.Succession{Former: core.Sorted(former), Restoring: true}
+		s := core.Succession{Former: core.Sorted(former), Restoring: true, Unfinished: true}
 		return cmp.Or(outcomes.Put(w, outcomeKey, o, nil, reason), s.Write(w, reason),
 			volumes.GiveUpCopies(v, w, r.core.Opts.Now()))
 	})
@@ -151,10 +151,10 @@ func (r *Area) BeginRecovery(ctx context.Context) error {
 // abandonRecovery allows changes again on a server without an order, whose state is from the middle of a recovery.
 func (r *Area) abandonRecovery(ctx context.Context) error {
 	s := core.SuccessionOf(r.core.View())
-	if !s.Restoring {
+	if !s.Restoring && !s.Unfinished {
 		return nil
 	}
-	s.Restoring = false
+	s.Restoring, s.Unfinished = false, false
 	return r.core.Commits.CommitNow(ctx, core.SystemActor, func(_ View, w *Writes) error {
 		return s.Write(w, "this server does not continue the recovery")
 	})
@@ -264,7 +264,10 @@ func (r *Area) awaitApps(ctx context.Context, v View) error {
 	if r.notePending(pending, busy) < appsPatience && len(pending) > 0 {
 		return nil
 	}
-	return r.changeOutcome(ctx, "the recovery has ended", func(o *outcome, _ *core.Succession) { o.Done = true })
+	return r.changeOutcome(ctx, "the recovery has ended", func(o *outcome, s *core.Succession) {
+		o.Done = true
+		s.Unfinished = false
+	})
 }
 
 // isBlocked reports whether an app, or one that it needs, lacks a volume. Only a person can end that.
@@ -312,7 +315,7 @@ func (r *Area) RetryRecovery(ctx context.Context, reason string) (int64, error) 
 		}
 		o.HasVolumes, o.Done, o.Missing = false, false, nil
 		s := core.SuccessionOf(v)
-		s.Restoring = true
+		s.Restoring, s.Unfinished = true, true
 		reason := cmp.Or(model.Printable(reason, 200), "the recovery is retried")
 		return cmp.Or(outcomes.Put(w, outcomeKey, &o, nil, reason), s.Write(w, reason))
 	})

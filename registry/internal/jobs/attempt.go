@@ -99,9 +99,12 @@ func (r *Area) placeAttempt(v View, j *state.Job, run *state.Run) (*model.Servic
 	})
 }
 
-// checkProjectUp returns an error from when a move or an undo stops the apps of a project, which a run may call, until
-// they have started again.
+// checkProjectUp returns an error while the apps of a project, which a run may call, have yet to start again after a
+// recovery of the cluster, a move or an undo.
 func checkProjectUp(v View, project string) error {
+	if core.SuccessionOf(v).Unfinished {
+		return errors.New("the cluster is being recovered")
+	}
 	project = strings.ToLower(project)
 	if m := state.Moves.Get(v, project); m != nil && m.EndedAt == nil && m.Status != model.MoveCopying {
 		return fmt.Errorf("its project is being moved to %s", m.To)

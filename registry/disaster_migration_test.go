@@ -97,3 +97,17 @@ func TestRecovery_RepeatsTheMigrationInARetry(t *testing.T) {
 		s.up(in)
 	})
 }
+
+func TestRecovery_CompletesAnInterruptedUpdate(t *testing.T) {
+	t.Parallel()
+	inUndoShop(t, func(t *testing.T, s *undoShop) {
+		delete(s.acts, "rename")
+		s.apply(untested(threeTiers("rename", "web2")))
+		s.pass(30 * time.Second)
+		s.has(s.starts, "rename", "!web2")
+		s.acts["rename"] = "exit 0"
+		same(t, "the recovery", "&{DONE [] []}", s.recoverCluster())
+		same(t, "the data", "rows", s.disks.volumes[s.nodes[1].UID]["data"])
+		s.has(s.starts, "db", "rename", "web2")
+	})
+}

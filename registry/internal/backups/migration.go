@@ -111,12 +111,23 @@ func migrationWarnings(v View, project string, jobs []*model.VolumeJob) (warning
 	return warnings
 }
 
+// PendingOneShots returns the target releases of the one-shots that have not completed.
+func PendingOneShots(v View) map[model.AppID]int {
+	pending := map[model.AppID]int{}
+	for a := range v.Apps() {
+		if a.Member != nil && a.Member.OneShot && !a.HasCompleted() {
+			pending[a.ID] = a.TargetRelease
+		}
+	}
+	return pending
+}
+
 // MissedMigrations has a sentence for each migration whose effect a recovery of the cluster has lost, until its app gets
-// another release.
-func MissedMigrations(v View, began time.Time) (sentences []string) {
+// another release. pending is the result of PendingOneShots when it began: those run on the restored data.
+func MissedMigrations(v View, began time.Time, pending map[model.AppID]int) (sentences []string) {
 	for a := range v.Apps() {
 		release, command := migrationOf(v, a)
-		if release == nil || v.Release(a.ID, a.TargetRelease).CreatedAt.After(began) {
+		if release == nil || pending[a.ID] == release.Number || v.Release(a.ID, a.TargetRelease).CreatedAt.After(began) {
 			continue
 		}
 		if name := findOlderVolume(v, a, release, began); name != "" {

@@ -25,10 +25,11 @@ const (
 
 // outcome has the completed steps of a recovery.
 type outcome struct {
-	BeganAt    time.Time                     `json:"beganAt"`   // identifies the order, because a backup has the outcome of an earlier one
-	Labels     model.Map                     `json:"labels"`    // of the former nodes
-	Instances  []string                      `json:"instances"` // those of no app or job, which nothing starts again
-	Expected   map[string]model.VolumeBackup `json:"expected"`  // by volume: its id, and the time of its newest backup
+	BeganAt    time.Time                     `json:"beganAt"`    // identifies the order, because a backup has the outcome of an earlier one
+	Labels     model.Map                     `json:"labels"`     // of the former nodes
+	Instances  []string                      `json:"instances"`  // those of no app or job, which nothing starts again
+	Expected   map[string]model.VolumeBackup `json:"expected"`   // by volume: its id, and the time of its newest backup
+	Migrations map[model.AppID]int           `json:"migrations"` // the releases whose one-shots had yet to complete
 	HasNode    bool                          `json:"hasNode"`
 	HasVolumes bool                          `json:"hasVolumes"`
 	Missing    []string                      `json:"missing"` // a sentence for each volume that has not come back
@@ -132,6 +133,7 @@ func (r *Area) BeginRecovery(ctx context.Context) error {
 			}
 		}
 		o := &outcome{BeganAt: r.server().Recovery().BeganAt, Labels: labelsOf(v), Instances: plainInstances(v)}
+		o.Migrations = backups.PendingOneShots(v)
 		o.Expected = map[string]model.VolumeBackup{}
 		for _, c := range coverageOf(v) {
 			if c.At != nil {
@@ -335,7 +337,7 @@ func (r *Area) describeRecovery(v View) *model.ClusterRecovery {
 		out.Missing = append(out.Missing, "the instance "+name+" belongs to no app: launch it again")
 	}
 	if out.Phase == model.RecoveryDone {
-		out.Missing = append(out.Missing, backups.MissedMigrations(v, order.BeganAt)...)
+		out.Missing = append(out.Missing, backups.MissedMigrations(v, order.BeganAt, o.Migrations)...)
 		for _, a := range absentApps(v) {
 			out.Missing = append(out.Missing, fmt.Sprintf("the app %s is %s: %s; see muster why %[1]s",
 				model.AppPath(a.Project, a.Name), a.Status, a.StatusReason))

@@ -2,11 +2,15 @@ package registry_test
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/muster-cloud/muster/internal/inventory"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // burn loses all nodes, and restarts the server with the order to recover.
@@ -92,5 +96,45 @@ func TestRecovery_HoldsJobsUntilTheAppsRun(t *testing.T) {
 		delete(s.acts, "db")
 		s.pass(time.Minute)
 		s.ran("RUNNING", "")
+	})
+}
+
+func TestRecovery_BeforeTheBackupOfARestoredVolume(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		backup int
+		want   string
+	}{
+		"it came from the newest backup": {0, "&{DONE [] []}"},
+		"it came from an older one":      {1, "was restored or created anew"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withData(t, func(t *testing.T, f *farm) {
+				f.disks.ids = map[string]string{"data": "vol-" + strings.Repeat("a", 16)}
+				f.enableVolumeIDs(t, "n1")
+				f.pass(10 * time.Second)
+				f.skipHours(1)
+				f.skipHours(1)
+				f.disks.stalled = model.BackupTask
+				in := model.RestoreVolumeInput{Name: "data", Backup: f.disks.backups["data"][c.backup].ID, StopApps: true}
+				_, _, err := f.RestoreVolume(ctx, in)
+				wantCode(t, err, "")
+				f.pass(time.Minute)
+				f.burn()
+				f.add(8192)
+				f.enableVolumeIDs(t, "n4")
+				f.pass(time.Minute)
+				f.has(fmt.Sprint(f.backupStatus().Recovery), c.want)
+			})
+		})
+	}
+}
+
+func (f *farm) enableVolumeIDs(t *testing.T, node string) {
+	registry.Commit(t, f.Registry, func(v state.View, w *state.Writes) error {
+		n := v.LiveNode(node).Clone()
+		n.Features = append(slices.Clip(n.Features), model.FeatureVolumeIDs)
+		w.Node(n, "")
+		return nil
 	})
 }

@@ -23,6 +23,7 @@ type disks struct {
 	// repository, if set, replaces backups and content.
 	repository  func(*model.VolumeTask, model.JobVolume, map[string]string) (model.VolumeResult, error)
 	directories []model.VolumeDirectory // that the nodes with volumes describe
+	ids         map[string]string       // if not nil, replaces directories: by name, and a new one for each download
 }
 
 // work applies the assignments of a node, and completes its report.
@@ -49,6 +50,11 @@ func (d *disks) work(wanted *model.Assignments, in *model.ReportInstancesInput) 
 	}
 	in.Volumes = append([]string{}, slices.Sorted(maps.Keys(here))...)
 	in.VolumeDirectories = when(len(here) > 0, d.directories)
+	for _, name := range in.Volumes {
+		if id := d.ids[name]; id != "" {
+			in.VolumeDirectories = append(in.VolumeDirectories, model.VolumeDirectory{Name: name, ID: id})
+		}
+	}
 }
 
 func (d *disks) do(t *model.VolumeTask, here map[string]string) model.VolumeTaskResult {
@@ -61,6 +67,9 @@ func (d *disks) do(t *model.VolumeTask, here map[string]string) model.VolumeTask
 		if content, exists := here[from]; exists {
 			here[to] = content
 			delete(here, from)
+			if d.ids != nil {
+				d.ids[to] = d.ids[from]
+			}
 		}
 	}
 	for _, o := range t.Volumes {
@@ -89,9 +98,12 @@ func (d *disks) do(t *model.VolumeTask, here map[string]string) model.VolumeTask
 			continue
 		case model.FetchTask:
 			here[o.Temporary] = d.content[cmp.Or(o.Backup, d.backups[o.Name][0].ID)]
+			if d.ids != nil {
+				d.ids[o.Temporary] = "vol-" + strings.Repeat(string(rune('a'+len(d.ids))), 16)
+			}
 		}
 		result.Volumes = append(result.Volumes,
-			model.VolumeResult{Name: o.Name, Backup: d.backups[o.Name][0].ID, Backups: d.backups[o.Name]})
+			model.VolumeResult{Name: o.Name, Backup: cmp.Or(o.Backup, d.backups[o.Name][0].ID), Backups: d.backups[o.Name]})
 	}
 	return result
 }

@@ -67,3 +67,26 @@ func LacksCopy(o *model.VolumeRecord, id string) bool {
 	return id != "" && len(o.Backups) > 0 && o.Backups[0].VolumeID != "" &&
 		!slices.ContainsFunc(o.Backups, func(b model.VolumeBackup) bool { return b.VolumeID == id })
 }
+
+// RestoredFrom returns the id of the backup from which the present volume with a name was restored, or "" if it has
+// another origin or the job is forgotten.
+func RestoredFrom(v View, name string) string {
+	var id string
+	var revision int64
+	for j := range v.VolumeJobs() {
+		if j.Kind != model.RestoreJob || j.Status == model.JobFailed || j.Revision < revision {
+			continue
+		}
+		for _, o := range j.Volumes {
+			if o.As == name {
+				id, revision = o.Backup, j.Revision
+			}
+		}
+	}
+	for _, b := range backupsOf(v, name) {
+		if b.ID == id && b.ContinuedBy == v.VolumeRecord(name).VolumeID {
+			return id
+		}
+	}
+	return ""
+}

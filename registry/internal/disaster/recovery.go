@@ -28,7 +28,7 @@ type outcome struct {
 	BeganAt    time.Time                     `json:"beganAt"`    // identifies the order, because a backup has the outcome of an earlier one
 	Labels     model.Map                     `json:"labels"`     // of the former nodes
 	Instances  []string                      `json:"instances"`  // those of no app or job, which nothing starts again
-	Expected   map[string]model.VolumeBackup `json:"expected"`   // by volume: its id, and the time of its newest backup
+	Expected   map[string]model.VolumeBackup `json:"expected"`   // by volume: its id, the time of its newest backup, and the id of the one it came from
 	Migrations map[model.AppID]int           `json:"migrations"` // the releases whose one-shots had yet to complete
 	HasNode    bool                          `json:"hasNode"`
 	HasVolumes bool                          `json:"hasVolumes"`
@@ -137,7 +137,11 @@ func (r *Area) BeginRecovery(ctx context.Context) error {
 		o.Expected = map[string]model.VolumeBackup{}
 		for _, c := range coverageOf(v) {
 			if c.At != nil {
-				o.Expected[c.Name] = model.VolumeBackup{At: *c.At, VolumeID: v.VolumeRecord(c.Name).VolumeID}
+				o.Expected[c.Name] = model.VolumeBackup{
+					ID:       backups.RestoredFrom(v, c.Name),
+					At:       *c.At,
+					VolumeID: v.VolumeRecord(c.Name).VolumeID,
+				}
 			}
 		}
 		former := slices.Clone(core.SuccessionOf(v).Former)
@@ -244,6 +248,7 @@ func outdatedVolumes(v View, o outcome) (sentences []string) {
 		case !slices.ContainsFunc(record.Backups, isRecent):
 			sentences = append(sentences, "the volume "+name+" has older data, because its backup of "+
 				want.At.UTC().Format(time.RFC3339)+" is missing or damaged")
+		case want.ID != "" && backups.RestoredFrom(v, name) == want.ID:
 		case backups.LacksCopy(record, want.VolumeID):
 			sentences = append(sentences, "the volume "+name+" was restored or created anew after its last backup, "+
 				"and now has the data from before that: see muster volume list-backups "+name)

@@ -35,6 +35,8 @@ type recoveryResult struct {
 	Hosts     []string               `json:"hosts"`
 	Addresses []string               `json:"addresses"`
 	Missing   []string               `json:"missing"`
+	// BackupFailure says why the recovered server cannot be backed up.
+	BackupFailure string `json:"backupFailure,omitempty"`
 }
 
 // followServer starts server and agent, and reports the recovery, which the server does by itself.
@@ -56,7 +58,14 @@ func (r *recovery) followServer(ctx context.Context, order *inventory.Recovery) 
 		r.cli.Notify("Run this command again to follow the recovery to its end.")
 		return err
 	}
-	result := recoveryResult{order.Drill, status.Volumes, order.Hosts, ownAddresses(), status.Recovery.Missing}
+	result := recoveryResult{
+		Drill:         order.Drill,
+		Volumes:       status.Volumes,
+		Hosts:         order.Hosts,
+		Addresses:     ownAddresses(),
+		Missing:       status.Recovery.Missing,
+		BackupFailure: status.Failure,
+	}
 	if err := r.cli.PrintResult(result, result.print); err != nil || len(result.Missing) == 0 {
 		return err
 	}
@@ -209,5 +218,10 @@ func (r recoveryResult) print(w io.Writer) {
 	for _, host := range r.Hosts {
 		say("Point the DNS records of %s there.", host)
 	}
-	say("Backups continue, with the same place and key.")
+	if r.BackupFailure != "" {
+		say("New backups fail: %s", r.BackupFailure)
+		say("Correct that, or run muster backup setup with another place or other credentials.")
+	} else if len(r.Missing) == 0 { // otherwise the place may be away
+		say("Backups continue, with the same place and key.")
+	}
 }

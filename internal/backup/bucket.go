@@ -241,8 +241,9 @@ func (b *bucket) failed(err error, permission string) error {
 			b.name, b.client.EndpointURL().Host)
 	case minio.NoSuchKey:
 		return model.Errorf(model.NotFound, "%s has no backup of that name: see muster backup list", b.place)
-	case "AccessDenied":
-		return model.Errorf(model.Unavailable, "%s %w (AccessDenied): grant the key or role the permission %s",
+	case "AccessDenied": // also for a deleted key, because the answer to HEAD has no body with a code
+		return model.Errorf(model.Unavailable,
+			"%s %w (AccessDenied): check that the key or role is valid and has the permission %s",
 			b.place, ErrRefused, permission)
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken":
 		if b.given {

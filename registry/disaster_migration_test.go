@@ -87,7 +87,7 @@ func TestRecovery_RepeatsTheMigrationInARetry(t *testing.T) {
 		in := untested(threeTiers("rename", "web2"))
 		s.up(in)
 		s.disks.failure = "the place is away"
-		s.has(s.recoverCluster(), "DONE", "the place is away")
+		s.has(s.recoverCluster(), "DONE", "the place is away", "!migration")
 		s.disks.failure = ""
 		_, err := s.RetryRecovery(ctx, "")
 		wantCode(t, err, "")

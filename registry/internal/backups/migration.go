@@ -143,7 +143,7 @@ func findOlderVolume(v View, a *model.App, release *model.Release, before time.T
 		for _, name := range projects.VolumesOf(v, other) {
 			all := backupsOf(v, name)
 			k := slices.IndexFunc(all, func(b model.VolumeBackup) bool { return !b.Former && b.At.Before(before) })
-			if k >= 0 && ranAfter(v, a, release, all[k]) {
+			if k >= 0 && ranAfter(v, a, release, all[k]) && volumes.WhereLost(v, name) == "" {
 				return name
 			}
 		}

@@ -25,10 +25,11 @@ const (
 
 // outcome has the completed steps of a recovery.
 type outcome struct {
-	BeganAt    time.Time                     `json:"beganAt"`   // identifies the order, because a backup has the outcome of an earlier one
-	Labels     model.Map                     `json:"labels"`    // of the former nodes
-	Instances  []string                      `json:"instances"` // those of no app or job, which nothing starts again
-	Expected   map[string]model.VolumeBackup `json:"expected"`  // by volume: its id, and the time of its newest backup
+	BeganAt    time.Time                     `json:"beganAt"`    // identifies the order, because a backup has the outcome of an earlier one
+	Labels     model.Map                     `json:"labels"`     // of the former nodes
+	Instances  []string                      `json:"instances"`  // those of no app or job, which nothing starts again
+	Expected   map[string]model.VolumeBackup `json:"expected"`   // by volume: its id, the time of its newest backup, and the id of the one it came from
+	Migrations map[model.AppID]int           `json:"migrations"` // the releases whose one-shots had yet to complete
 	HasNode    bool                          `json:"hasNode"`
 	HasVolumes bool                          `json:"hasVolumes"`
 	Missing    []string                      `json:"missing"` // a sentence for each volume that has not come back
@@ -132,17 +133,22 @@ func (r *Area) BeginRecovery(ctx context.Context) error {
 			}
 		}
 		o := &outcome{BeganAt: r.server().Recovery().BeganAt, Labels: labelsOf(v), Instances: plainInstances(v)}
+		o.Migrations = backups.PendingOneShots(v)
 		o.Expected = map[string]model.VolumeBackup{}
 		for _, c := range coverageOf(v) {
 			if c.At != nil {
-				o.Expected[c.Name] = model.VolumeBackup{At: *c.At, VolumeID: v.VolumeRecord(c.Name).VolumeID}
+				o.Expected[c.Name] = model.VolumeBackup{
+					ID:       backups.RestoredFrom(v, c.Name),
+					At:       *c.At,
+					VolumeID: v.VolumeRecord(c.Name).VolumeID,
+				}
 			}
 		}
 		former := slices.Clone(core.SuccessionOf(v).Former)
 		for _, n := range formerNodes(v, r.server().Recovery()) {
 			former = append(former, string(n.ID), string(n.UID))
 		}
-		s := core.Succession{Former: core.Sorted(former), Restoring: true}
+		s := core.Succession{Former: core.Sorted(former), Restoring: true, Unfinished: true}
 		return cmp.Or(outcomes.Put(w, outcomeKey, o, nil, reason), s.Write(w, reason),
 			volumes.GiveUpCopies(v, w, r.core.Opts.Now()))
 	})
@@ -151,10 +157,10 @@ func (r *Area) BeginRecovery(ctx context.Context) error {
 // abandonRecovery allows changes again on a server without an order, whose state is from the middle of a recovery.
 func (r *Area) abandonRecovery(ctx context.Context) error {
 	s := core.SuccessionOf(r.core.View())
-	if !s.Restoring {
+	if !s.Restoring && !s.Unfinished {
 		return nil
 	}
-	s.Restoring = false
+	s.Restoring, s.Unfinished = false, false
 	return r.core.Commits.CommitNow(ctx, core.SystemActor, func(_ View, w *Writes) error {
 		return s.Write(w, "this server does not continue the recovery")
 	})
@@ -242,6 +248,7 @@ func outdatedVolumes(v View, o outcome) (sentences []string) {
 		case !slices.ContainsFunc(record.Backups, isRecent):
 			sentences = append(sentences, "the volume "+name+" has older data, because its backup of "+
 				want.At.UTC().Format(time.RFC3339)+" is missing or damaged")
+		case want.ID != "" && backups.RestoredFrom(v, name) == want.ID:
 		case backups.LacksCopy(record, want.VolumeID):
 			sentences = append(sentences, "the volume "+name+" was restored or created anew after its last backup, "+
 				"and now has the data from before that: see muster volume list-backups "+name)
@@ -264,7 +271,10 @@ func (r *Area) awaitApps(ctx context.Context, v View) error {
 	if r.notePending(pending, busy) < appsPatience && len(pending) > 0 {
 		return nil
 	}
-	return r.changeOutcome(ctx, "the recovery has ended", func(o *outcome, _ *core.Succession) { o.Done = true })
+	return r.changeOutcome(ctx, "the recovery has ended", func(o *outcome, s *core.Succession) {
+		o.Done = true
+		s.Unfinished = false
+	})
 }
 
 // isBlocked reports whether an app, or one that it needs, lacks a volume. Only a person can end that.
@@ -311,7 +321,10 @@ func (r *Area) RetryRecovery(ctx context.Context, reason string) (int64, error) 
 			return nil
 		}
 		o.HasVolumes, o.Done, o.Missing = false, false, nil
-		return outcomes.Put(w, outcomeKey, &o, nil, cmp.Or(model.Printable(reason, 200), "the recovery is retried"))
+		s := core.SuccessionOf(v)
+		s.Restoring, s.Unfinished = true, true
+		reason := cmp.Or(model.Printable(reason, 200), "the recovery is retried")
+		return cmp.Or(outcomes.Put(w, outcomeKey, &o, nil, reason), s.Write(w, reason))
 	})
 }
 
@@ -329,7 +342,7 @@ func (r *Area) describeRecovery(v View) *model.ClusterRecovery {
 		out.Missing = append(out.Missing, "the instance "+name+" belongs to no app: launch it again")
 	}
 	if out.Phase == model.RecoveryDone {
-		out.Missing = append(out.Missing, backups.MissedMigrations(v, order.BeganAt)...)
+		out.Missing = append(out.Missing, backups.MissedMigrations(v, order.BeganAt, o.Migrations)...)
 		for _, a := range absentApps(v) {
 			out.Missing = append(out.Missing, fmt.Sprintf("the app %s is %s: %s; see muster why %[1]s",
 				model.AppPath(a.Project, a.Name), a.Status, a.StatusReason))

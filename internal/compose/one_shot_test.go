@@ -36,5 +36,5 @@ func TestTranslate_RunsAOneShotOnceAsCompose(t *testing.T) {
 
 func TestTranslate_NotesThatAMigrationRunsBesideTheFormerRelease(t *testing.T) {
 	p := accept(t, write(t, web(awaits)+"  migrate: {image: a, restart: 'no'}"))
-	contains(t, findings(p), "noted: services.migrate", "muster compose stop web")
+	contains(t, findings(p), "noted: services.migrate", "first stops web")
 }

@@ -243,9 +243,9 @@ func (s *Service) translateRestart() {
 
 // noteRunningDependents notes that a migration runs beside the former release. Docker stops that first.
 func (s *Service) noteRunningDependents() {
-	if names := s.awaitedBy(); len(names) > 0 {
-		s.note(s.key(), "unlike Docker, an update runs it while the former release still serves; before a migration "+
-			"that allows no other writer, run muster compose stop %s", strings.Join(names, " "))
+	if names := s.awaitedBy(); len(names) > 0 && !s.project.Files.AsCompose() {
+		s.note(s.key(), "an update runs it while the former release still serves; if it allows no other writer, use "+
+			"muster compose up, which first stops %s, as Docker does", strings.Join(names, ", "))
 	}
 }
 

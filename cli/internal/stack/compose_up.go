@@ -174,6 +174,7 @@ func (u *composeUp) start(ctx context.Context, cc *composeCLI, services []string
 		return err
 	}
 	u.chooseReplacements()
+	u.around = u.stopForMigrations
 	if err := u.applyScales(); err != nil {
 		return err
 	}

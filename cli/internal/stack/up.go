@@ -25,6 +25,8 @@ type up struct {
 	flags upFlags
 	// amend, unless nil, changes each input before it is sent.
 	amend func(*model.ApplyProjectInput)
+	// around, unless nil, is called with the function that applies a plan.
+	around func(ctx context.Context, plan *model.ProjectPlan, apply func() error) error
 	// onlyChanges neither shows nor applies a plan without changes, so that the server does not record its variables.
 	onlyChanges bool
 
@@ -258,10 +260,16 @@ func (u *up) applyPlan(ctx context.Context, plan *model.ProjectPlan) error {
 	if u.flags.rehearsal.wanted && plan.Changed || u.flags.rehearsal.only {
 		return u.rehearse(ctx, in)
 	}
-	applied, err := u.api.ApplyProject(ctx, in)
-	if err != nil {
-		return u.project.ExplainError(err)
+	apply := func() error {
+		applied, err := u.api.ApplyProject(ctx, in)
+		if err != nil {
+			return u.project.ExplainError(err)
+		}
+		plan.Version = applied.Version
+		return nil
 	}
-	plan.Version = applied.Version
-	return nil
+	if u.around != nil {
+		return u.around(ctx, plan, apply)
+	}
+	return apply()
 }

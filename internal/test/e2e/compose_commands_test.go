@@ -29,15 +29,10 @@ volumes: {data: {}, only: {}}
 `
 
 func TestComposeCommands(t *testing.T) {
-	site, dir := newAppSite(t, 1), t.TempDir()
+	site := newAppSite(t, 1)
 	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
 	site.mustCLI("image", "import", "redis", stackLayout(t, "redis"))
-	check(t, os.WriteFile(dir+"/compose.yaml", []byte(commandsProject), 0o644))
-	for _, step := range []struct {
-		line string
-		code int
-		want string
-	}{
+	runComposeSteps(t, site, commandsProject, []composeStep{
 		{`echo first | tee both >conf; c run --rm web sh -c 'echo $VIA >/data/a; exit 4'`, 4, "shop-db-1 Started"},
 		{`echo dump | c exec -T db cat /data/a -`, 0, "entrypoint\ndump"},
 		{`c run --rm -e UNSET=given web env`, 0, "UNSET=given"},
@@ -57,10 +52,47 @@ func TestComposeCommands(t *testing.T) {
 		{`for _ in $(seq 60); do c ps -a tests | grep Exited: && break; sleep 1; done`, 0, "status 3"},
 		{`c --profile tools down -v`, 0, "muster volume remove shop.bind-both"},
 		{`c up --dry-run`, 0, "./rows is missing or empty here"},
-	} {
+	})
+}
+
+// The migration fails if anything writes beside it.
+const migratedProject = `
+name: shop
+x-base: &base {image: toolbox, stop_grace_period: 1s, volumes: ["data:/data"], environment: [V], x-muster: {stable_for: 0s}}
+services:
+  migrate: {<<: *base, command: 'sh -c "rm -f /data/row; sleep 2; test ! -e /data/row -a $$V != bad"'}
+  web:
+    <<: *base
+    command: sh -c "while sleep 0.1; do touch /data/row; done"
+    depends_on: {migrate: {condition: service_completed_successfully}}
+volumes: {data: {}}
+`
+
+func TestComposeCommands_AMigrationHasNoOtherWriter(t *testing.T) {
+	site := newAppSite(t, 1)
+	site.mustCLI("image", "import", "toolbox", stackLayout(t, "toolbox"))
+	runComposeSteps(t, site, migratedProject, []composeStep{
+		{`V=1 c up -d`, 0, "shop-web-1 Started"},
+		{`V=2 c up -d && c exec web env`, 0, "V=2"},
+		{`V=bad c up -d`, 1, "dependency failed to start"},
+		{`for _ in $(seq 120); do c exec web env && break; sleep 1; done`, 0, "V=2"},
+	})
+}
+
+// composeStep is a line for the shell, in which c is muster compose.
+type composeStep struct {
+	line string
+	code int
+	want string
+}
+
+func runComposeSteps(t *testing.T, site *appSite, file string, steps []composeStep) {
+	dir := t.TempDir()
+	check(t, os.WriteFile(dir+"/compose.yaml", []byte(file), 0o644))
+	for _, step := range steps {
 		shell := site.beside("sh", "-c", `cd "$0"; c() { timeout 180 muster compose "$@"; }; `+step.line, dir)
 		out, _ := shell.CombinedOutput()
-		t.Log(step.line)
+		t.Logf("%s\n%s", step.line, out)
 		if code := shell.ProcessState.ExitCode(); code != step.code || !strings.Contains(string(out), step.want) {
 			t.Fatalf("%s ended with %d, want %d and %q:\n%s", step.line, code, step.code, step.want, out)
 		}

@@ -41,7 +41,7 @@ func rules() []rule {
 		newRule(ci, "an installed package", e2e+`\.TestPackages_Native`, root),
 		newRule(all, "upgrades from older releases and of three servers", e2e+`\.TestUpgrade_.*`, root),
 		newRule(all, "a change among 10,000 replicas", e2e+`\.TestDirectory_AmongManyReplicas`, root),
-		newRule(all, "the commands of docker compose", e2e+`\.TestComposeCommands`, root),
+		newRule(all, "the commands of docker compose", e2e+`\.TestComposeCommands.*`, root),
 		newRule(all, "the larger Compose stacks", e2e+`\.TestStack_(WordPress|APIWithWorker|Prometheus)`, root),
 		newRule(all, "the long forms of the journey's drain, lost host, ports and local path",
 			e2e+`\.Test(Loss_(Drain|ReplicasMove)|Apps_(FixedPort|SeveralPorts)|LocalPath_.*)`, root),

@@ -4,7 +4,7 @@
 set -euo pipefail
 PATH=$PATH:/usr/sbin
 go test ./internal/test/e2e -run='^TestPaths' -count=1 -v -timeout=1h -parallel=1 -idle
-go test ./agent/network -run='^TestProbes_' -count=1 -v
+go test ./agent/network -run='^TestProbes_' -count=1 -v -probes.limit=1
 
 files=$(mktemp -d /var/tmp/muster-paths.XXXXXX)
 trap 'rm -rf "$files"' EXIT

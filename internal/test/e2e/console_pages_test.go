@@ -60,7 +60,7 @@ func (c *consoleSite) useApps(b *tab) {
 	b.inspect("deploy")
 	b.press("Deploy")
 	b.shows(".why", "2 of 2 replicas ready", "are healthy")
-	c.sh("echo release $V is up\n"+waits, "deploy", "shop/web", "--stable-for", "3s", "--drain-for", "0s", "--wait")
+	c.sh("echo release $V is up\n"+waits, "deploy", "shop/web", "--stable-for", "5s", "--drain-for", "0s", "--wait")
 	b.inspect("app")
 
 	b.section("Settings")
@@ -74,7 +74,8 @@ func (c *consoleSite) useApps(b *tab) {
 	b.fill("Value", "two")
 	b.press("Show the plan")
 	b.shows(".modal", "What changes", "Variable V new value")
-	b.press("Deploy", "Pause")
+	b.press("Deploy")
+	b.activate("Pause") // on a busy machine, the rollout ends before Tab gets there
 	b.shows(state("Paused"))
 	b.press("Resume the rollout")
 	b.shows(".why", "run release 3")

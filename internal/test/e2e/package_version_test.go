@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -64,12 +65,14 @@ func writeModule(t *testing.T, dir, version string) {
 	defer file.Close()
 	archive := zip.NewWriter(file)
 	files := command(t, "git", "-C", "../../..", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
+	others := strings.Fields(command(t, "git", "-C", "../../..", "ls-files", "*/go.mod"))
 	for path := range strings.SplitSeq(files, "\x00") {
 		text, err := os.ReadFile(filepath.Join("../../..", path))
 		if path == "" || os.IsNotExist(err) { // deleted and not committed
 			continue
 		}
-		if strings.HasPrefix(path, "internal/test/bench/peers/") { // a proxy leaves other modules out
+		contains := func(mod string) bool { return strings.HasPrefix(path, filepath.Dir(mod)+"/") }
+		if slices.ContainsFunc(others, contains) { // a proxy leaves other modules out
 			continue
 		}
 		entry, createErr := archive.Create(modulePath + "@" + version + "/" + path)

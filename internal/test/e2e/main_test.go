@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 		Around:      runInOwnHome,
 		Ahead:       []string{"TestJourney", "TestPaths_Journey", "TestIsolation_NoMockHearsFromACopy"},
 		First:       longTests(),
-		Alone:       []string{"TestDirectory_AmongManyReplicas"},
+		Alone:       []string{"TestDirectory_AmongManyReplicas", "TestCopies_RehearsalTime"},
 		HostNetwork: downloadingTests(),
 		Prepare:     map[string]func() error{"TestLaptop": prepareLaptop},
 	}))

@@ -2,6 +2,8 @@ package agent_test
 
 import (
 	"context"
+	"maps"
+	"sync"
 	"testing"
 	"time"
 
@@ -98,10 +100,10 @@ func TestAgent_RemovesAPredecessor(t *testing.T) {
 		pass(15 * time.Second)
 		w.want(id, model.Running)
 		a.stop()
-		removed := map[string]bool{}
+		removed := &sync.Map{}
 		w.wrap = func(driver.Driver) driver.Driver {
 			return remembering{altered{drivertest.NewFake(w.host), func(all []driver.Status) []driver.Status {
-				if !removed[before.Spec.Machine] {
+				if _, gone := removed.Load(before.Spec.Machine); !gone {
 					all = append([]driver.Status{before}, all...)
 				}
 				return all
@@ -110,8 +112,8 @@ func TestAgent_RemovesAPredecessor(t *testing.T) {
 		w.start()
 		pass(15 * time.Second)
 		w.want(id, model.Running)
-		if len(removed) != 1 || !removed["k3f9-i-1-1"] {
-			t.Errorf("removed %v, want the first generation", removed)
+		if all := maps.Collect(removed.Range); len(all) != 1 || all["k3f9-i-1-1"] == nil {
+			t.Errorf("removed %v, want the first generation", all)
 		}
 	})
 }
@@ -119,10 +121,10 @@ func TestAgent_RemovesAPredecessor(t *testing.T) {
 // remembering notes what is removed.
 type remembering struct {
 	altered
-	removed map[string]bool
+	removed *sync.Map
 }
 
 func (d remembering) Remove(ctx context.Context, machine string) error {
-	d.removed[machine] = true
+	d.removed.Store(machine, true)
 	return d.altered.Remove(ctx, machine)
 }

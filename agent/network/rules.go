@@ -88,7 +88,18 @@ type transaction struct {
 	*nftables.Conn
 	tables  map[string]bool // the existing ones, by name
 	changed bool
+	sets    uint32                          // how many it has added
 	missed  []netlink.CustomConntrackFilter // flows to remove, because a rule for them is new
+}
+
+// AddSet numbers a set within the transaction, because the library would increment a global without a lock.
+func (t *transaction) AddSet(set *nftables.Set, members []nftables.SetElement) error {
+	t.sets++
+	set.ID = t.sets
+	if set.Anonymous {
+		set.Name = "__set%d" // the kernel inserts a free number
+	}
+	return t.Conn.AddSet(set, members)
 }
 
 // transact calls parts, which queue changes, and applies all of the changes in one transaction.

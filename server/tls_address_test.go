@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// No interface lists the further loopback addresses, so they stand for those that a machine gets after the start.
+// The test uses 127.0.0.2 and higher as new addresses: they work, but the server does not find them at its start.
 func TestTLS_CertificateGainsTheAddressOfAConnection(t *testing.T) {
 	t.Parallel()
 	o := quick("0.0.0.0:0")

@@ -245,7 +245,7 @@ func (s *Service) translateRestart() {
 func (s *Service) noteRunningDependents() {
 	if names := s.awaitedBy(); len(names) > 0 && !s.project.Files.AsCompose() {
 		s.note(s.key(), "an update runs it while the former release still serves; if it allows no other writer, use "+
-			"muster compose up, which first stops %s, as Docker does", strings.Join(names, ", "))
+			"muster compose up, which first stops %s if the update changes both", strings.Join(names, ", "))
 	}
 }
 

@@ -133,7 +133,7 @@ func (p *position) retire() (steps []Step) {
 		if r := s.fresh; r != nil && r.Dead {
 			remove(r)
 		}
-		for _, r := range append(s.moved(), s.spare...) {
+		for _, r := range append(s.moved(p.Target), s.spare...) {
 			remove(r)
 		}
 		kept := p.keeper(&s)
@@ -179,8 +179,10 @@ func (p *position) keeper(s *slot) (kept *Replica) {
 	if s.fresh != nil && s.fresh.Ready {
 		return nil
 	}
+	drained := s.bestDrained(p.Target)
+	covered := drained != nil && drained.Ready
 	for _, r := range s.old {
-		needed := r.Serving || p.held() && r.Release == p.Current
+		needed := r.Serving && (r.Ready || !covered) || p.held() && r.Release == p.Current
 		if needed && !r.Dead && (kept == nil || r.Ready && !kept.Ready) {
 			kept = r
 		}

@@ -138,6 +138,13 @@ func (w *world) deploy(bad bool) {
 	w.Prepared = rapid.Bool().Draw(w.T, "needs no job")
 }
 
+// drainSome drains the nodes of any replicas.
+func (w *world) drainSome() {
+	for i, r := range w.Have {
+		w.Have[i].Move = r.Move || r.Number > 0 && rapid.Bool().Draw(w.T, "drained")
+	}
+}
+
 // running returns a world in which release 1 runs.
 func running(t *rapid.T) *world {
 	w := &world{T: t, bad: map[int]bool{}, room: 1000}
@@ -151,7 +158,9 @@ func running(t *rapid.T) *world {
 
 // is checks that exactly the requested replicas of a release are ready.
 func (w *world) is(release int) {
-	right := w.count(func(r rollout.Replica) bool { return r.Ready && r.Release == release && r.Number <= w.Replicas })
+	right := w.count(func(r rollout.Replica) bool {
+		return r.Ready && !r.Move && r.Release == release && r.Number <= w.Replicas
+	})
 	if w.Current != release || w.Target != release || right != w.Replicas || len(w.Have) != right || w.ready() != right {
 		w.Fatalf("release %d should run: %+v", release, w.App)
 	}
@@ -173,6 +182,36 @@ func TestNext_ARolloutKeepsItsLimits(t *testing.T) {
 			w.is(2)
 		}
 	})
+}
+
+func TestNext_DrainsDuringARolloutEnd(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		w := running(t)
+		w.deploy(false)
+		events := rapid.SliceOfN(rapid.IntRange(0, 40), 1, 3).Draw(t, "events before each drain")
+		seen := 0
+		w.settle(func() {
+			if slices.Contains(events, seen) {
+				w.drainSome()
+			}
+			seen++
+			if w.ready() < w.Replicas-w.Unavailable {
+				t.Fatalf("%d replicas are ready: %+v", w.ready(), w.App)
+			}
+		})
+		w.settle(func() {}) // the last event may have been a drain
+		w.is(2)
+	})
+}
+
+func TestNext_AnUnhealthyReplacementOfAFailedReleaseDoesNotHoldUpADrain(t *testing.T) {
+	steps := rollout.Next(rollout.App{Replicas: 1, Target: 1, Current: 1, Prepared: true, Surge: 1, Have: []rollout.Replica{
+		{ID: "drained", Number: 1, Release: 1, Stable: true, Serving: true, Ready: true, Move: true},
+		{ID: "failed", Number: 1, Release: 2, Serving: true, Failed: true},
+	}})
+	if want := []rollout.Step{{Kind: rollout.Retire, ID: "failed"}}; !slices.Equal(steps, want) {
+		t.Fatalf("got %+v, want %+v", steps, want)
+	}
 }
 
 func TestNext_WithoutRoomTheOldReleaseStays(t *testing.T) {
@@ -198,6 +237,7 @@ func TestNext_EndsAsRequestedAfterAnyOrders(t *testing.T) {
 			"step":   func(*rapid.T) { w.step() },
 			"deploy": func(t *rapid.T) { w.deploy(rapid.Bool().Draw(t, "bad")) },
 			"scale":  func(t *rapid.T) { w.Replicas = rapid.IntRange(1, 6).Draw(t, "replicas") },
+			"drain":  func(*rapid.T) { w.drainSome() },
 			"pause":  func(*rapid.T) { w.Paused = !w.Paused && w.Target != w.Current },
 			"stop":   func(*rapid.T) { w.Stopped = !w.Stopped },
 			"undo":   func(*rapid.T) { w.Target, w.Prepared, w.Paused = w.Current, true, false },

@@ -55,15 +55,37 @@ func (s *slot) add(a *App, r *Replica) {
 
 // moved returns the moving replicas that are no longer needed. One on a silent node stays until its replacement is
 // ready, because it may still serve, or return.
-func (s *slot) moved() (done []*Replica) {
-	staying := s.staying()
+func (s *slot) moved(target int) (done []*Replica) {
+	staying, best := s.staying(), s.bestDrained(target)
 	for _, r := range s.moving {
-		useless := !r.Ready && !r.Unreachable && len(staying) > 0
+		useless := !r.Unreachable && (r != best || !r.Ready && len(staying) > 0)
 		if r.Dead || useless || slices.ContainsFunc(staying, isReady) {
 			done = append(done, r)
 		}
 	}
 	return done
+}
+
+// bestDrained returns the one replica on a drained node that may wait for its replacement, or nil. A second one would
+// use up the surge that the replacement needs.
+func (s *slot) bestDrained(target int) (best *Replica) {
+	rank := func(r *Replica) int {
+		switch {
+		case r.Ready && r.Release == target:
+			return 3
+		case r.Ready:
+			return 2
+		case r.Serving:
+			return 1
+		}
+		return 0
+	}
+	for _, r := range s.moving {
+		if !r.Unreachable && !r.Dead && (best == nil || rank(r) > rank(best)) {
+			best = r
+		}
+	}
+	return best
 }
 
 func isReady(r *Replica) bool { return r.Ready }

@@ -18,13 +18,19 @@ func inFarm(t *testing.T, memory []int, test func(*testing.T, *farm)) {
 
 // pass lets time go by, in which the nodes that are not silent report each second.
 func (f *farm) pass(d time.Duration) {
-	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second) {
-		synctest.Wait() // for the registry's timers, which are due at the same moment
+	synctest.Wait()
+	for end := time.Now().Add(d); time.Now().Before(end); f.passUnreported(time.Second) {
 		for range 3 {
 			f.reportAll()
 			synctest.Wait()
 		}
 	}
+}
+
+// passUnreported lets time go by without reports.
+func (f *farm) passUnreported(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait() // for the registry's timers, which are due at the same moment
 }
 
 // places returns the replicas of web that are not being removed, such as "web-1 n2".
@@ -192,4 +198,44 @@ func TestDrain_PlanAndRemoval(t *testing.T) {
 		}
 		same(t, "the places", []string{"web-1 n2", "web-2 n3"}, slices.Compact(f.places()))
 	})
+}
+
+func TestDrain_ThePlanNeedsRoomForEachReplicaOnce(t *testing.T) {
+	t.Parallel()
+	for name, begin := range map[string]func(*farm){
+		"its replacement is starting on the other node": func(f *farm) {
+			f.add(256)
+			if _, _, err := f.DrainNode(ctx, model.DrainNodeInput{ID: "n1"}); err != nil {
+				f.t.Fatal(err)
+			}
+			f.passUnreported(time.Second)
+		},
+		"an update has started its successor beside it": func(f *farm) {
+			f.deployApp(model.DeployAppInput{Env: model.Map{"A": "new"}})
+			f.passUnreported(time.Second)
+			f.add(256)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
+				f.runs(webApp(1))
+				begin(f)
+				same(t, "the replicas", 2, len(f.places()))
+				moves, err := f.PlanDrain(ctx, "n1")
+				if err != nil || len(moves) == 0 {
+					t.Fatalf("the plan is %v: %v", moves, err)
+				}
+				for _, m := range moves {
+					if m.Action != model.MoveReplica || m.Node != "n2" {
+						t.Errorf("the plan has %+v, want a move to n2", m)
+					}
+				}
+				_, _, err = f.RetireNode(ctx, "n1")
+				wantCode(t, err, "")
+				f.pass(time.Minute)
+				same(t, "the places", []string{"web-1 n2"}, f.places())
+				same(t, "n1 is removed", true, f.Seen(ctx).Node("n1") == nil)
+			})
+		})
+	}
 }

@@ -99,7 +99,7 @@ func (p *Placer) planMove(v View, w *Writes, s *model.Service, out *model.Move) 
 	case a.TargetRelease == 0:
 		out.Reason = "its app has no release that works"
 	default:
-		n, refusal := p.start(v, w, v.Release(a.ID, a.TargetRelease), s.Replica.Number)
+		n, refusal := p.planReplacement(v, w, s)
 		if n == nil {
 			if !refusal.Code.LacksRoom() {
 				refusal = refusal.Prefixed("not yet: ")
@@ -113,6 +113,18 @@ func (p *Placer) planMove(v View, w *Writes, s *model.Service, out *model.Move) 
 		}
 	}
 	return nil
+}
+
+// planReplacement returns the node on which the replacement of a replica has been started or planned. If there is none,
+// it starts one.
+func (p *Placer) planReplacement(v View, w *Writes, s *model.Service) (*model.Node, model.Reason) {
+	number := s.Replica.Number
+	n := v.NodeByUID(p.home[number])
+	elsewhere := p.live[number] != nil && n != nil && n.UID != state.NodeOf(v.AnyInstance(s.InstanceID))
+	if elsewhere && n.Status == model.Healthy && n.Drain == nil {
+		return n, model.Reason{}
+	}
+	return p.start(v, w, v.Release(p.app.ID, p.app.TargetRelease), number)
 }
 
 // RetireNode is RemoveNode that first drains the replicas of a HEALTHY node. The returned node is then not removed yet,

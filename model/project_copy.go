@@ -104,4 +104,6 @@ const (
 	WarnCopyMoments = "COPY_MOMENTS"
 	// WarnCopyDropped: a version for a copy has settings that a copy does not get.
 	WarnCopyDropped = "COPY_DROPPED"
+	// WarnCopyEnded: a new project has the name of a copy that has ended, and is not isolated.
+	WarnCopyEnded = "COPY_ENDED"
 )

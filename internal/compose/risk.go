@@ -36,9 +36,9 @@ func RisksData(a model.PlannedApp, w model.Warning) bool {
 	return w.Code == model.WarnVolumeLeftBehind || w.Code == model.WarnVolumeHidden
 }
 
-// HostRiskCodes returns the codes of a plan's warnings about hosts that need the consent of the user.
-func HostRiskCodes() []string {
-	return []string{model.WarnPathOpened, routing.WarnAuthMissing, routing.WarnRuleInvalid}
+// AccessRiskCodes returns the codes of a plan's warnings about hosts and isolation that need the consent of the user.
+func AccessRiskCodes() []string {
+	return []string{model.WarnPathOpened, routing.WarnAuthMissing, routing.WarnRuleInvalid, model.WarnCopyEnded}
 }
 
 // isServed judges one side of the change of a host.

@@ -36,3 +36,18 @@ func TestUp_EntersNoCopyByChance(t *testing.T) {
 	c.env["COMPOSE_PROJECT_NAME"] = "try"
 	c.muster(0, "down", "the copy try was removed")
 }
+
+func TestUp_AsksBeforeItReplacesAnEndedCopyByAnOrdinaryProject(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", copiedFile)
+	c.muster(0, "up --wait")
+	for range 2 {
+		c.muster(0, "project copy shop try")
+		c.muster(0, "up -p try")
+		c.muster(0, "down -p try", "the copy try was removed")
+		c.muster(4, "up -p try --yes", "COPY_ENDED", "muster project copy shop try")
+	}
+	c.muster(1, "compose -p try up -d", "COPY_ENDED")
+	c.muster(0, "up -p try --acknowledge COPY_ENDED")
+	c.muster(0, "up -p try")
+}

@@ -41,7 +41,7 @@ func codesOfYes() []string {
 // askedWarnings returns the codes of the warnings of a project that are questions.
 func askedWarnings() []string {
 	return append([]string{model.WarnVariableUnset, model.WarnVariableChanged, model.WarnDirectoryRenamed},
-		compose.HostRiskCodes()...)
+		compose.AccessRiskCodes()...)
 }
 
 // consent has the answers that were given as flags.

@@ -2,6 +2,7 @@ package state
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -33,11 +34,26 @@ func formerCopiesOf(v View, project string) []formerCopy {
 	return nil
 }
 
-// RecordFormerCopy follows the last changes of a copy, if its original has a key.
+// FormerOriginalOf returns a project that has had a copy with a name, or "". v has no scope.
+func FormerOriginalOf(v View, name string) string {
+	prefix := formerCopies.ID(formerCopiesKey(""))
+	for row := range tableObject.from(v, byID, prefix) {
+		original, isList := strings.CutPrefix(row.ID, prefix)
+		if !isList {
+			break
+		}
+		if slices.ContainsFunc(formerCopies.decode(row).Copies, func(o formerCopy) bool { return o.Name == name }) {
+			return original
+		}
+	}
+	return ""
+}
+
+// RecordFormerCopy follows the last changes of a copy, if a user has requested it or its original has a key.
 func RecordFormerCopy(w *Writes, o *model.ProjectCopy, reason string) {
 	w.Require(func(v View, w *Writes) error {
 		isOfOriginal := func(k *model.AccessKey) bool { return k.Scope.Project == o.CopyOf }
-		if !slices.ContainsFunc(slices.Collect(v.Keys()), isOfOriginal) {
+		if o.Purpose != model.CopyRequested && !slices.ContainsFunc(slices.Collect(v.Keys()), isOfOriginal) {
 			return nil
 		}
 		all := append([]formerCopy{{o.Name, o.CreatedAt, v.Head().Revision}}, formerCopiesOf(v, o.CopyOf)...)

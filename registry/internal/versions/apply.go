@@ -83,6 +83,7 @@ func (r *Area) prepareTarget(ctx context.Context, in model.ApplyProjectInput, fi
 		return nil, err
 	}
 	r.noteLeftovers(ctx, t)
+	t.warnOfEndedCopy(ctx, r.core.View())
 	if t.Restart != nil {
 		return t, t.narrowToRestart(r.core.View())
 	}

@@ -59,7 +59,8 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 		w.feed(c.Reason)
 	case model.BackupLate:
 		w.advise(model.Remedy{
-			Title: "Back up by hand", Text: "make room at the target, or restore the access to it. Meanwhile: %s",
+			Title:   "Back up by hand",
+			Text:    "check the access to the target, and the free space there and on the server. Meanwhile: %s",
 			Command: "muster backup create muster.backup",
 		})
 	case model.VolumeBackupLate, model.VolumeBackupUnverified, model.VolumeBackupSlow, model.FilesDamaged,

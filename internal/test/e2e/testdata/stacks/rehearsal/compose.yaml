@@ -24,6 +24,8 @@ services:
     environment: {POSTGRES_PASSWORD: only-for-this-test}
     volumes: ["data:/var/lib/postgresql/data"]
     healthcheck: {test: pg_isready -U postgres -h 127.0.0.1, interval: 2s, start_period: 3m}
+    # Autovacuum rewrites a new table during its first backup. Without reflinks, 1 GB then needs more than the default.
+    x-muster: {backup_pause: 90s}
 
 volumes:
   data:

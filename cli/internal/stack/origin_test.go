@@ -199,7 +199,8 @@ func TestUp_AsksBeforeStagingGetsValuesOfProduction(t *testing.T) {
 	colleague.env["MUSTER_KEY"] = words[len(words)-1]
 	colleague.muster(0, "up -p staging --plan", "not values of the project")
 
-	c.muster(0, "up -p staging", "values of the project shop")
+	c.muster(4, "up -p staging --yes", "values of the project shop", "--acknowledge VARIABLE_CHANGED")
+	c.muster(0, "up -p staging --acknowledge VARIABLE_CHANGED")
 	c.onTerminal(0, "up -p staging", "", "not values of the project")
 }
 

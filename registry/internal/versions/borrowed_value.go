@@ -39,7 +39,7 @@ func (t *target) warnOfBorrowedValues(ctx context.Context, v View, keyed model.C
 			continue
 		}
 		t.warnings = append(t.warnings, model.Warning{
-			Code: model.WarnOtherInputs,
+			Code: model.WarnVariableChanged,
 			Message: fmt.Sprintf("%s would get values of the project %s, from a file that is not in git: %s",
 				t.Name, other.Name, strings.Join(core.Sorted(names), ", ")),
 			Avoid:       "give it its own with muster project env set " + t.Name,

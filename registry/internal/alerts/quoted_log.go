@@ -2,9 +2,11 @@ package alerts
 
 import (
 	"regexp"
+	"strings"
 
 	"github.com/muster-cloud/muster/internal/notify"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/explain"
 )
 
 // quotedLog matches the words that introduce the output of a program, and the rest of the text. Agents of all versions
@@ -14,10 +16,13 @@ var quotedLog = regexp.MustCompile(`(?s)(` +
 	`exit status unknown|this kernel does not report which|its last output|it printed` +
 	`):\s.*`)
 
-// withoutLogs removes what programs have printed from a message. A log can have rows of a database, and a target is
-// often a chat or the service of another company.
+// withoutLogs removes the output of programs and health checks from a message. It can have rows of a database, and a
+// target is often a chat or the service of another company.
 func withoutLogs(m notify.Message) notify.Message {
-	cutLog := func(text *string) { *text = quotedLog.ReplaceAllString(*text, "$1 (see its log)") }
+	cutLog := func(text *string) {
+		*text, _, _ = strings.Cut(*text, explain.CheckOutputIntro)
+		*text = quotedLog.ReplaceAllString(*text, "$1 (see its log)")
+	}
 	cutLog(&m.Summary)
 	m.Because = core.Edited(m.Because, cutLog)
 	return m

@@ -221,6 +221,9 @@ func (w answer) runs(s *model.Service) {
 	}
 }
 
+// CheckOutputIntro stands between the status of a check and its output, in a cause.
+const CheckOutputIntro = ", and says:"
+
 // check adds the result of a failing check and how to investigate it.
 func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 	what := phrase.Check(c, s.Port)
@@ -234,7 +237,7 @@ func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 		text += " for " + phrase.Ago(w.Now, *r.Since)
 	}
 	if last := lastLines(r.Output); last != "" {
-		text += ", and says:\n" + last
+		text += CheckOutputIntro + "\n" + last
 	}
 	w.because("%s", text)
 	w.logs(s)

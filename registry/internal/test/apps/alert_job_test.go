@@ -74,3 +74,34 @@ func TestAlerts_QuoteNoLog(t *testing.T) {
 		})
 	}
 }
+
+func TestAlerts_QuoteNoOutputOfACheck(t *testing.T) {
+	t.Parallel()
+	WithAlerts(t, func(t *testing.T, a *Alerted) {
+		const row = "eve@client.example"
+		cured := a.FailChecks()
+		cured["curl"] = true
+		a.Must(a.DeployService(Ctx, model.DeployServiceInput{
+			Name:    "web",
+			Type:    new(model.Nano),
+			Command: []string{"curl"},
+			Checks:  CheckedByCurl(ShopFile("web")).Apps[0].App.Checks,
+		}))
+		a.Pass(10 * time.Second)
+		failChecks := a.Alter
+		a.Alter = func(n *model.Node, m *model.InstanceReportInput) {
+			failChecks(n, m)
+			for _, s := range m.Services {
+				for k := range s.Checks {
+					s.Checks[k].Output = "500 Internal Server Error\ncannot render " + row
+				}
+			}
+		}
+		clear(cured)
+		sent := fmt.Sprint(a.Gets(3*time.Minute, "problem service/svc-1"))
+		mentions(a, sent, "its check curl")
+		if strings.Contains(sent, row) {
+			t.Errorf("the target has got a row: %s", sent)
+		}
+	})
+}

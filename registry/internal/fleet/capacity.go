@@ -77,14 +77,14 @@ func (r *Area) PlaceOnFreedMemory(ctx context.Context) {
 	full, before := map[string]bool{}, r.View()
 	for waiting := range before.InstancesIn(model.Pending) {
 		need := needKey(before, waiting)
-		if full[need] || !r.placeWaiting(r.View(), waiting.Clone()) {
+		if full[need] || r.PlaceInstance(r.View(), waiting.Clone()).Node == nil {
 			full[need] = true
 			continue
 		}
 		r.retriesWaiting.Store(true) // the commit may fail
 		r.CommitStep(ctx, "place "+string(waiting.ID), func(v View, w *Writes) error {
 			if i := v.AnyInstance(waiting.ID); i != nil && i.Status == model.Pending {
-				if placed := i.Clone(); r.placeWaiting(v, placed) {
+				if placed := i.Clone(); r.PlaceInstance(v, placed).Node != nil {
 					w.Assign(placed, "placed on a node")
 				}
 			}

@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/network"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/scheduler"
@@ -17,7 +16,7 @@ func (r *Area) PendingBecause(scope state.Scope, i *model.Instance, first *int) 
 		return nil, err
 	}
 	v := r.ViewOf(scope)
-	need := r.needOfWaiting(v, i)
+	need := r.needBesideReplicas(v, i)
 	ports := need.Refuse
 	need.Refuse = func(n *model.Node) string {
 		if ports != nil {
@@ -37,41 +36,4 @@ func (r *Area) PendingBecause(scope state.Scope, i *model.Instance, first *int) 
 		}
 	}
 	return out, nil
-}
-
-// placeWaiting is PlaceInstance for a queued instance, and reports whether a node fits.
-func (r *Area) placeWaiting(v View, i *model.Instance) bool {
-	choose := func(need scheduler.Ask) scheduler.Verdict { return r.ChooseNode(v, need) }
-	return PlaceBy(r, v, i, r.needOfWaiting(v, i), choose).Node != nil
-}
-
-// needOfWaiting keeps a queued instance out of the room of a replica that has crashed or is being replaced. It looks
-// only at the nodes that the scheduler would choose.
-func (r *Area) needOfWaiting(v View, i *model.Instance) scheduler.Ask {
-	need := NeedOf(v, i)
-	if core.ReplicaIn(v, i) != nil {
-		return need
-	}
-	for {
-		n := scheduler.Choose(need, r.EmptiestNodes(v, need.Pinned), r.Opts.Scheduler)
-		if n == nil {
-			return need
-		}
-		var returning model.Capacity
-		for _, former := range missingReplicasOn(v, n, func(*model.App) bool { return true }) {
-			returning.CPUPercent += former.Reservation().CPUPercent
-			returning.MemoryMB += former.Reservation().MemoryMB
-		}
-		room := need.Reserved[n.UID] // an operation may have reserved it already
-		room.CPUPercent = max(room.CPUPercent, returning.CPUPercent)
-		room.MemoryMB = max(room.MemoryMB, returning.MemoryMB)
-		if room == need.Reserved[n.UID] {
-			return need
-		}
-		if need.Reserved == nil {
-			need.Reserved = map[model.NodeUID]model.Capacity{}
-		}
-		need.Reserved[n.UID] = room
-		r.retriesWaiting.Store(true) // no capacity is freed if the replica starts elsewhere
-	}
 }

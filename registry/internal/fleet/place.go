@@ -131,7 +131,38 @@ func (r *Area) candidate(v View, n *model.Node, u *state.Allocation) scheduler.C
 // leaves i as it is and returns the reasons.
 func (r *Area) PlaceInstance(v View, i *model.Instance, services ...*model.Service) scheduler.Verdict {
 	choose := func(need scheduler.Ask) scheduler.Verdict { return r.ChooseNode(v, need) }
-	return PlaceBy(r, v, i, NeedOf(v, i, services...), choose)
+	return PlaceBy(r, v, i, r.needBesideReplicas(v, i, services...), choose)
+}
+
+// needBesideReplicas keeps an instance out of the room of a replica that has crashed or is being replaced. It looks
+// only at the nodes that the scheduler would choose.
+func (r *Area) needBesideReplicas(v View, i *model.Instance, services ...*model.Service) scheduler.Ask {
+	need := NeedOf(v, i, services...)
+	if core.ReplicaIn(v, i) != nil {
+		return need
+	}
+	for {
+		n := scheduler.Choose(need, r.EmptiestNodes(v, need.Pinned), r.Opts.Scheduler)
+		if n == nil {
+			return need
+		}
+		var returning model.Capacity
+		for _, former := range missingReplicasOn(v, n, func(*model.App) bool { return true }) {
+			returning.CPUPercent += former.Reservation().CPUPercent
+			returning.MemoryMB += former.Reservation().MemoryMB
+		}
+		room := need.Reserved[n.UID] // an operation may have reserved it already
+		room.CPUPercent = max(room.CPUPercent, returning.CPUPercent)
+		room.MemoryMB = max(room.MemoryMB, returning.MemoryMB)
+		if room == need.Reserved[n.UID] {
+			return need
+		}
+		if need.Reserved == nil {
+			need.Reserved = map[model.NodeUID]model.Capacity{}
+		}
+		need.Reserved[n.UID] = room
+		r.retriesWaiting.Store(true) // no capacity is freed if the replica starts elsewhere
+	}
 }
 
 // PlaceBy applies the verdict of choose. The scheduler does not count resting addresses, so choose is asked again
@@ -213,7 +244,7 @@ func (r *Area) PlacePending(b *state.Batch) {
 		}
 		placed := i.Clone()
 		err := b.Run(core.SystemActor, func(v View, w *Writes) error {
-			full[need] = !r.placeWaiting(v, placed)
+			full[need] = r.PlaceInstance(v, placed).Node == nil
 			if !full[need] {
 				w.Assign(placed, "placed on a node")
 			}

@@ -132,3 +132,16 @@ func TestFirstRelease_NeedsNoRecoveryOnceItsLostNodeIsRemoved(t *testing.T) {
 		Same(t, "the cause after the removal", model.BecauseReleaseFailed, s.View().AppAt("shop/db").ReasonCode())
 	})
 }
+
+func TestLaunch_LeavesACrashedReplicaItsRoom(t *testing.T) {
+	t.Parallel()
+	InShop(t, []int{1024}, func(t *testing.T, s *Shop) {
+		s.Runs(model.DeployAppInput{AppSettings: model.AppSettings{Command: []string{"serve"}, MemLimitMB: new(600)}})
+		s.Alter = func(_ *model.Node, m *model.InstanceReportInput) { m.Status, m.Services = model.Failed, nil }
+		for range 120 {
+			s.Pass(time.Second)
+			_, _, err := s.LaunchInstance(Ctx, model.LaunchInstanceInput{Image: "minimal", CPULimit: 10, MemLimitMB: 600})
+			WantCode(t, err, model.NoCapacity)
+		}
+	})
+}

@@ -125,6 +125,9 @@ func noteResult(v View, w *Writes, j *model.VolumeJob, result *model.VolumeTaskR
 		found := result.Volumes[at]
 		volumes.ChangeRecord(v, w, o.Name, "its backups were listed", func(record *model.VolumeRecord) {
 			record.Backups = mergeBackups(record.Backups, j.Kind, *o, found)
+			if !replacesNewestBackup(v, j, *o) {
+				keepMissingBackup(record, backupsOf(v, o.Name))
+			}
 			for _, b := range record.Backups {
 				if b.ID == found.Backup {
 					o.Backup, o.DataAt = b.ID, &b.At

@@ -99,6 +99,27 @@ func damagedBackups(v View, name string) (ids []string) {
 	return ids
 }
 
+// replacesNewestBackup reports whether a job makes a newer backup of a volume, or continues it with older data.
+func replacesNewestBackup(v View, j *model.VolumeJob, o model.JobVolume) bool {
+	restoresInPlace := j.Kind == model.RestoreJob && o.As == o.Name
+	return j.Kind == model.BackupJob || restoresInPlace || claims.IsRestoringCluster(v)
+}
+
+// keepMissingBackup keeps the newest of the known backups in a record, if a node has listed only older ones. Otherwise
+// the next restore would take those unasked. The failure opens a problem, and makes the next backup due.
+func keepMissingBackup(record *model.VolumeRecord, known []model.VolumeBackup) {
+	if len(known) == 0 || len(record.Backups) == 0 {
+		return
+	}
+	newest := known[0]
+	if hasBackup(record, newest.ID) || !record.Backups[0].At.Before(newest.At) {
+		return
+	}
+	newest.Damaged = true
+	record.Backups = slices.Insert(record.Backups, 0, newest)
+	record.Failure = "its newest backup, " + newest.ID + ", is missing or damaged at the place"
+}
+
 // planExaminations decides how closely a backup that begins examines each repository. j must be a clone. An older node
 // examines nothing, and does not report whether it has paused the writers either.
 func (r *Area) planExaminations(v View, j *model.VolumeJob) {
@@ -151,6 +172,10 @@ func damageSymptoms(v View) (found []state.Symptom) {
 		s := damageSymptom(v, o.Name, "older backups of the volume "+o.Name+" are damaged")
 		s.Notice = true
 		s.Because = []string{"the volume no longer had the data that these have lost: " + core.JoinFirst(ids, ", ")}
+		if newest := o.Backups[0]; newest.Damaged {
+			s.Summary = "the newest backup of the volume " + o.Name + " is damaged"
+			s.Because = []string{"the place lacks the backup " + newest.ID + ", or a part of it"}
+		}
 		s.Remedies = []model.Remedy{{
 			Title:   "List the backups",
 			Text:    "nothing: they expire as usual. For a restore, choose one of the others: %s",

@@ -125,6 +125,8 @@ func (r *Area) advanceJob(ctx context.Context, seen *model.VolumeJob) {
 			r.followNode(v, w, j, n)
 		case j.Kind == model.SetAsideJob && j.Volumes[0].VolumeID == "" && hasLiveReplica(v, n, j.Volumes[0].Name):
 			r.endJob(v, w, j.Clone(), "the volume on "+string(n.ID)+" is a newer one, which an app uses")
+		case hasLeftCluster(n) && !isNeededByApp(v, j):
+			r.endJob(v, w, j.Clone(), "its node "+string(n.ID)+" is "+string(n.Status))
 		case j.Task == model.RenameTask: // the node may have done it, so it waits for the node
 		case n.Status != model.Healthy:
 			r.endJob(v, w, j.Clone(), "its node "+string(n.ID)+" is "+string(n.Status))
@@ -149,6 +151,11 @@ func (r *Area) advanceJob(ctx context.Context, seen *model.VolumeJob) {
 	if j := r.View().VolumeJob(seen.ID); j != nil && runsChecks(j) && testsProject(j) {
 		r.advanceProjectTest(ctx, j)
 	}
+}
+
+// isNeededByApp reports whether a job installs a volume of an app, whose recovery would then supersede the job.
+func isNeededByApp(v View, j *model.VolumeJob) bool {
+	return slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return len(volumes.AppsOf(v, o.As)) > 0 })
 }
 
 // reconcileSet updates the records of a set, and starts its backup or verification when that is due.

@@ -98,6 +98,14 @@ func TestRestore_TakesOlderDataOnlyOnRequest(t *testing.T) {
 			_, _, err := f.RestoreVolume(Ctx, model.RestoreVolumeInput{Name: "data", Backup: backup, StopApps: true})
 			return err
 		},
+		"app recover after a scan": func(f *Farm, backup string) error {
+			f.Lose(0)
+			_, _, err := f.ScanVolumeBackups(Ctx, "data")
+			WantCode(f.T, err, "")
+			f.Pass(10 * time.Second)
+			_, err = f.RecoverApp(Ctx, model.RecoverAppInput{ID: "web", Backup: backup})
+			return err
+		},
 		"app recover": func(f *Farm, backup string) error {
 			f.Lose(0)
 			_, err := f.RecoverApp(Ctx, model.RecoverAppInput{ID: "web", Backup: backup})
@@ -149,5 +157,38 @@ func TestRecoverProject_TakesOlderDataOnlyOnRequest(t *testing.T) {
 		}
 		Same(t, "the volumes", []string{"n1 data: newer"}, recoverFrom(""))
 		s.Has(recoverFrom(s.Disks.Backups["data"][0].ID), "n2 data: older")
+	})
+}
+
+func TestScan_LeadsToANewBackupIfTheNewestIsMissing(t *testing.T) {
+	t.Parallel()
+	WithData(t, func(t *testing.T, f *Farm) {
+		_, _, err := f.BackUpVolume(Ctx, "data")
+		WantCode(t, err, "")
+		f.Pass(10 * time.Second)
+		f.Disks.Backups["data"] = f.Disks.Backups["data"][1:]
+		_, _, err = f.ScanVolumeBackups(Ctx, "data")
+		WantCode(t, err, "")
+		f.Pass(10 * time.Second)
+		f.Has([]string{conditionText(f)}, "VOLUME_BACKUP_LATE", "is missing or damaged")
+		f.Pass(6 * time.Minute)
+		Same(t, "the conditions", "", conditionText(f))
+		Same(t, "the number of backups", 2, len(f.Disks.Backups["data"]))
+	})
+}
+
+func TestRestore_WithoutAnAppEndsWhenItsNodeIsRemoved(t *testing.T) {
+	t.Parallel()
+	WithData(t, func(t *testing.T, f *Farm) {
+		f.Disks.Stalled = model.RenameTask
+		j, _, err := f.RestoreVolume(Ctx, model.RestoreVolumeInput{Name: "data", As: "other", NodeID: new("n2")})
+		WantCode(t, err, "")
+		f.Pass(10 * time.Second)
+		f.Lose(1)
+		Same(t, "the task on a silent node", model.RenameTask, f.View().VolumeJob(j.ID).Task)
+		_, _, err = f.RemoveNode(Ctx, "n2")
+		WantCode(t, err, "")
+		f.Pass(10 * time.Second)
+		Same(t, "the job", model.JobFailed, f.View().VolumeJob(j.ID).Status)
 	})
 }

@@ -85,15 +85,21 @@ func (w *world) limitFor(found []finding) time.Duration {
 }
 
 // checkOperations finds the operations that have not ended. A drain may wait for ever, and so may whatever needs a
-// machine that the person has not given up yet.
+// machine or a former replica that the person has not given up yet.
 func (w *world) checkOperations(p *project) (all []finding) {
+	lacksRoom := w.hasCordon() || slices.ContainsFunc(appsOf(w.view(), p.name), p.awaitsFormerReplica)
 	for _, a := range activitiesOf(w.ctx, w.server(), p) {
-		waitsForRoom := (a.kind == "update" || a.kind == "run" || a.kind == "follow") && w.hasCordon()
+		waitsForRoom := (a.kind == "update" || a.kind == "run" || a.kind == "follow") && lacksRoom
 		if a.kind != "drain" && !waitsForRoom && !w.lacksMachine() {
 			all = append(all, p.finding(operationsEnd, "%s of %s does not end: %s", a, p.name, a.detail))
 		}
 	}
 	return all
+}
+
+// awaitsFormerReplica reports whether a forgotten node has returned with an instance that has the name of a replica.
+func (p *project) awaitsFormerReplica(a *model.App) bool {
+	return a.ReasonCode() == model.BecauseFormerReplica && p.may(mayAbandon)
 }
 
 func (w *world) hasCordon() bool {

@@ -21,6 +21,7 @@ func faults() []operation {
 		{name: "node-disk", weight: 1, run: onHost((*weather).fumble), variants: machineVariants},
 		{name: "unmount", weight: 1, run: (*world).unmountVolumes, variants: machineVariants},
 		{name: "place", weight: 2, run: (*world).setPlace, variants: "absent absent back"},
+		{name: "damage", weight: 2, run: (*world).damageBackup, variants: "unseen scanned"},
 		{name: "crash", weight: 1, run: onHost((*weather).exitProcess), variants: machineVariants},
 		{name: "freeze", weight: 1, run: (*world).freeze, variants: machineVariants},
 	}
@@ -138,6 +139,7 @@ func (w *world) endFaults() {
 	w.storm.set(fair, 0)
 	w.deaf.Store(false)
 	w.heal()
+	w.endDamage()
 	w.edit(func() { w.placeAbsent = false })
 	for _, n := range w.nodes {
 		n.clumsy.Store(false)

@@ -26,6 +26,24 @@ func (w *world) checkMigrationStart(p *program) {
 	}
 }
 
+// checkMigrationAge checks that no migration runs after a newer one, unless the person has taken that one back.
+func (w *world) checkMigrationAge(p *program) {
+	if p.project == nil {
+		return
+	}
+	var isOutdated bool
+	w.edit(func() {
+		newer := p.project.schema
+		if newer == nil || newer.number <= p.build.number {
+			return
+		}
+		isOutdated = p.project.rollbackAskedAt.Before(newer.sentAt) && w.disturbedUntil.Before(newer.sentAt)
+	})
+	if isOutdated {
+		w.report(p.project.finding(migrationsFinish, "%s runs after the migration of a newer build", p))
+	}
+}
+
 // checkOrder checks that a web app starts after its migration. Only a rollback may skip that.
 func (w *world) checkOrder(p *program) {
 	if p.project == nil || p.kind() != "web" {

@@ -45,7 +45,7 @@ func projectOperations() []operation {
 		{"scale", 2, (*world).scale, "scaleApp", "0 1 2 3", ""},
 		{"app", 3, (*world).changeApp, "stopApp startApp restartApp rollbackApp", "stop start restart rollback", ""},
 		{"secret", 5, (*world).setSecret, "setSecret", "", "update:STARTING"},
-		{"variable", 2, (*world).applyVariable, "setProjectVariables applyProjectVariables", "", updateSteps},
+		{"variable", 2, (*world).applyVariable, "setProjectVariables applyProjectVariables", "new again", updateSteps},
 		{"remove-secret", 1, (*world).removeSecret, "removeSecret", "", ""},
 		{"host", 1, (*world).addHost, "deployApp", "", ""},
 		{"access", 1, (*world).setAccess, accessMutations, "open allow close release", ""},

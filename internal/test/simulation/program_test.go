@@ -133,6 +133,7 @@ func (p *program) migrate() int {
 		return 1
 	}
 	w.checkMigrationStart(p)
+	w.checkMigrationAge(p)
 	seconds := 2
 	if p.build.variant == slowMigration {
 		seconds = 20
@@ -147,7 +148,9 @@ func (p *program) migrate() int {
 			return 1
 		}
 	}
-	w.edit(func() { p.build.hasCompleted = p.build.hasCompleted || p.project != nil })
+	if p.project != nil {
+		w.edit(func() { p.build.hasCompleted, p.project.schema = true, p.build })
+	}
 	return 0
 }
 

@@ -16,6 +16,8 @@ type project struct {
 	permits permits
 	// interruptAskedAt and rerunAskedAt are the times of the last requests with mayInterrupt and mayRerun.
 	interruptAskedAt, rerunAskedAt time.Time
+	// rollbackAskedAt is the time of the last request with both mayRerun and mayRevert.
+	rollbackAskedAt time.Time
 	// firstStopAt is the time of the first request with mayStop.
 	firstStopAt time.Time
 
@@ -27,6 +29,10 @@ type project struct {
 	replicas int
 	secret   string
 	stopped  bool
+	// storedMode is the variable MODE on the server, and mode that of the web app.
+	storedMode, mode string
+
+	schema *build // the last build whose migration has completed; nil: none
 
 	secrets int  // counts the values of the secret
 	follows bool // it may update itself
@@ -65,7 +71,7 @@ func (w *world) grant(to *project, granted permits) (revoke func()) {
 		for p, was := range before {
 			p.permits, p.interruptAskedAt, p.rerunAskedAt = was.permits, was.interruptAskedAt, was.rerunAskedAt
 			p.build, p.replicas, p.stopped = was.build, was.replicas, was.stopped
-			p.firstStopAt = was.firstStopAt
+			p.firstStopAt, p.rollbackAskedAt = was.firstStopAt, was.rollbackAskedAt
 		}
 	}
 }
@@ -78,6 +84,9 @@ func (p *project) grant(granted permits) {
 	if granted&mayRerun != 0 {
 		p.rerunAskedAt = time.Now()
 	}
+	if granted&mayRerun != 0 && granted&mayRevert != 0 {
+		p.rollbackAskedAt = time.Now()
+	}
 	if granted&mayStop != 0 && p.firstStopAt.IsZero() {
 		p.firstStopAt = time.Now()
 	}
@@ -85,7 +94,7 @@ func (p *project) grant(granted permits) {
 		p.stopped = false
 	}
 	if granted&mayRevert != 0 {
-		p.build, p.replicas = 0, 0
+		p.build, p.replicas, p.mode = 0, 0, ""
 	}
 }
 

@@ -139,6 +139,9 @@ func (w *world) repairProject(p *project) {
 func (w *world) checkWayOut(p *project) (all []finding) {
 	for _, a := range activitiesOf(w.ctx, w.server(), p) {
 		found := p.finding(operationsEnd, "%s of %s outlasts the repair of the machines: %s", a, p.name, a.detail)
+		if a.String() == "restore:RENAME" { // after its switch, it waits for a recovery
+			w.recoverOrStartEmpty(p)
+		}
 		if a.kind != "update" && a.kind != "run" && a.kind != "follow" {
 			all = append(all, found.because(fmt.Sprintf("%s waits for a node that was removed", a.kind)))
 		}
@@ -155,14 +158,18 @@ func (w *world) checkWayOut(p *project) (all []finding) {
 	return all
 }
 
+func (w *world) recoverOrStartEmpty(p *project) {
+	input := fields{"name": p.name, "allowEmpty": true}
+	w.send(request{mutation: "recoverProject", input: input, project: p, permits: recoveryPermits | mayEmpty})
+}
+
 // deployAgain takes the next step towards a good version, and says what is still wrong.
 func (w *world) deployAgain(p *project) []finding {
 	applied := w.applied(p)
 	awaitsRecovery := func(a *model.App) bool { return a.ReasonCode().AwaitsRecovery() }
 	switch {
 	case slices.ContainsFunc(appsOf(w.view(), p.name), awaitsRecovery):
-		input := fields{"name": p.name, "allowEmpty": true}
-		w.send(request{mutation: "recoverProject", input: input, project: p, permits: recoveryPermits | mayEmpty})
+		w.recoverOrStartEmpty(p)
 	case applied.Status != model.ProjectDeploying:
 		w.up(p, goodUpdate)
 	}

@@ -98,7 +98,7 @@ func hasServed(v registry.View, a *model.App) bool {
 // passed, its node was drained while a person had it stopped, its lost volume was restored on a drained node, a
 // forgotten node has returned with its former replica, or it waits for an app that cannot run either.
 func (w *world) isHeldUp(v registry.View, p *project, a *model.App) bool {
-	if a.ReasonCode() == model.BecauseFormerReplica && p.may(mayAbandon) {
+	if p.awaitsFormerReplica(a) {
 		return true
 	}
 	volumes := namedVolumes(v, a)
@@ -155,6 +155,9 @@ func checkSettings(p *project, a *model.App, replicas []*program, problems []*mo
 // checkBuild checks that the web app of a project without problems runs the last update.
 func (w *world) checkBuild(p *project, replicas []*program) (all []finding) {
 	for _, r := range replicas {
+		if mode := r.Spec.Env["MODE"]; p.mode != "" && mode != p.mode {
+			all = append(all, p.finding(settingsArrive, "%s has MODE=%s instead of %s", r, mode, p.mode))
+		}
 		if p.build == 0 || r.build.number == p.build {
 			continue
 		}

@@ -90,6 +90,7 @@ func (w *world) down(p *project, variant string) {
 	if variant == "volumes" {
 		granted |= mayEmpty
 	}
+	p.storedMode = "" // the variables may go with the project
 	input := fields{"name": p.name, "volumes": variant == "volumes"}
 	w.send(request{mutation: "removeProject", input: input, project: p, permits: granted})
 }
@@ -133,12 +134,23 @@ func (w *world) setSecret(p *project, _ string) {
 }
 
 // applyVariable replaces the web app, after its migration has run again, as in an update with the same files.
-func (w *world) applyVariable(p *project, _ string) {
-	w.send(request{
-		mutation: "setProjectVariables",
-		input:    fields{"project": p.name, "variables": fields{"MODE": fmt.Sprint(w.requests)}},
+// With again, it deploys the stored value, which a stopped app may have missed.
+func (w *world) applyVariable(p *project, variant string) {
+	if variant != "again" {
+		p.storedMode = fmt.Sprint(w.requests)
+		input := fields{"project": p.name, "variables": fields{"MODE": p.storedMode}}
+		if w.send(request{mutation: "setProjectVariables", input: input}) != accepted {
+			p.storedMode = ""
+		}
+	}
+	input := fields{"project": p.name}
+	result := w.send(request{mutation: "applyProjectVariables", input: input, project: p, permits: mayRerun})
+	w.edit(func() {
+		p.mode = ""
+		if result == accepted && p.build != 0 && !p.may(mayStop) {
+			p.mode = p.storedMode
+		}
 	})
-	w.send(request{mutation: "applyProjectVariables", input: fields{"project": p.name}, project: p, permits: mayRerun})
 }
 
 // removeSecret relies on the refusal of a secret that is in use.

@@ -22,6 +22,7 @@ type world struct {
 	hosts    []*host
 	projects []*project
 	place    snapshottest.Place
+	damage   *damage // nil: all backups can be read
 	tags     *imageTags
 	data     *dataLedger
 	wiki     wiki

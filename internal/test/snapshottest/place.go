@@ -47,6 +47,7 @@ type Place struct {
 	mu           sync.Mutex
 	repositories map[string][]*Snapshot // oldest first
 	made         []*Snapshot
+	unreadable   string // the id of a snapshot
 }
 
 // Made returns all snapshots that were ever made, oldest first. They must not be modified.
@@ -68,6 +69,14 @@ func (p *Place) Find(volume, id string) *Snapshot {
 	return nil
 }
 
+// SetUnreadable hides the snapshot with an id from sessions, as restic leaves out one that it cannot read. The snapshot
+// that was hidden before returns.
+func (p *Place) SetUnreadable(id string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.unreadable = id
+}
+
 // Open starts a session whose requests pass a gate.
 func (p *Place) Open(gate Gate) snapshot.Session { return &session{place: p, gate: gate} }
 
@@ -75,7 +84,7 @@ func (p *Place) list(volume string) (all []*Snapshot, exists bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all, exists = p.repositories[volume]
-	return slices.Clone(all), exists
+	return slices.DeleteFunc(slices.Clone(all), func(s *Snapshot) bool { return s.ID == p.unreadable }), exists
 }
 
 func (p *Place) create(volume string) {
@@ -195,7 +204,7 @@ func (s *session) fetch(ctx context.Context, volume, id string) (*Snapshot, erro
 		return nil, err
 	}
 	found := s.place.Find(volume, id)
-	if found == nil {
+	if readable, _ := s.place.list(volume); !slices.Contains(readable, found) {
 		return nil, fmt.Errorf("backup %s of %s cannot be restored: it does not exist", id, volume)
 	}
 	return found, nil

@@ -6,6 +6,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -26,6 +27,7 @@ var _ backups.Copier = (*Area)(nil)
 
 // Areas are the other areas that this one calls.
 type Areas struct {
+	Fleet    *fleet.Area
 	Volumes  *volumes.Area
 	Backups  *backups.Area
 	Versions Versions

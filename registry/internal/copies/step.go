@@ -188,6 +188,7 @@ func (r *Area) deleteData(v View, w *Writes, o *model.ProjectCopy) string {
 func (r *Area) continueRemoval(v View, w *Writes, o *model.ProjectCopy) error {
 	const reason = "the removal of the copy has completed"
 	if projects.IsInUse(v, o.Name) {
+		r.terminateFoundInstances(v, w, o)
 		return nil
 	}
 	if awaited := r.deleteData(v, w, o); awaited != "" {
@@ -200,6 +201,15 @@ func (r *Area) continueRemoval(v View, w *Writes, o *model.ProjectCopy) error {
 	state.Copies.Delete(v, w, o.Name, reason)
 	state.RecordFormerCopy(w, o, reason)
 	return nil
+}
+
+// terminateFoundInstances ends the instances of a copy that a node has brought back, which belong to no app.
+func (r *Area) terminateFoundInstances(v View, w *Writes, o *model.ProjectCopy) {
+	for i := range v.InstancesIn(model.Unknown) {
+		if project, _ := core.OwnerOf(v, i); project == o.Name {
+			r.uses.Fleet.BeginTermination(v, w, i, "its copy is removed")
+		}
+	}
 }
 
 // IsCopy reports whether a project is the copy of another.

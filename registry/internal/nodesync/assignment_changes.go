@@ -23,6 +23,7 @@ type lastAnswer struct {
 	completeAt time.Time   // when the node gets everything again
 	base       *lastAnswer // what the node still has if this answer is lost; may be nil
 	volatile   map[model.InstanceID]*model.Assignment
+	filters    map[string]filter // of the projects in all answers since the last complete one
 	// Every assignment depends on these.
 	lineage  *state.Lineage // another one after the state was loaded again
 	features []string
@@ -53,6 +54,7 @@ func (r *Area) AssignmentChanges(
 		revision:   v.Head().Revision,
 		completeAt: last.completeAt,
 		volatile:   map[model.InstanceID]*model.Assignment{},
+		filters:    map[string]filter{},
 		lineage:    v.Meta().Lineage,
 		features:   n.Features,
 		drill:      core.IsDrill(v),
@@ -61,9 +63,11 @@ func (r *Area) AssignmentChanges(
 		next.base = new(*base)
 		next.base.base, next.base.completeAt = nil, next.completeAt
 	}
+	maps.Copy(next.filters, last.filters)
 	a, assigned := r.assign(v, n, instances), map[model.InstanceID]bool{}
 	for _, wanted := range a.Instances {
 		assigned[wanted.ID] = true
+		next.filters[wanted.Project] = filterOf(v, wanted.Project)
 		if isVolatile(v, wanted) {
 			next.volatile[wanted.ID] = wanted
 		}
@@ -94,6 +98,11 @@ func (last *lastAnswer) outdated(v View, n *model.Node) (_ []*model.Instance, kn
 	if last == nil || time.Now().After(last.completeAt) ||
 		last.lineage != v.Meta().Lineage || last.drill != core.IsDrill(v) || !slices.Equal(last.features, n.Features) {
 		return nil, false
+	}
+	for project, was := range last.filters {
+		if filterOf(v, project) != was {
+			return nil, false
+		}
 	}
 	ids, known := state.ChangedOn(v, n.UID, last.revision)
 	return instancesWithIDs(v, slices.AppendSeq(ids, maps.Keys(last.volatile))), known

@@ -101,10 +101,16 @@ func (r *Area) applyReport(v View, w *Writes, n *model.Node, part excerpt, resta
 		i, known := r.recognised(v, n, here, m)
 		switch {
 		case known == isFound:
+			i = r.foundOn(n, m, model.InstanceIDOf(next+1))
+			if !restoreFilter(v, w, i, r.recordedFilter(m)) {
+				remove = append(remove, m.Machine)
+				services.freeIDs(m)
+				continue
+			}
 			next++
-			found = append(found, r.foundOn(n, m, model.InstanceIDOf(next)))
-			w.Instance(found[len(found)-1], "found on a node")
-			services.find(found[len(found)-1], m)
+			found = append(found, i)
+			w.Instance(i, "found on a node")
+			services.find(i, m)
 		case known == isElsewhere:
 			r.ignore(n, m, "it belongs to another node")
 		case i == nil || i.Status == model.Terminated:

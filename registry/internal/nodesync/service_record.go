@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
 // serviceRecord is the description of a service that agents store, for a registry that has lost the service. It
@@ -26,6 +27,8 @@ type serviceRecord struct {
 	Reservation model.Reservation `json:"reservation,omitzero"`
 	// AppPath keeps a found instance in its project, and so behind its filter.
 	AppPath string `json:"appPath,omitempty"`
+	// Filter is that of the project, for a registry that has lost the project too.
+	Filter filter `json:"filter,omitzero"`
 	// Registrant keeps a found service within the grants of its node.
 	Registrant *model.Registrant `json:"registrant,omitempty"`
 }
@@ -34,15 +37,16 @@ type serviceRecord struct {
 func recordOf(v View, s *model.Service) string {
 	restart, drain := s.Restart, s.DrainFor
 	var reservation model.Reservation
-	var appPath string
+	var appPath, project string
 	if i := v.AnyInstance(s.InstanceID); i != nil {
 		reservation = model.Reservation{CPUPercent: i.CPUReservation, MemoryMB: i.MemReservationMB}
 		appPath = i.AppPath
+		project, _ = core.OwnerOf(v, i)
 	}
 	text, _ := json.Marshal(serviceRecord{
 		Epoch: v.Meta().Lineage.Label(s.DesiredRevision), Desired: s.Desired, OwnsInstance: s.OwnsInstance,
 		Announced: s.Announced, EnvNames: s.EnvNames, Reservation: reservation, AppPath: appPath,
-		Registrant: s.Registrant,
+		Filter: filterOf(v, project), Registrant: s.Registrant,
 		Service: model.DeployServiceInput{
 			Name: s.Name, DeployURL: s.DeployURL, SHA256: s.SHA256, Command: s.Command, User: s.User, Dir: s.Dir,
 			Port: s.Port, Publish: s.Publish, Checks: s.Checks, StopSignal: s.StopSignal,

@@ -55,7 +55,12 @@ func New(c *core.Core, uses Areas) *Area {
 		Backups:  uses.Backups,
 		Versions: undoVersions{r},
 	})
-	r.copies = copies.New(c, copies.Areas{Volumes: uses.Volumes, Backups: uses.Backups, Versions: copyVersions{r}})
+	r.copies = copies.New(c, copies.Areas{
+		Fleet:    uses.Fleet,
+		Volumes:  uses.Volumes,
+		Backups:  uses.Backups,
+		Versions: copyVersions{r},
+	})
 	return r
 }
 

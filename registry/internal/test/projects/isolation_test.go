@@ -178,3 +178,50 @@ func TestDrill_OrdersNoCertificate(t *testing.T) {
 		Same(t, "the orders", 1, len(f.Orders))
 	})
 }
+
+// forgetNode forgets the first node, and returns a function that brings it back with the instances that it ran.
+func forgetNode(s *Shop) (bringBack func() *model.Node) {
+	n, ran := s.Machines[0], s.Reports[0].Instances
+	s.Lose(0)
+	s.Must(s.ForgetNode(Ctx, "n1"))
+	return func() *model.Node {
+		out, err := s.RegisterNode(Ctx, SameNodeInput(n))
+		WantCode(s.T, err, "")
+		report := model.ReportInstancesInput{UID: n.UID, Incarnation: out.Node.Incarnation, Sequence: s.Sequence + 1}
+		for k, m := range ran {
+			m.Addr = fmt.Sprint("10.213.0.", k+100)
+			report.Instances = append(report.Instances, m)
+		}
+		s.Must(s.ReportInstances(Ctx, report))
+		return out.Node
+	}
+}
+
+func TestFoundInstances_KeepTheFilterOfARemovedProject(t *testing.T) {
+	t.Parallel()
+	InCopiedShop(t, func(t *testing.T, s *Shop) {
+		s.Must(s.Projects().Close(Ctx, "shop"))
+		s.OrderTry(model.CopyProjectInput{})
+		s.AwaitTry("RUNNING")
+		bringBack := forgetNode(s)
+		for _, name := range []string{"try", "shop"} {
+			s.Must(s.Versions().Remove(Ctx, model.RemoveProjectInput{Name: name, Volumes: true}))
+			s.Pass(time.Minute)
+		}
+		s.AwaitTry("gone")
+		Same(t, "the isolated instances", []string{"try", "try"}, isolatedOn(s.Farm.World, t, bringBack()))
+		Same(t, "whether the original is closed", true, s.Projects().Get(Ctx, "shop").Closed)
+	})
+}
+
+func TestCopy_EndsWithItsFoundInstances(t *testing.T) {
+	t.Parallel()
+	InCopiedShop(t, func(t *testing.T, s *Shop) {
+		s.OrderTry(model.CopyProjectInput{})
+		s.AwaitTry("RUNNING")
+		s.Machines[0] = forgetNode(s)()
+		clear(s.Silent)
+		s.Must(s.Versions().Remove(Ctx, model.RemoveProjectInput{Name: "try", Volumes: true}))
+		s.AwaitTry("gone")
+	})
+}

@@ -1,0 +1,52 @@
+package nodesync
+
+import (
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
+)
+
+// filter has the settings of a project that confine its instances.
+type filter struct {
+	Closed   bool `json:"closed,omitempty"`
+	Isolated bool `json:"isolated,omitempty"`
+}
+
+func filterOf(v View, project string) filter {
+	p := core.Projects.Get(v, project)
+	if p == nil {
+		return filter{}
+	}
+	return filter{Closed: p.Closed, Isolated: p.Isolated}
+}
+
+// recordedFilter returns the filter in the records of a machine's services.
+func (r *Area) recordedFilter(m *model.InstanceReportInput) filter {
+	for _, s := range m.Services {
+		if record := r.parseRecord(s.Record, m.ID); record != nil {
+			return record.Filter
+		}
+	}
+	return filter{}
+}
+
+// restoreFilter closes or isolates the project of a found instance again, if the server no longer knows the project.
+// It reports false if the instance cannot stay isolated, because an ordinary project has taken the name.
+func restoreFilter(v View, w *Writes, i *model.Instance, recorded filter) bool {
+	name, _ := core.OwnerOf(v, i)
+	if recorded == (filter{}) || name == model.DefaultProject || core.IsIsolated(v, name) {
+		return true
+	}
+	if core.Projects.Get(v, name) != nil || len(projects.AppsOf(v, name)) > 0 {
+		return !recorded.Isolated
+	}
+	w.Require(func(v View, w *Writes) error {
+		if core.Projects.Get(v, name) != nil { // for another instance of the same report
+			return nil
+		}
+		p := projects.SettingsOf(v, name)
+		p.Closed, p.Isolated = recorded.Closed, recorded.Isolated
+		return core.Projects.Put(w, name, p, nil, "its instance "+string(i.ID)+" was found on a node")
+	})
+	return true
+}

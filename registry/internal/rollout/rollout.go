@@ -133,7 +133,7 @@ func (p *position) retire() (steps []Step) {
 		if r := s.fresh; r != nil && r.Dead {
 			remove(r)
 		}
-		for _, r := range append(s.obsolete(p.Target), s.spare...) {
+		for _, r := range append(s.obsolete(&p.App), s.spare...) {
 			remove(r)
 		}
 		kept := p.keeper(&s)

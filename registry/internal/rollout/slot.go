@@ -55,10 +55,11 @@ func (s *slot) add(a *App, r *Replica) {
 
 // obsolete returns the moving replicas that are no longer needed. One on a silent node stays until its replacement is
 // ready, because it may still serve, or return.
-func (s *slot) obsolete(target int) (done []*Replica) {
-	staying, best := s.staying(), s.bestDrained(target)
+func (s *slot) obsolete(a *App) (done []*Replica) {
+	staying, best := s.staying(), s.bestDrained(a.Target)
 	for _, r := range s.moving {
-		isWorthKeeping := r == best && (r.Ready || len(staying) == 0)
+		mayServe := r.Serving || r.Release == a.Target || r.Release == a.Current
+		isWorthKeeping := r == best && mayServe && (r.Ready || len(staying) == 0)
 		useless := !r.Unreachable && !isWorthKeeping
 		if r.Dead || useless || slices.ContainsFunc(staying, isReady) {
 			done = append(done, r)

@@ -261,3 +261,24 @@ func TestWatchOperations_SendsEachDifferentList(t *testing.T) {
 		Same(s.T, "the lists without repetitions", lists, slices.Compact(slices.Clone(lists)))
 	})
 }
+
+func TestDrain_KeepsNoSupersededReplicaThatCannotServe(t *testing.T) {
+	t.Parallel()
+	InShop(t, []int{4096}, func(t *testing.T, s *Shop) {
+		file := func(command string) model.ApplyProjectInput {
+			in := WithSecret(ShopFile("db @data", "web="+command))
+			in.Apps[1].App.Surge, in.Apps[1].App.StableFor = new(1), new(10*time.Second)
+			return in
+		}
+		SetSecret(t, s.Registry, "shop/pw", "old")
+		s.Up(file("web"))
+		s.Must(s.StopApp(Ctx, "shop/web"))
+		s.Pass(time.Minute)
+		s.Apply(file("web2"))
+		s.Pass(2 * time.Second)
+		s.Must(s.DrainNode(Ctx, model.DrainNodeInput{ID: "n1"}))
+		SetSecret(t, s.Registry, "shop/pw", "new")
+		s.Pass(2 * time.Minute)
+		Same(t, "the ready replicas", 1, s.View().AppAt("shop/web").ReadyReplicas)
+	})
+}

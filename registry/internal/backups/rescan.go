@@ -104,7 +104,8 @@ func (s *rescan) dueVolumes(v View, now time.Time) (names []string) {
 
 // missedRepository returns why a scan has failed that expected backups and has found none, or "".
 func missedRepository(j *model.VolumeJob, result *model.VolumeTaskResult) string {
-	if !j.Volumes[0].ExpectsBackups || len(result.Volumes) == 0 || len(result.Volumes[0].Backups) > 0 {
+	expectsBackups := j.Kind == model.ScanJob && j.Volumes[0].ExpectsBackups // the job of a move may have no volume
+	if !expectsBackups || len(result.Volumes) == 0 || len(result.Volumes[0].Backups) > 0 {
 		return ""
 	}
 	return "the backups of " + j.Volumes[0].Name + " are not at their place: is it mounted?"

@@ -3,6 +3,7 @@ package state
 import (
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"time"
@@ -33,6 +34,7 @@ type Batch struct {
 	sequences     map[string]int64 // new values, only of the sequences that moved
 	memoryMoved   bool             // rows changed that exist only in memory
 	broken        error            // applying a mutation panicked half-way: the batch must be aborted
+	panics        []error          // of nested mutations, whose errors no caller gets
 	unchanged     []string         // ids that AddResult has named
 }
 
@@ -62,13 +64,15 @@ func (b *Batch) durable() bool {
 	return len(b.Changes) > 0 || len(b.requests) > 0 || len(b.audit) > 0 || b.broken != nil
 }
 
+var errPanic = errors.New("panic in a mutation")
+
 // Run applies one mutation on top of the earlier ones. A mutation that fails or panics changes nothing.
 func (b *Batch) Run(actor model.Actor, mutation Mutation) (err error) {
 	w := &Writes{}
 	applying := false
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("panic in a mutation: %v\n%s", p, debug.Stack())
+			err = fmt.Errorf("%w: %v\n%s", errPanic, p, debug.Stack())
 			if applying {
 				b.broken = err
 			}

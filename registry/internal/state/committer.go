@@ -285,6 +285,9 @@ func (c *Committer) commit(ctx context.Context, calls []call) {
 			c.Hooks.Settle(b)
 		}
 	}
+	for _, err := range b.panics {
+		c.Logger.Error("a part of a mutation failed", "err", err)
+	}
 	err := c.write(ctx, b)
 	c.calls.Add(int64(len(calls)))
 	switch {

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -51,7 +52,11 @@ func (w *Writes) Then(m Mutation) { w.add(nested(m)) }
 
 type nested Mutation
 
-func (m nested) apply(b *Batch, actor model.Actor) { _ = b.Run(actor, Mutation(m)) }
+func (m nested) apply(b *Batch, actor model.Actor) {
+	if err := b.Run(actor, Mutation(m)); errors.Is(err, errPanic) {
+		b.panics = append(b.panics, err)
+	}
+}
 
 // ReportMark identifies the newest report of a node that was applied.
 type ReportMark struct {

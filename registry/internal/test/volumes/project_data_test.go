@@ -174,3 +174,19 @@ func TestVerifyVolumeBackup_RunsNoOneShot(t *testing.T) {
 		}
 	})
 }
+
+func TestMoveProject_WithoutVolumes(t *testing.T) {
+	t.Parallel()
+	InFarm(t, nil, func(t *testing.T, f *Farm) {
+		f.AddDataNode(t, 8192)
+		web := DataApp("web")
+		web.App.Volumes = nil
+		f.ApplyDataApps(t, web)
+		f.AddDataNode(t, 4096)
+		_, _, err := f.Backups().MoveProject(Ctx, model.MoveProjectInput{Name: "shop", To: "n2"})
+		WantCode(t, err, "")
+		f.Pass(20 * time.Second)
+		Same(t, "the move", model.MoveSucceeded, f.Backups().ProjectMove(Ctx, "shop").Status)
+		Same(t, "the places", "n2 web", shopPlaces(f))
+	})
+}

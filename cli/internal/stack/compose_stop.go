@@ -100,7 +100,6 @@ func (r *composeStart) start(ctx context.Context, cc *composeCLI, services []str
 		return model.Errorf(model.NotFound, "%s has no container to start: run muster compose up -d", p.name)
 	}
 	apps = p.withRelated(apps, func(chosen, other *liveApp) bool { return chosen.dependencyOn(other) != nil })
-	p.noteEnded(apps)
 	s := p.newStartup(namesOf(apps))
 	s.healthy = r.wait
 	stopped := slices.DeleteFunc(slices.Clone(apps), (*liveApp).mayWrite)
@@ -110,12 +109,14 @@ func (r *composeStart) start(ctx context.Context, cc *composeCLI, services []str
 		err = r.restartWithFiles(ctx, s, mounting, restart)
 		in.Apps = without(in.Apps, restart.Apps)
 	}
+	var started []string
 	if err == nil && len(in.Apps) > 0 {
-		_, err = p.api.StartProject(ctx, in)
+		started, err = p.api.StartProject(ctx, in)
 	}
 	if err != nil {
 		return explainOlderServer(err)
 	}
+	s.noteEnded(apps, started)
 	if err := s.await(ctx, r.seconds); err != nil {
 		return err
 	}
@@ -144,11 +145,19 @@ func (a *liveApp) dependencyOn(other *liveApp) *model.Dependency {
 	return nil
 }
 
-func (p *liveProject) noteEnded(apps []*liveApp) {
+// noteEnded says what happens to the completed ones of some apps. started has the apps that run without a plan.
+func (s *startup) noteEnded(apps []*liveApp, started []string) {
 	for _, a := range apps {
-		if a.Status == model.AppCompleted {
-			p.Notify("note: %s had ended, and runs in a new instance: only the files in its volumes are left", a.service)
+		if a.Status != model.AppCompleted {
+			continue
 		}
+		isPlanned := func(p model.PlannedApp) bool { return p.Name == a.Name && p.Action != model.ActionKeep }
+		if slices.Contains(started, a.Name) || slices.ContainsFunc(s.plan.Apps, isPlanned) {
+			s.Notify("note: %s had ended, and runs in a new instance: only the files in its volumes are left", a.service)
+			continue
+		}
+		s.Notify("note: %s does not run again, because the data may be newer than its code; muster app restart %s "+
+			"runs it", a.service, model.AppPath(a.Project, a.Name))
 	}
 }
 
@@ -196,7 +205,6 @@ func (r *composeRestart) restart(ctx context.Context, cc *composeCLI, services [
 		d := other.dependencyOn(chosen)
 		return !r.alone && d != nil && d.Restart
 	})
-	p.noteEnded(apps)
 	in := model.ProjectAppsInput{Name: p.name, Apps: namesOf(apps), NoDeps: true, Grace: r.grace.duration()}
 	s := p.newStartup(in.Apps)
 	clear(s.running)
@@ -210,17 +218,19 @@ func (r *composeRestart) restart(ctx context.Context, cc *composeCLI, services [
 		return err
 	}
 	mounting := p.withLocalFiles(apps)
-	err = r.flags.consent.interruption().Send(ctx, p.CLI, func(interrupts bool) error {
+	var started []string
+	err = r.flags.consent.interruption().Send(ctx, p.CLI, func(interrupts bool) (err error) {
 		in.InterruptMigration = interrupts
 		if len(mounting) > 0 {
 			return r.restartWithFiles(ctx, s, mounting, in)
 		}
-		_, err := p.api.RestartProject(ctx, in)
+		started, err = p.api.RestartProject(ctx, in)
 		return err
 	})
 	if err != nil {
 		return explainOlderServer(err)
 	}
+	s.noteEnded(apps, started)
 	for _, a := range apps {
 		p.report(a, "Restarting")
 	}

@@ -220,6 +220,9 @@ func (c *change) repeatOneShot(v View, w *Writes, m *member, out *model.PlannedA
 	if !c.runsOneShots || !a.HasCompleted() {
 		return nil
 	}
+	if keepsFiles := m.restores != nil && c.rollbackOf == 0; keepsFiles && isOutdatedMigration(v, a) {
+		return nil
+	}
 	for _, other := range c.members {
 		if other.needs(a.Name) && c.rolled[other.App.Name] {
 			c.repeatRelease(v, w, a, out, "it runs before "+other.App.Name)

@@ -149,7 +149,11 @@ func selectApps(v View, do verb, in model.ProjectAppsInput) ([]*model.App, error
 	if !in.NoDeps {
 		chooseRelated(do, all, chosen)
 	}
-	return slices.DeleteFunc(all, func(a *model.App) bool { return len(in.Apps) > 0 && !chosen[a.Name] }), nil
+	all = slices.DeleteFunc(all, func(a *model.App) bool { return len(in.Apps) > 0 && !chosen[a.Name] })
+	if do == stopVerb {
+		return all, nil
+	}
+	return withoutOutdatedMigrations(v, all), nil
 }
 
 // chooseRelated adds the dependencies to a start, and the dependents that ask for it to a restart.

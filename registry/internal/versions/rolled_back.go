@@ -5,13 +5,18 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/projects"
 )
 
-// skipRolledBackOneShots keeps completed one-shots from running while a project has the code of a rollback. That has
-// not run them either, because an old migration can damage newer data.
+// skipRolledBackOneShots keeps completed one-shots from running while a project has the code of a rollback, or of
+// the time before a failed update. An old migration can damage newer data.
 func (t *target) skipRolledBackOneShots(v View) {
 	ended := slices.DeleteFunc(slices.Clone(t.members), func(m *member) bool { return !m.ended })
-	if len(ended) == 0 || !runsRolledBackCode(v, t.Name) {
+	if len(ended) == 0 {
+		return
+	}
+	isOutdated := func(a *model.App) bool { return isOutdatedMigration(v, a) }
+	if !runsRolledBackCode(v, t.Name) && !slices.ContainsFunc(projects.MembersOf(v, t.Name), isOutdated) {
 		return
 	}
 	t.runsOneShots = false
@@ -22,6 +27,27 @@ func (t *target) skipRolledBackOneShots(v View) {
 		Avoid:       "run one that needs the new values with muster app restart " + t.Name + "/NAME",
 		Acknowledge: "do nothing",
 	})
+}
+
+// withoutOutdatedMigrations leaves out those that would only run because their dependents start.
+func withoutOutdatedMigrations(v View, selected []*model.App) []*model.App {
+	isDependency := map[string]bool{}
+	for _, a := range selected {
+		for _, d := range a.Member.DependsOn {
+			isDependency[d.App] = true
+		}
+	}
+	return slices.DeleteFunc(selected, func(a *model.App) bool { return isDependency[a.Name] && isOutdatedMigration(v, a) })
+}
+
+// isOutdatedMigration reports whether an app is a completed migration, after which a newer one may have run.
+func isOutdatedMigration(v View, a *model.App) bool {
+	if !a.Member.OneShot || !a.HasCompleted() {
+		return false
+	}
+	latest := v.Release(a.ID, a.LatestRelease)
+	hasNewerCode := a.LatestRelease > a.CurrentRelease && latest != nil && latest.RestartOf != a.CurrentRelease
+	return hasNewerCode || runsRolledBackCode(v, a.Project)
 }
 
 // runsRolledBackCode reports whether the last version that has changed the code of a project was a rollback.

@@ -204,3 +204,36 @@ func TestStopProject_ResumesByItself(t *testing.T) {
 		s.Running("db n1")
 	})
 }
+
+func TestRestartProject_RunsAnOutdatedMigrationOnlyByName(t *testing.T) {
+	t.Parallel()
+	for name, outdate := range map[string]func(*Shop){
+		"a failed update": func(s *Shop) {
+			s.Acts["next"] = "fail"
+			s.Apply(ThreeTiers("next", "web2"))
+			s.Reach(model.ProjectFailed, "")
+		},
+		"a rollback": func(s *Shop) {
+			s.Acts["next"] = "exit 0"
+			s.Up(ThreeTiers("next", "web2"))
+			s.Must(s.Versions().Rollback(Ctx, model.RollbackProjectInput{Name: "shop"}))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			InShop(t, []int{4096}, func(t *testing.T, s *Shop) {
+				s.Up(ThreeTiers("migrate", "web"))
+				outdate(s)
+				s.Pass(time.Minute)
+				restart := func(apps ...string) []string {
+					names, _, err := s.Versions().RestartApps(Ctx, model.ProjectAppsInput{Name: "shop", Apps: apps})
+					WantCode(t, err, "")
+					s.Pass(time.Minute)
+					return names
+				}
+				Same(t, "the restarted apps", []string{"db", "web"}, restart())
+				Same(t, "the ready replicas", 1, s.View().AppAt("shop/web").ReadyReplicas)
+				Same(t, "the named app", []string{"migrate"}, restart("migrate"))
+			})
+		})
+	}
+}

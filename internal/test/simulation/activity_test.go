@@ -63,8 +63,11 @@ func versionActivities(p *model.AppliedProject) (all []activity) {
 
 func volumeActivities(v registry.View, p *project) (all []activity) {
 	for j := range v.OpenVolumeJobs() {
+		if j.Kind == model.SendJob || j.Kind == model.ReceiveJob { // parts of a move, which may have no volume
+			continue
+		}
 		o := j.Volumes[0]
-		isPartOfAnother := o.Staged || j.Kind == model.SendJob || j.Kind == model.ReceiveJob
+		isPartOfAnother := o.Staged
 		// The renaming of an abandoned copy waits for a node that may never return, and holds nothing up.
 		if isPartOfAnother || j.Kind == model.SetAsideJob || !strings.HasPrefix(o.Name, p.name+".") {
 			continue

@@ -68,11 +68,12 @@ type life struct {
 func newCluster(t *testing.T, seed uint64, verbose bool) *cluster {
 	c := &cluster{
 		trace: &trace{began: time.Now(), all: verbose}, seed: seed, plan: planOf(seed), root: t.TempDir(), pulses: newPulses(),
-		logger: slog.New(slog.DiscardHandler),
 	}
+	level := slog.LevelWarn
 	if verbose {
-		c.logger = slog.New(slog.NewTextHandler(c.trace, &slog.HandlerOptions{ReplaceAttr: untimed}))
+		level = slog.LevelInfo
 	}
+	c.logger = slog.New(slog.NewTextHandler(c.trace, &slog.HandlerOptions{Level: level, ReplaceAttr: untimed}))
 	c.storm = c.newStorm()
 	c.book = newBook(c)
 	c.note("seed %d: %+v", seed, c.plan)

@@ -95,7 +95,7 @@ func hasServed(v registry.View, a *model.App) bool {
 }
 
 // isHeldUp reports whether an app cannot run for a documented reason: it has no machine, the deadline of a drain has
-// passed, its node was drained while a person had it stopped, its lost volume was restored on a drained node, a
+// passed, its node was drained while a person had it stopped or while its volume was missing there, a
 // forgotten node has returned with its former replica, or it waits for an app that cannot run either.
 func (w *world) isHeldUp(v registry.View, p *project, a *model.App) bool {
 	if p.awaitsFormerReplica(a) {
@@ -114,7 +114,8 @@ func (w *world) isHeldUp(v registry.View, p *project, a *model.App) bool {
 			return true
 		}
 		wasRestoredHere := p.may(mayAbandon) && w.data.lastWrittenOn(name) != w.hostNamed(n.ID)
-		if n.Drain.Done != nil && (wasRestoredHere || p.wasStoppedBefore(*n.Drain.Done)) {
+		lackedVolume := wasRestoredHere || w.hostNamed(n.ID).wasUnmounted
+		if n.Drain.Done != nil && (lackedVolume || p.wasStoppedBefore(*n.Drain.Done)) {
 			return true
 		}
 	}

@@ -64,8 +64,12 @@ func (t *trace) String() string {
 	return fmt.Sprintf("(%d earlier lines)\n%s", t.cut, strings.Join(t.lines, "\n"))
 }
 
-// Write takes a line of a log.
+// Write takes a line of a log. The server survives a panic, so only its log shows one.
 func (t *trace) Write(b []byte) (int, error) {
-	t.note("%s", strings.TrimSpace(string(b)))
+	if line := strings.TrimSpace(string(b)); strings.Contains(line, "panic") {
+		t.fault("%s", line)
+	} else {
+		t.note("%s", line)
+	}
 	return len(b), nil
 }

@@ -113,7 +113,7 @@ func (w *world) cancel(p *project, _ string) {
 		return
 	}
 	for j := range l.View().OpenVolumeJobs() {
-		if strings.HasPrefix(j.Volumes[0].Name, p.name+".") {
+		if len(j.Volumes) > 0 && strings.HasPrefix(j.Volumes[0].Name, p.name+".") {
 			w.send(request{mutation: "cancelVolumeJob", input: fields{"id": j.ID}})
 			return
 		}

@@ -125,7 +125,12 @@ func (w *world) setSecret(p *project, _ string) {
 	p.secrets++
 	value := fmt.Sprint(appSecret, "-", p.secrets)
 	input := fields{"name": p.path("password"), "value": base64.StdEncoding.EncodeToString([]byte(value))}
-	switch w.send(request{mutation: "setSecret", input: input}) {
+	undo := w.applied(p).Undo
+	result := w.send(request{mutation: "setSecret", input: input})
+	if result == accepted && undo != nil && undo.EndedAt == nil {
+		result = unsettled // no app reads it now, and those that the undo brings back get the value of their backup
+	}
+	switch result {
 	case accepted:
 		w.edit(func() { p.secret = value })
 	case unsettled:

@@ -237,3 +237,18 @@ func TestRestartProject_RunsAnOutdatedMigrationOnlyByName(t *testing.T) {
 		})
 	}
 }
+
+func TestApplyVariables_RefusesAFailedVersionThatStillDeploys(t *testing.T) {
+	t.Parallel()
+	InShop(t, []int{4096}, func(t *testing.T, s *Shop) {
+		s.Up(ThreeTiers("migrate", "web"))
+		s.Acts["next"] = "fail"
+		s.Apply(ThreeTiers("next", "web2"))
+		s.Reach(model.ProjectFailed, "")
+		s.Must(s.Versions().RestartApps(Ctx, model.ProjectAppsInput{Name: "shop", Apps: []string{"db"}}))
+		Same(t, "the status", model.ProjectDeploying, s.Applied().Status)
+		_, _, err := s.Versions().ApplyVariables(Ctx, model.ApplyProjectVariablesInput{Project: "shop"}, nil)
+		WantCode(t, err, model.Conflict)
+		s.Has([]string{err.Error()}, "version 2 of shop has failed")
+	})
+}

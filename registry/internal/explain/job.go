@@ -85,7 +85,18 @@ func (w answer) explainRun(j *state.Job, runs []*state.Run, run *state.Run) {
 	w.adviseRun(j, "remove the cause, and run it again: %s")
 }
 
+// adviseRun advises another run, unless one is under way, beside which the server may refuse it.
 func (w answer) adviseRun(j *state.Job, text string) {
+	for _, run := range w.View.RunsOf(j) {
+		if run.EndedAt == nil {
+			w.advise(model.Remedy{
+				Title:   "Show the runs",
+				Text:    fmt.Sprintf("wait for run %d, which is %s: %%s", run.Number, run.Status),
+				Command: "muster job history " + j.Path(),
+			})
+			return
+		}
+	}
 	w.advise(model.Remedy{
 		Title:    "Run the job",
 		Text:     text,

@@ -231,9 +231,11 @@ func HomeNodes(v View, i *model.Instance) map[string][]*model.Node {
 				used[user.NodeUID] = true
 			}
 		}
+		followsID := i.AppPath != "" && i.PinnedNode == "" && isAtHome(v, m.Name)
 		for n := range NodesWithVolumes(v) {
 			has := used[n.UID] || IsOnNode(v, n, m.Name) || DirectoryStatus(v, n, m.Name) != model.VolumePresent
-			if has && !isSuperseded(v, n, m.Name) {
+			isNamesake := has && followsID && !used[n.UID] && IsOtherVolume(v, n, m.Name)
+			if has && !isNamesake && !isSuperseded(v, n, m.Name) {
 				if !seen.SeesNode(n) {
 					n = &model.Node{UID: n.UID, ID: unseenHome, Status: n.Status}
 				}
@@ -242,6 +244,16 @@ func HomeNodes(v View, i *model.Instance) map[string][]*model.Node {
 		}
 	}
 	return homes
+}
+
+// isAtHome reports whether the node on which an app has last used a volume still has that volume, by its id.
+func isAtHome(v View, name string) bool {
+	o := v.VolumeRecord(name)
+	if o == nil || o.VolumeID == "" {
+		return false
+	}
+	n := v.NodeByUID(o.Home)
+	return IsOnNode(v, n, name) && n.Live() && n.VolumeIdentity(name).Found == o.VolumeID
 }
 
 // IsAbandoned reports whether an instance is a replica that a recovery has given up.

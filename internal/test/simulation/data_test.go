@@ -100,6 +100,7 @@ func (l *dataLedger) checkRows(p *program, volume, found string, granted permits
 	state := l.volumes[volume]
 	isChosen := found == "" && granted&mayEmpty != 0
 	var missed *restore
+	var elsewhere []string // ended restores on other machines
 	for _, r := range l.restoresOf(volume) {
 		if slices.Contains(state.usedRestores, r.job.ID) {
 			continue
@@ -112,10 +113,14 @@ func (l *dataLedger) checkRows(p *program, volume, found string, granted permits
 		}
 		if r.job.Ended() && (isHere || r.rows == found) {
 			state.usedRestores = append(state.usedRestores, r.job.ID)
+		} else if r.job.Ended() {
+			elsewhere = append(elsewhere, r.job.ID)
 		}
 	}
 	switch {
-	case found != state.rows && !isChosen:
+	case found != state.rows && isChosen:
+		state.usedRestores = append(state.usedRestores, elsewhere...)
+	case found != state.rows:
 		l.w.report(p.project.finding(writesLast, "%s finds %q in %s, and the last write was %q",
 			p, found, volume, state.rows))
 	case missed != nil && !isChosen:

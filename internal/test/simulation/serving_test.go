@@ -41,7 +41,9 @@ func (w *world) replicasOf(v registry.View, a *model.App) []*program {
 	return slices.DeleteFunc(w.running(a.Project), func(p *program) bool {
 		i := v.Instance(model.InstanceID(p.machine.Instance))
 		isOfCluster := i != nil && v.NodeByUID(i.NodeUID) != nil && v.NodeByUID(i.NodeUID).Status != model.Removed
-		return p.machine.App != a.Name || !p.serves() || !isOfCluster
+		// A forgotten node brings it back as an UNKNOWN instance, which belongs to no app.
+		isWrittenOff := i != nil && i.Status == model.Terminated && i.Desired != model.WantTerminated
+		return p.machine.App != a.Name || !p.serves() || !isOfCluster || isWrittenOff
 	})
 }
 
@@ -100,6 +102,9 @@ func hasServed(v registry.View, a *model.App) bool {
 func (w *world) isHeldUp(v registry.View, p *project, a *model.App) bool {
 	if p.awaitsFormerReplica(a) {
 		return true
+	}
+	if undo := w.applied(p).Undo; undo != nil && undo.EndedAt == nil && w.lacksMachine() {
+		return true // the undo waits for that machine, or for a recovery
 	}
 	volumes := namedVolumes(v, a)
 	for _, name := range volumes {

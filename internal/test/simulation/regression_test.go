@@ -1,0 +1,31 @@
+package simulation_test
+
+import (
+	"testing"
+
+	"github.com/muster-cloud/muster/internal/test/script"
+)
+
+// TestScripts plays overlaps that seeds seldom draw. Each has once broken an invariant.
+func TestScripts(t *testing.T) {
+	for name, c := range map[string]struct {
+		seed  uint64 // decides the size of the cluster
+		steps string
+	}{
+		"a disk brings back the namesake of a volume": {
+			5666, "+0s up shop good; +20s unmount shop home; +20s cordon shop home; +0s down shop volumes; " +
+				"+30s up shop good; +30s unmount shop next; +0s uncordon shop next; +20s down shop keep; +30s up shop good",
+		},
+		"a job has failed, and its next run waits": {
+			5666, "+0s up shop good; +20s job shop run; @run:RUNNING wait shop; +5s reboot shop home; +0s check shop; " +
+				"+0s cordon shop home; +0s job shop run",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			steps, err := script.Parse(c.steps)
+			must(err)
+			simulate(t, c.seed, steps)
+		})
+	}
+}

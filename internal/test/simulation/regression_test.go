@@ -20,6 +20,9 @@ func TestScripts(t *testing.T) {
 			5666, "+0s up shop good; +20s job shop run; @run:RUNNING wait shop; +5s reboot shop home; +0s check shop; " +
 				"+0s cordon shop home; +0s job shop run",
 		},
+		"a project begins during a restore that fails": {
+			5666, "+0s up shop good; +20s down shop volumes; +30s restore shop idle; +0s up shop good",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/backups"
+	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -79,11 +80,13 @@ func (c *change) recordVolumes(v View, applied *model.AppliedProject) {
 
 // isRestored reports whether a volume is named after the project, and comes from a backup that no app has used yet.
 func (c *change) isRestored(v View, name string) bool {
-	o := v.VolumeRecord(name)
-	if o == nil || !strings.HasPrefix(name, c.Name+".") {
+	o := core.ValueOrZero(v.VolumeRecord(name))
+	if o.Declared || o.Owner != "" || !strings.HasPrefix(name, c.Name+".") {
 		return false
 	}
-	return !o.Declared && o.Owner == "" && len(o.Backups) > 0
+	j := claims.RestoreOf(v, name)
+	awaitsRestore := j != nil && j.Kind == model.RestoreJob && len(volumes.HoldingNodes(v, name)) == 0
+	return len(o.Backups) > 0 || awaitsRestore
 }
 
 // boundPath returns the local path for which a volume stands, or "".

@@ -240,6 +240,8 @@ func (e Explainer) replicasVerdict(a *model.App) model.Verdict {
 		return is(a.Status, model.SeverityWarning)
 	case isDegraded:
 		return is(degraded, model.SeverityWarning)
+	case a.CurrentRelease == 0 && a.ReasonCode().LacksRoom() && e.isInterrupted(a): // no deadline ends this after an undo
+		return is("DOWN", model.SeverityCritical)
 	case a.WaitingReplicas > 0:
 		return is("WAITING", model.SeverityWarning)
 	case a.Status == model.AppDeploying:

@@ -282,3 +282,25 @@ func TestDrain_KeepsNoSupersededReplicaThatCannotServe(t *testing.T) {
 		Same(t, "the ready replicas", 1, s.View().AppAt("shop/web").ReadyReplicas)
 	})
 }
+
+func TestUndo_AnAppWithoutRoomAfterwardsIsDown(t *testing.T) {
+	t.Parallel()
+	onSite(t, func(s *site) {
+		WantCode(s.T, s.update("db2", "migrate2", "web3"), "")
+		s.settle()
+		s.Disks.Stalled = model.RenameTask
+		WantCode(s.T, s.undo(), "")
+		s.Pass(10 * time.Second)
+		for _, n := range s.Machines {
+			s.Must(s.DrainNode(Ctx, model.DrainNodeInput{ID: string(n.ID), Deadline: new(time.Second)}))
+		}
+		s.Pass(10 * time.Second)
+		s.Disks.Stalled = ""
+		s.Pass(10 * time.Minute)
+		var all []string
+		for _, p := range s.Problems(Ctx, 10) {
+			all = append(all, string(p.Severity)+" "+p.Summary)
+		}
+		s.Has(all, "CRITICAL app shop/db is DOWN")
+	})
+}

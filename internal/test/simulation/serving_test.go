@@ -128,7 +128,8 @@ func (w *world) isHeldUp(v registry.View, p *project, a *model.App) bool {
 		return true
 	}
 	database := v.AppAt(p.path("db"))
-	waits := a.Member != nil && a.Member.Waits
+	// Without a migration between them, an app that starts waits for the database directly.
+	waits := a.Member != nil && (a.Member.Waits || strings.Contains(a.StatusReason, "waits for db"))
 	return waits && a != database && (database == nil || len(w.replicasOf(v, database)) == 0 || !w.hasRoom())
 }
 

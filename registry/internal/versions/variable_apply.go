@@ -36,9 +36,7 @@ func (r *Area) variablesTarget(
 	}
 	v := r.core.View()
 	applied, live := projects.AppliedOf(v, in.Project), latestVersion(v, in.Project)
-	// The project is still DEPLOYING while an app returns to its former release.
-	hasFailed := func(a *model.App) bool { return v.UnresolvedFailure(a) != nil && a.Desired == model.WantRunning }
-	if applied.Status == model.ProjectFailed || slices.ContainsFunc(projects.MembersOf(v, in.Project), hasFailed) {
+	if hasFailedVersion(v, in.Project) {
 		return nil, model.Errorf(model.Conflict, "version %d of %s has failed, so its files are not live: run muster "+
 			"up, or first muster project rollback %[2]s", applied.Version, in.Project)
 	}

@@ -252,3 +252,17 @@ func TestApplyVariables_RefusesAFailedVersionThatStillDeploys(t *testing.T) {
 		s.Has([]string{err.Error()}, "version 2 of shop has failed")
 	})
 }
+
+func TestApplyVariables_RefusesAVersionThatWasTakenBack(t *testing.T) {
+	t.Parallel()
+	onSite(t, func(s *site) {
+		s.Disks.Failure = "the place is away"
+		in := shopWith("db", "migrate2", "web3")
+		in.Backup = new(true)
+		s.Apply(in)
+		s.Reach(model.ProjectFailed, "the place is away")
+		s.Must(s.Versions().RestartApps(Ctx, model.ProjectAppsInput{Name: "shop", Apps: []string{"db"}}))
+		_, _, err := s.Versions().ApplyVariables(Ctx, model.ApplyProjectVariablesInput{Project: "shop"}, nil)
+		s.Has(err, "its files are not live")
+	})
+}

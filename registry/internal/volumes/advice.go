@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -83,11 +84,29 @@ func backedUpNames(v View, a *model.App) (names []string) {
 	return names
 }
 
+// isOnItsWayBack reports whether a HEALTHY node is putting a volume in place.
+func isOnItsWayBack(v View, name string) bool {
+	j := claims.RestoreOf(v, name)
+	return j != nil && core.ValueOrZero(v.NodeByUID(j.NodeUID)).Status == model.Healthy
+}
+
+// describeSourceOfMove names the copy that a move has set aside, if its new node has never put the volume in place.
+// That copy has the last write. The text is empty, or follows a sentence.
+func describeSourceOfMove(v View, name string) string {
+	j, o := claims.RestoreOf(v, name), v.VolumeRecord(name)
+	if j == nil || j.Kind != model.ReceiveJob || o == nil || len(o.Kept) == 0 {
+		return ""
+	}
+	kept := o.Kept[len(o.Kept)-1]
+	return fmt.Sprintf(". Its move has left the same data on %s, which muster volume export %s reads",
+		kept.Node, kept.Name)
+}
+
 // splitLost returns the lost ones of some volumes, with and without a backup.
 func splitLost(v View, names []string) (saved, unsaved []string) {
 	for _, name := range core.Sorted(names) {
 		switch o := v.VolumeRecord(name); {
-		case WhereLost(v, name) == "" || claims.RestoreOf(v, name) != nil:
+		case WhereLost(v, name) == "" || isOnItsWayBack(v, name):
 		case o != nil && hasBackup(o):
 			saved = append(saved, name)
 		default:

@@ -229,6 +229,7 @@ func whyVolumeLost(v View, a *model.App, i *model.Instance) model.Reason {
 			if len(trueHolders(v, name)) == 0 && whereMissing(v, name) != "" {
 				code = model.BecauseVolumeMissing
 			}
+			where += describeSourceOfMove(v, name)
 			aim := "from a backup"
 			command, emptied := RecoverCommand(v, a, NamesOf(i.Volumes)...)
 			if len(emptied) > 0 {
@@ -259,6 +260,8 @@ func WhereLost(v View, name string) string {
 	switch n := v.NodeByUID(o.Home); {
 	case n == nil:
 		return "was on a node that is gone"
+	case n.Status == model.Unhealthy:
+		return fmt.Sprintf("is on node %s, which is %s", n.ID, n.Status)
 	case n.Live():
 		return "has disappeared from node " + string(n.ID) + ": check that its disk is mounted"
 	default:

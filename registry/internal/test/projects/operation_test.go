@@ -304,3 +304,20 @@ func TestUndo_AnAppWithoutRoomAfterwardsIsDown(t *testing.T) {
 		s.Has(all, "CRITICAL app shop/db is DOWN")
 	})
 }
+
+func TestMove_NamesItsSourceIfTheNewNodeIsLostDuringTheSwitch(t *testing.T) {
+	t.Parallel()
+	onSite(t, func(s *site) {
+		s.Disks.Backups["shop.data"] = nil
+		s.Must(s.ScanVolumeBackups(Ctx, "shop.data"))
+		s.Pass(5 * time.Second)
+		s.Disks.Stalled = model.RenameTask
+		WantCode(s.T, s.moveTo("n2"), "")
+		s.Pass(20 * time.Second)
+		s.Disks.Stalled = ""
+		s.Lose(1)
+		s.Pass(time.Minute)
+		s.Has(s.View().AppAt("shop/db").StatusReason,
+			"UNHEALTHY", "on n1", "muster volume export shop.data.kept-", "--allow-empty")
+	})
+}

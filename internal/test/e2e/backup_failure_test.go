@@ -52,6 +52,7 @@ func TestBackups_TheCommandAfterRunsInEveryCase(t *testing.T) {
 	locked := func() bool { _, err := os.Stat(lock); return err == nil }
 
 	command(t, "mv", s.target+"/notes/config", s.target+"/notes/aside")
+	command(t, "rm", "-r", s.target+"/notes/spare") // from which the backup would repair that
 	command(t, "touch", lock)
 	s.fails("has lost its file config", "volume", "backup", "notes")
 	if locked() {

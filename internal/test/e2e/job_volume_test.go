@@ -9,7 +9,9 @@ import (
 
 // TestProjectData_AJobWaitsForABackupAndMovesAlong starts a run while a backup has paused a writer of its volume.
 func TestProjectData_AJobWaitsForABackupAndMovesAlong(t *testing.T) {
-	s := newMoveSite(t)
+	site := newBackupSite(t, 2)
+	defer site.mountSmallDisk()()
+	s := deployWriters(site)
 	s.createKey()
 	s.mustCLI("job", "create", "shop/count", "--image", "minimal", "--volume", "log:/log:shared", "--volume", "runs:/runs",
 		"--", "sh", "-c", "echo >>/runs/all; echo runs: $(wc -l </runs/all); sleep 3")
@@ -18,6 +20,7 @@ func TestProjectData_AJobWaitsForABackupAndMovesAlong(t *testing.T) {
 		"can read the data of job:shop/count")
 	s.prints("job:shop/count job:blog/read", "volume", "list")
 
+	s.fillSmallDisk() // so that the upload is in the pause, which is otherwise too short to be met
 	if _, err := s.api.BackUpProject(t.Context(), "shop"); err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,12 @@ const appendNumbers = `cd /data; touch log; n=$(wc -l <log)
 while :; do n=$((n+1)); echo $n $RANDOM >>log; for f in $HOT; do head -c 1000000 /dev/urandom >$f; done; sleep 0.3; done`
 
 func newMoveSite(t *testing.T, options ...string) *moveSite {
-	s := &moveSite{backupSite: newBackupSite(t, 2, options...)}
+	return deployWriters(newBackupSite(t, 2, options...))
+}
+
+// deployWriters starts two apps that append to their volumes on the first host.
+func deployWriters(site *backupSite) *moveSite {
+	s := &moveSite{backupSite: site}
 	s.from, s.to = s.light[0], s.light[1]
 	s.mustCLI("node", "cordon", s.to.id())
 	for _, name := range []string{"log", "other"} {

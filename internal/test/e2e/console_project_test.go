@@ -156,7 +156,7 @@ func (u projectUser) storeVariable() {
 	u.paste("Names and values", "STORE=store:8080\nEXTRA=1")
 	u.press("Save")
 	u.shows("tr[data-id=STORE]", "Pending")
-	u.confirm("Remove EXTRA", "next deployment", "Remove")
+	u.confirm("Remove EXTRA", "Apps keep its value", "Remove")
 	u.lacks("tr[data-id=EXTRA]")
 	u.inspect("project-variables")
 	u.press("Edit and deploy", "Show the plan")

@@ -128,7 +128,7 @@ func (w *world) setSecret(p *project, _ string) {
 	undo := w.applied(p).Undo
 	result := w.send(request{mutation: "setSecret", input: input})
 	if result == accepted && undo != nil && undo.EndedAt == nil {
-		result = unsettled // no app reads it now, and those that the undo brings back get the value of their backup
+		result = unsettled // the undo gives its apps the value from the backup
 	}
 	switch result {
 	case accepted:

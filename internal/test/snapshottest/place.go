@@ -69,8 +69,8 @@ func (p *Place) Find(volume, id string) *Snapshot {
 	return nil
 }
 
-// SetUnreadable hides the snapshot with an id from sessions, as restic leaves out one that it cannot read. The snapshot
-// that was hidden before returns.
+// SetUnreadable hides one snapshot from all sessions, the way restic omits a damaged snapshot. Each call replaces the
+// previous choice; an empty id hides nothing.
 func (p *Place) SetUnreadable(id string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

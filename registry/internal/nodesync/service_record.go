@@ -27,7 +27,7 @@ type serviceRecord struct {
 	Reservation model.Reservation `json:"reservation,omitzero"`
 	// AppPath keeps a found instance in its project, and so behind its filter.
 	AppPath string `json:"appPath,omitempty"`
-	// Filter is that of the project, for a registry that has lost the project too.
+	// Filter keeps a found instance closed or isolated if the server no longer knows its project.
 	Filter filter `json:"filter,omitzero"`
 	// Registrant keeps a found service within the grants of its node.
 	Registrant *model.Registrant `json:"registrant,omitempty"`

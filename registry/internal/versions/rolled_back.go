@@ -29,7 +29,7 @@ func (t *target) skipRolledBackOneShots(v View) {
 	})
 }
 
-// withoutOutdatedMigrations leaves out those that would only run because their dependents start.
+// withoutOutdatedMigrations removes each outdated migration on which another selected app depends.
 func withoutOutdatedMigrations(v View, selected []*model.App) []*model.App {
 	isDependency := map[string]bool{}
 	for _, a := range selected {

@@ -100,9 +100,7 @@ func formerWriter(v View, a *model.App, i *model.Instance) string {
 
 // outgoingWriter returns a replica with a mount that its app gives up, or nil.
 func outgoingWriter(v View, a *model.App, writes func(model.VolumeMount) bool) *model.Service {
-	latest := cmp.Or(v.UnresolvedFailure(a), v.Release(a.ID, a.TargetRelease), v.Release(a.ID, a.LatestRelease))
-	mounts := slices.Concat(latest.Spec.Volumes, volumes.OwnMounts(a, latest, 1))
-	if a.Desired != model.WantTerminated && slices.ContainsFunc(mounts, writes) {
+	if slices.ContainsFunc(keptMounts(v, a), writes) {
 		return nil
 	}
 	for s := range v.ReplicasOf(a.ID) {
@@ -111,6 +109,15 @@ func outgoingWriter(v View, a *model.App, writes func(model.VolumeMount) bool) *
 		}
 	}
 	return nil
+}
+
+// keptMounts returns the mounts that were last requested for an app. An app that is being removed has none.
+func keptMounts(v View, a *model.App) []model.VolumeMount {
+	if a.Desired == model.WantTerminated {
+		return nil
+	}
+	latest := cmp.Or(v.UnresolvedFailure(a), v.Release(a.ID, a.TargetRelease), v.Release(a.ID, a.LatestRelease))
+	return slices.Concat(latest.Spec.Volumes, volumes.OwnMounts(a, latest, 1))
 }
 
 // followFirstReplica sets Member.Node of a, which must be a clone, to the node of its first replica.

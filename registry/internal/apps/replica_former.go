@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"iter"
 	"slices"
 	"time"
 
@@ -8,6 +9,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 // whyFormerMayRun returns why a replica that must not run twice can't start yet, or the zero Reason. After the server
@@ -18,7 +21,7 @@ func (r *Area) whyFormerMayRun(v View, release *model.Release, i *model.Instance
 	}
 	for other := range v.InstancesNamed(i.Name) {
 		shares := slices.ContainsFunc(other.Volumes, func(m model.VolumeMount) bool {
-			return slices.Contains(i.Volumes, m) && !claims.IsSetAside(v, other.NodeUID, m.Name)
+			return (slices.Contains(i.Volumes, m) || writesTo(i.Volumes, m)) && !claims.IsSetAside(v, other.NodeUID, m.Name)
 		})
 		mayBreakExclusion := release.Exclusive && other.Status == model.Unknown
 		conflicts := shares || mayBreakExclusion
@@ -26,6 +29,9 @@ func (r *Area) whyFormerMayRun(v View, release *model.Release, i *model.Instance
 			return model.ReasonAbout(model.BecauseFormerReplica, "instance %s has its name, and may be a former "+
 				"replica. To let the app take over, run muster instance terminate %[1]s", string(other.ID))
 		}
+	}
+	if reason := whyOrphanWrites(v, i); reason.Text != "" {
+		return reason
 	}
 	if !v.Holds(model.Restored) {
 		return model.Reason{}
@@ -46,4 +52,52 @@ func (r *Area) whyFormerMayRun(v View, release *model.Release, i *model.Instance
 		}
 	}
 	return model.Reason{}
+}
+
+// whyOrphanWrites names a former replica with another name that writes to the data of a new one. A renamed service
+// leaves such a replica.
+func whyOrphanWrites(v View, i *model.Instance) model.Reason {
+	for _, m := range i.Volumes {
+		if m.ReadOnly {
+			continue
+		}
+		for other := range possibleWriters(v, i, m) {
+			if isOrphanedWriter(v, other, m) {
+				return model.ReasonAbout(model.BecauseFormerReplica, "instance %s, a former replica of %s, still "+
+					"writes to %s. To let the app take over, run muster instance terminate %[1]s",
+					string(other.ID), other.AppPath, m.Name+m.HostPath)
+			}
+		}
+	}
+	return model.Reason{}
+}
+
+// possibleWriters walks the users of a volume. For a host path, it walks the UNKNOWN instances in the project of i.
+func possibleWriters(v View, i *model.Instance, m model.VolumeMount) iter.Seq[*model.Instance] {
+	if m.Name != "" {
+		return state.InstancesWith(v, m.Name)
+	}
+	project, _ := core.OwnerOf(v, i)
+	return state.Where(v.InstancesIn(model.Unknown), func(other *model.Instance) bool {
+		return volumes.IsInProject(other.AppPath, project)
+	})
+}
+
+// isOrphanedWriter reports whether an instance is a former replica that writes to data which its app no longer has.
+func isOrphanedWriter(v View, i *model.Instance, m model.VolumeMount) bool {
+	_, app := core.OwnerOf(v, i)
+	wasReplica := claims.IsReplicaName(&model.App{Name: app}, i.Name) && core.ReplicaIn(v, i) == nil
+	if !wasReplica || !i.Reserved || !writesTo(i.Volumes, m) || claims.IsSetAside(v, i.NodeUID, m.Name) {
+		return false
+	}
+	a := v.AppAt(i.AppPath)
+	return a == nil || !writesTo(keptMounts(v, a), m)
+}
+
+// writesTo reports whether one of the mounts can change files that m shows, at whatever path it is mounted.
+func writesTo(mounts []model.VolumeMount, m model.VolumeMount) bool {
+	return slices.ContainsFunc(mounts, func(o model.VolumeMount) bool {
+		isSameHostPath := o.HostPath != "" && o.HostPath == m.HostPath
+		return !o.ReadOnly && (o.Overlaps(m) || isSameHostPath)
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // filter has the settings of a project that confine its instances.
@@ -34,11 +35,17 @@ func (r *Area) recordedFilter(m *model.InstanceReportInput) filter {
 // It reports false if the instance cannot stay isolated, because an ordinary project has taken the name.
 func restoreFilter(v View, w *Writes, i *model.Instance, recorded filter) bool {
 	name, _ := core.OwnerOf(v, i)
-	if recorded == (filter{}) || name == model.DefaultProject || core.IsIsolated(v, name) {
+	if name == model.DefaultProject || core.IsIsolated(v, name) {
 		return true
 	}
 	if core.Projects.Get(v, name) != nil || len(projects.AppsOf(v, name)) > 0 {
 		return !recorded.Isolated
+	}
+	if state.WasCopy(v, name) { // records of 0.4 have no filter
+		recorded.Isolated = true
+	}
+	if recorded == (filter{}) {
+		return true
 	}
 	w.Require(func(v View, w *Writes) error {
 		if core.Projects.Get(v, name) != nil { // for another instance of the same report

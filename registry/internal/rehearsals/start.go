@@ -182,7 +182,7 @@ func (r *Area) newRehearsal(v View, by model.Principal, project string) *state.R
 		Rehearsal: model.Rehearsal{
 			ID:           fmt.Sprintf("%s.%d", project, number),
 			Project:      project,
-			Copy:         copyName(project, number),
+			Copy:         state.RehearsalCopyName(project, number),
 			Status:       model.RehearsalCopying,
 			Result:       model.RehearsalPending,
 			StatusReason: "backing up " + project,
@@ -200,14 +200,6 @@ func (r *Area) newRehearsal(v View, by model.Principal, project string) *state.R
 			Update:   rand.Text(),
 		},
 	}
-}
-
-func copyName(project string, number int) string {
-	name := fmt.Sprintf("%s-rehearsal%d", project, number)
-	if model.CheckProjectName("", name) != nil {
-		return fmt.Sprintf("rehearsal-x%.6x", sha256.Sum256([]byte(name)))
-	}
-	return name
 }
 
 func (r *Area) copyOrder(v View, o *state.Rehearsal) copies.Order {

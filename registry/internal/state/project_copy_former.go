@@ -49,6 +49,12 @@ func FormerOriginalOf(v View, name string) string {
 	return ""
 }
 
+// WasCopy reports whether a project has the name of an ended copy, a rehearsal or a test restore. v has no scope.
+func WasCopy(v View, name string) bool {
+	isTemporary := rehearsalCopyName.MatchString(name) || strings.HasPrefix(name, TemporaryPrefix(v))
+	return isTemporary || FormerOriginalOf(v, name) != ""
+}
+
 // RecordFormerCopy follows the last changes of a copy, if a user has requested it or its original has a key.
 func RecordFormerCopy(w *Writes, o *model.ProjectCopy, reason string) {
 	w.Require(func(v View, w *Writes) error {

@@ -1,8 +1,10 @@
 package state
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -98,6 +100,18 @@ func OpenRehearsal(v View, project string) *Rehearsal {
 		return all[0]
 	}
 	return nil
+}
+
+// rehearsalCopyName matches the results of RehearsalCopyName.
+var rehearsalCopyName = regexp.MustCompile(`-rehearsal[0-9]+$|^rehearsal-x[0-9a-f]{12}$`)
+
+// RehearsalCopyName returns the name of the project in which a rehearsal runs.
+func RehearsalCopyName(project string, number int) string {
+	name := fmt.Sprintf("%s-rehearsal%d", project, number)
+	if model.CheckProjectName("", name) != nil {
+		return fmt.Sprintf("rehearsal-x%.6x", sha256.Sum256([]byte(name)))
+	}
+	return name
 }
 
 // RehearsalOfCopy returns the rehearsal in progress whose copy a project is, or nil.

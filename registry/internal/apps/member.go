@@ -9,6 +9,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/discovery"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -46,6 +47,7 @@ func observeMember(v View, o *observedApp, l *core.Laps) {
 		o.holdRollout(projects.UnmetDependencies(v, a), l)
 	default:
 		o.observeExits(v)
+		o.awaitRestarted(v, l)
 		o.tolerateChecks(v, l)
 		live := func(r rollout.Replica) bool { return !r.Ending && !isLost(r) }
 		if o.target != nil && !slices.ContainsFunc(o.state.Have, live) {
@@ -85,6 +87,25 @@ func (o *observedApp) observeExits(v View) {
 		}
 	}
 	o.member.finished = len(ended) > 0 && len(ended) == o.app.Replicas
+}
+
+// awaitRestarted lets a rollout wait until a replica that has crashed after its admission is stable again. Otherwise
+// the rollout could complete between two crashes.
+func (o *observedApp) awaitRestarted(v View, l *core.Laps) {
+	for k := range o.state.Have {
+		r := &o.state.Have[k]
+		s := o.services[r.ID]
+		if !r.Serving || r.Ending || !hasCrashedInRollout(o.app, s) || discovery.WhyUnhealthy(v, s) != "" {
+			continue
+		}
+		if !l.Elapsed(r.ID, HealthySince(s), s.StableFor) {
+			r.Ready, o.state.Overdue = false, false
+		}
+	}
+}
+
+func hasCrashedInRollout(a *model.App, s *model.Service) bool {
+	return a != nil && a.RollsOut() && s.Replica.Release == a.TargetRelease && s.Restarts > 0
 }
 
 // hasFailedForGood reports whether the restart policy can't be expected to repair a replica. completed says that the

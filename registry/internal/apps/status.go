@@ -253,7 +253,11 @@ func whyNotReadyOnHealthyNode(v View, s *model.Service, i *model.Instance) strin
 	if _, err := firstEntry(v, s); err != nil {
 		return "its entry cannot be published: " + err.Error()
 	}
-	return cmp.Or(discovery.WhyUnstable(v, s), "it is being published")
+	awaited := "it is being published"
+	if hasCrashedInRollout(v.App(s.Replica.AppID), s) {
+		awaited = "it has crashed, and has to stay healthy for " + s.StableFor.String()
+	}
+	return cmp.Or(discovery.WhyUnstable(v, s), awaited)
 }
 
 func isOneShot(a *model.App) bool { return a != nil && a.Member != nil && a.Member.OneShot }

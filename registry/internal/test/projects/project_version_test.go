@@ -116,6 +116,31 @@ func TestApplyProject_AFailureLeavesDependentsAsTheyAre(t *testing.T) {
 	})
 }
 
+func TestApplyProject_DoesNotCompleteBetweenTwoCrashes(t *testing.T) {
+	t.Parallel()
+	InShop(t, []int{4096}, func(t *testing.T, s *Shop) {
+		acts, restarts := map[string]string{"web-2": "sick"}, map[string]int{}
+		s.Alter = func(_ *model.Node, m *model.InstanceReportInput) {
+			for k, r := range m.Services {
+				name := s.View().Service(r.ID).Name
+				m.Services[k].Restarts = restarts[name]
+				Act(&m.Services[k], acts[name])
+			}
+		}
+		in := ShopFile("web")
+		in.Apps[0].App.Replicas, in.Apps[0].App.StableFor = new(2), new(5*time.Second)
+		s.Apply(in)
+		s.Pass(10 * time.Second)
+		acts, restarts["web-1"] = map[string]string{"web-1": "crash"}, 1
+		s.Pass(10 * time.Second)
+		clear(acts)
+		s.Pass(3 * time.Second)
+		Same(t, "the current release", 0, s.View().AppAt("shop/web").CurrentRelease)
+		s.Has(s.View().AppAt("shop/web").StatusReason, "web-1", "has to stay healthy for 5s")
+		s.Reach(model.ProjectRunning, "")
+	})
+}
+
 func TestApplyProject_RestartsUntilTheDeadline(t *testing.T) {
 	t.Parallel()
 	InShop(t, []int{4096}, func(t *testing.T, s *Shop) {

@@ -85,12 +85,14 @@ func (w *world) limitFor(found []finding) time.Duration {
 }
 
 // checkOperations finds the operations that have not ended. A drain may wait for ever, and so may whatever needs a
-// machine or a former replica that the person has not given up yet.
+// machine, a hidden volume or a former replica that the person has not given up yet.
 func (w *world) checkOperations(p *project) (all []finding) {
 	lacksRoom := w.hasCordon() || slices.ContainsFunc(appsOf(w.view(), p.name), p.awaitsFormerReplica)
 	for _, a := range activitiesOf(w.ctx, w.server(), p) {
 		waitsForRoom := (a.kind == "update" || a.kind == "run" || a.kind == "follow") && lacksRoom
-		if a.kind != "drain" && !waitsForRoom && !w.lacksMachine() {
+		waitsForDisk := a.kind == "run" && w.isHidden(w.view(), p.volume())
+		isHeldUp := waitsForRoom || waitsForDisk || w.lacksMachine()
+		if a.kind != "drain" && !isHeldUp {
 			all = append(all, p.finding(operationsEnd, "%s of %s does not end: %s", a, p.name, a.detail))
 		}
 	}
@@ -144,9 +146,19 @@ func (w *world) homeOf(v registry.View, volume string) *model.Node {
 	if n == nil || w.hostNamed(n.ID).isLost() || n.Status == model.Removed {
 		return nil
 	}
-	h := w.hostNamed(n.ID)
-	if d, _ := volumedir.Read(h.path(volume)); h.wasUnmounted && (d.ID == "" || d.ID != o.VolumeID) {
+	if w.isHidden(v, volume) {
 		return nil
 	}
 	return n
+}
+
+// isHidden reports whether a volume is on a disk that is not mounted, or below the mount point of one that is back.
+func (w *world) isHidden(v registry.View, volume string) bool {
+	o := v.VolumeRecord(volume)
+	if o == nil || v.NodeByUID(o.Home) == nil {
+		return false
+	}
+	h := w.hostNamed(v.NodeByUID(o.Home).ID)
+	d, _ := volumedir.Read(h.path(volume))
+	return h.wasUnmounted && (d.ID == "" || d.ID != o.VolumeID)
 }

@@ -20,6 +20,10 @@ func TestScripts(t *testing.T) {
 			5666, "+0s up shop good; +20s job shop run; @run:RUNNING wait shop; +5s reboot shop home; +0s check shop; " +
 				"+0s cordon shop home; +0s job shop run",
 		},
+		"a run waits for a restored volume that its former disk hides": {
+			7703, "+0s up shop good; +20s up shop good; +0s check shop; +0s unmount shop home; +30s restore shop newest; " +
+				"+0s check shop; +0s unmount shop home; +20s job shop run",
+		},
 		"a project begins during a restore that fails": {
 			5666, "+0s up shop good; +20s down shop volumes; +30s restore shop idle; +0s up shop good",
 		},

@@ -39,7 +39,9 @@ func (r *Area) ReportInstances(ctx context.Context, in model.ReportInstancesInpu
 			return err
 		}
 		n = reportedNode(v, w, n, &in)
-		w.Reported(accepted.mark)
+		mark := accepted.mark
+		mark.AppliedRevision = in.AppliedRevision
+		w.Reported(mark)
 		remove = r.applyReport(v, w, n, part, false)
 		for _, p := range r.participants {
 			p.ApplyReport(w, n, &in)

@@ -152,7 +152,7 @@ func (w *world) homeOf(v registry.View, volume string) *model.Node {
 	return n
 }
 
-// isHidden reports whether a volume is on a disk that is not mounted, or below the mount point of one that is back.
+// isHidden reports whether a node cannot see its volume: the disk is not mounted, or was mounted over the volume.
 func (w *world) isHidden(v registry.View, volume string) bool {
 	o := v.VolumeRecord(volume)
 	if o == nil || v.NodeByUID(o.Home) == nil {

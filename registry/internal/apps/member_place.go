@@ -1,14 +1,11 @@
 package apps
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
-	"github.com/muster-cloud/muster/registry/internal/volumes"
 	"github.com/muster-cloud/muster/registry/scheduler"
 )
 
@@ -71,53 +68,6 @@ func whyPathIsElsewhere(v View, a *model.App, i *model.Instance) string {
 		}
 	}
 	return ""
-}
-
-// formerWriter returns why an applied app has to wait for a volume that it takes over from another app, or "". A
-// database whose service was renamed must not run twice.
-func formerWriter(v View, a *model.App, i *model.Instance) string {
-	if a.Member == nil {
-		return ""
-	}
-	current := v.Release(a.ID, a.CurrentRelease)
-	for _, m := range i.Volumes {
-		if m.ReadOnly {
-			continue
-		}
-		writes := func(o model.VolumeMount) bool { return o.Name == m.Name && o.HostPath == m.HostPath && !o.ReadOnly }
-		if current != nil && slices.ContainsFunc(current.Spec.Volumes, writes) {
-			continue
-		}
-		for _, other := range projects.MembersOf(v, a.Project) {
-			if s := outgoingWriter(v, other, writes); s != nil && other.ID != a.ID {
-				return fmt.Sprintf("%s still writes to %s. Unless it is ending, run muster app stop %s",
-					s.Name, m.Name+m.HostPath, core.AppPath(other))
-			}
-		}
-	}
-	return ""
-}
-
-// outgoingWriter returns a replica with a mount that its app gives up, or nil.
-func outgoingWriter(v View, a *model.App, writes func(model.VolumeMount) bool) *model.Service {
-	if slices.ContainsFunc(keptMounts(v, a), writes) {
-		return nil
-	}
-	for s := range v.ReplicasOf(a.ID) {
-		if !s.Gone() && !s.Replica.Abandoned && slices.ContainsFunc(v.AnyInstance(s.InstanceID).Volumes, writes) {
-			return s
-		}
-	}
-	return nil
-}
-
-// keptMounts returns the mounts that were last requested for an app. An app that is being removed has none.
-func keptMounts(v View, a *model.App) []model.VolumeMount {
-	if a.Desired == model.WantTerminated {
-		return nil
-	}
-	latest := cmp.Or(v.UnresolvedFailure(a), v.Release(a.ID, a.TargetRelease), v.Release(a.ID, a.LatestRelease))
-	return slices.Concat(latest.Spec.Volumes, volumes.OwnMounts(a, latest, 1))
 }
 
 // followFirstReplica sets Member.Node of a, which must be a clone, to the node of its first replica.

@@ -1,6 +1,8 @@
 package apps
 
 import (
+	"cmp"
+	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -9,6 +11,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -94,10 +97,59 @@ func isOrphanedWriter(v View, i *model.Instance, m model.VolumeMount) bool {
 	return a == nil || !writesTo(keptMounts(v, a), m)
 }
 
+// formerWriter returns why an applied app has to wait for a volume that it takes over from another app, or "". A
+// database whose service was renamed must not run twice.
+func formerWriter(v View, a *model.App, i *model.Instance) string {
+	if a.Member == nil {
+		return ""
+	}
+	current := v.Release(a.ID, a.CurrentRelease)
+	for _, m := range i.Volumes {
+		if m.ReadOnly {
+			continue
+		}
+		if current != nil && writesTo(current.Spec.Volumes, m) {
+			continue
+		}
+		for _, other := range projects.MembersOf(v, a.Project) {
+			if s := outgoingWriter(v, other, m); s != nil && other.ID != a.ID {
+				return fmt.Sprintf("%s still writes to %s. Unless it is ending, run muster app stop %s",
+					s.Name, m.Name+m.HostPath, core.AppPath(other))
+			}
+		}
+	}
+	return ""
+}
+
+// outgoingWriter returns a replica that writes to the files of m although its app gives them up, or nil.
+func outgoingWriter(v View, a *model.App, m model.VolumeMount) *model.Service {
+	if writesTo(keptMounts(v, a), m) {
+		return nil
+	}
+	for s := range v.ReplicasOf(a.ID) {
+		if !s.Gone() && !s.Replica.Abandoned && writesTo(v.AnyInstance(s.InstanceID).Volumes, m) {
+			return s
+		}
+	}
+	return nil
+}
+
+// keptMounts returns the mounts that were last requested for an app. An app that is being removed has none.
+func keptMounts(v View, a *model.App) []model.VolumeMount {
+	if a.Desired == model.WantTerminated {
+		return nil
+	}
+	latest := cmp.Or(v.UnresolvedFailure(a), v.Release(a.ID, a.TargetRelease), v.Release(a.ID, a.LatestRelease))
+	return slices.Concat(latest.Spec.Volumes, volumes.OwnMounts(a, latest, 1))
+}
+
 // writesTo reports whether one of the mounts can change files that m shows, at whatever path it is mounted.
 func writesTo(mounts []model.VolumeMount, m model.VolumeMount) bool {
 	return slices.ContainsFunc(mounts, func(o model.VolumeMount) bool {
-		isSameHostPath := o.HostPath != "" && o.HostPath == m.HostPath
-		return !o.ReadOnly && (o.Overlaps(m) || isSameHostPath)
+		return !o.ReadOnly && (o.Overlaps(m) || hostPathsOverlap(o.HostPath, m.HostPath))
 	})
+}
+
+func hostPathsOverlap(a, b string) bool {
+	return a != "" && b != "" && (model.Within(a, b) || model.Within(b, a))
 }

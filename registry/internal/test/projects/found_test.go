@@ -110,6 +110,7 @@ func TestFoundReplica_KeepsASuccessorFromItsData(t *testing.T) {
 	for name, c := range map[string]struct{ before, after model.ApplyProjectInput }{
 		"a renamed service":        {ShopFile("db @data"), ShopFile("next @data")},
 		"one with a host path":     {ShopFile("db /srv"), ShopFile("next /srv")},
+		"one with a nested path":   {ShopFile("db /srv/db"), ShopFile("next /srv")},
 		"a volume at another path": {ShopFile("db @data"), remounted},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -163,6 +163,9 @@ type Replica struct {
 	// Serving reports that the replica has been healthy for StableFor once. Before that, it gets requests only
 	// if it is Open.
 	Serving bool `json:"serving"`
+	// Unconfirmed reports that its node has not reported since the replica became Serving in a rollout. It may only
+	// seem stable because the report of a crash was lost. It is not part of the API.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 	// Forwarded reports that the agent has added the replica to the fixed port of its app.
 	Forwarded bool `json:"forwarded,omitempty"`
 	// Flapped is the reason why the replica stopped being healthy before it was Serving.

@@ -100,21 +100,8 @@ func (o *observedApp) awaitRestarted(v View, l *core.Laps) {
 		}
 		if !l.Elapsed(r.ID, HealthySince(s), s.StableFor) {
 			r.Ready, o.state.Overdue = false, false
-		} else if !isAdmissionConfirmed(v, s) {
-			r.Ready = false
-			l.Next = min(cmp.Or(l.Next, confirmationPoll), confirmationPoll)
 		}
 	}
-}
-
-// confirmationPoll is how often an app looks for the report that confirms an admission. Such a report changes no
-// object, so it wakes no app.
-const confirmationPoll = 250 * time.Millisecond
-
-// isAdmissionConfirmed reports whether the node of a replica has reported since it learned of the admission. Until
-// then, the replica may only seem stable because the report of its next crash was lost.
-func isAdmissionConfirmed(v View, s *model.Service) bool {
-	return v.Allocation(v.AnyInstance(s.InstanceID).NodeUID).AppliedRevision >= s.DesiredRevision
 }
 
 func hasCrashedInRollout(a *model.App, s *model.Service) bool {

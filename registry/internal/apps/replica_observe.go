@@ -185,7 +185,7 @@ func observeReplica(v View, s *model.Service, i *model.Instance, l *core.Laps) r
 		out.Stable = l.Elapsed(out.ID, HealthySince(s), s.StableFor)
 	}
 	isPublished := len(s.RegisterWhenStable) == 0 || v.HasEntries(s.ID)
-	out.Ready = isPublished && discovery.WhyUnstable(v, s) == ""
+	out.Ready = isPublished && !s.Replica.Unconfirmed && discovery.WhyUnstable(v, s) == ""
 	return out
 }
 

@@ -254,7 +254,9 @@ func whyNotReadyOnHealthyNode(v View, s *model.Service, i *model.Instance) strin
 		return "its entry cannot be published: " + err.Error()
 	}
 	awaited := "it is being published"
-	if hasCrashedInRollout(v.App(s.Replica.AppID), s) {
+	if s.Replica.Unconfirmed {
+		awaited = "its node has to confirm that it is still healthy"
+	} else if hasCrashedInRollout(v.App(s.Replica.AppID), s) {
 		awaited = "it has crashed, and has to stay healthy for " + s.StableFor.String()
 	}
 	return cmp.Or(discovery.WhyUnstable(v, s), awaited)

@@ -164,8 +164,10 @@ func admit(w *Writes, o *observedApp, steps []rollout.Step) {
 		} else if o.tolerated[step.ID] {
 			reason = "it gets requests although it is unhealthy, because its failing checks have never passed"
 		}
-		w.AssignService(next, reason)
 		isOfTarget := release != nil && release.Number == next.Replica.Release
+		provesRelease := isOfTarget && o.app.RollsOut() && !o.tolerated[step.ID]
+		next.Replica.Unconfirmed = provesRelease && next.StableFor > 0
+		w.AssignService(next, reason)
 		if isOfTarget && release.Spec.SHA256 == "" && next.SHA256 != "" {
 			release = release.Clone()
 			release.Spec.SHA256 = next.SHA256

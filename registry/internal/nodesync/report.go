@@ -39,9 +39,7 @@ func (r *Area) ReportInstances(ctx context.Context, in model.ReportInstancesInpu
 			return err
 		}
 		n = reportedNode(v, w, n, &in)
-		mark := accepted.mark
-		mark.AppliedRevision = in.AppliedRevision
-		w.Reported(mark)
+		w.Reported(accepted.mark)
 		remove = r.applyReport(v, w, n, part, false)
 		for _, p := range r.participants {
 			p.ApplyReport(w, n, &in)
@@ -98,6 +96,7 @@ func (r *Area) applyReport(v View, w *Writes, n *model.Node, part excerpt, resta
 	next := v.Meta().Sequences[model.InstanceSequence]
 	var found []*model.Instance
 	services := r.newFinder(v, w, n, part.instances)
+	applied := r.applied(v, n, in)
 	for k := range in.Instances {
 		m := &in.Instances[k]
 		i, known := r.recognised(v, n, here, m)
@@ -123,14 +122,14 @@ func (r *Area) applyReport(v View, w *Writes, n *model.Node, part excerpt, resta
 			i = renamed(w, r.caughtUp(v, w, i, m), m)
 			r.observe(w, n, i, m)
 			services.find(i, m)
-			services.observe(i, m)
+			services.observe(i, m, applied)
 			services.missRemoved(i, m, in)
 		}
 	}
 	if len(found) > 0 {
 		r.makeRoom(v, w, n, found, reported)
 	}
-	applied, there := r.applied(v, n, in), servicesIn(in)
+	there := servicesIn(in)
 	for _, i := range part.instances {
 		ends := r.endServices(v, w, i,
 			func(s *model.Service) bool { return !there[s.ProcessID()] && applied(s.DesiredRevision) })

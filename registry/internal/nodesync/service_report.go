@@ -17,8 +17,9 @@ import (
 )
 
 // observe updates an instance's services from a report about a running machine. In all other cases their status follows
-// from that of the instance. An instance that restarts may have two machines while the former one drains.
-func (f *finder) observe(i *model.Instance, m *model.InstanceReportInput) {
+// from that of the instance. An instance that restarts may have two machines while the former one drains. applied says
+// whether the agent knew the assignments of a revision.
+func (f *finder) observe(i *model.Instance, m *model.InstanceReportInput, applied func(revision int64) bool) {
 	runs := m.Status == model.Running && reportedStatus(i, m) == model.Running && i.Desired == model.WantRunning
 	for k := range m.Services {
 		s := f.present[m.Services[k].ID]
@@ -31,7 +32,7 @@ func (f *finder) observe(i *model.Instance, m *model.InstanceReportInput) {
 		}
 		s = f.caughtUp(s, m, &m.Services[k])
 		if runs {
-			f.r.observeService(f.w, i, s, &m.Services[k])
+			f.r.observeService(f.w, i, s, &m.Services[k], applied(s.DesiredRevision))
 		}
 	}
 }
@@ -79,8 +80,11 @@ func (r *Area) endServices(v View, w *Writes, i *model.Instance, gone func(*mode
 	return ends
 }
 
-// observeService updates a service from the report about its present generation.
-func (r *Area) observeService(w *Writes, i *model.Instance, s *model.Service, m *model.ServiceReportInput) {
+// observeService updates a service from the report about its present generation. isFresh: the agent made the report
+// after it had received the service's latest assignment.
+func (r *Area) observeService(
+	w *Writes, i *model.Instance, s *model.Service, m *model.ServiceReportInput, isFresh bool,
+) {
 	if m.Generation != s.Generation || !observable(m.Status) {
 		return // the agent has not applied the desired state yet, or has not noticed that the instance runs
 	}
@@ -123,6 +127,9 @@ func (r *Area) observeService(w *Writes, i *model.Instance, s *model.Service, m 
 		next.EndedAt = &now
 	}
 	next.Replica = observedReplica(s, next, m, now)
+	if isFresh && next.Replica != nil {
+		next.Replica.Unconfirmed = false
+	}
 	if apps.IsFinishedTask(r.View(), next) {
 		next.Health, next.HealthReason = model.HealthUnknown, ""
 	}

@@ -20,8 +20,6 @@ type Allocation struct {
 	DesiredRevision int64
 	// The newest applied report. Older ones are ignored.
 	ReportIncarnation, ReportSequence int64
-	// AppliedRevision is the DesiredRevision that the agent had when it made that report.
-	AppliedRevision int64
 
 	rank       []byte // key of the index byFree; nil: the node takes no new instances
 	lostChange int64  // the newest revision for which ChangedOn lacks the instance

@@ -62,7 +62,6 @@ func (m nested) apply(b *Batch, actor model.Actor) {
 type ReportMark struct {
 	UID                   model.NodeUID
 	Incarnation, Sequence int64
-	AppliedRevision       int64
 }
 
 // Reported records which report of a node was applied. It counts as a heartbeat.
@@ -70,7 +69,6 @@ func (w *Writes) Reported(m ReportMark) {
 	w.add(stepFunc(func(b *Batch) {
 		u := *b.View.Allocation(m.UID)
 		u.ReportIncarnation, u.ReportSequence = m.Incarnation, m.Sequence
-		u.AppliedRevision = m.AppliedRevision
 		b.allocate(&u)
 		b.heard = append(b.heard, u.uid)
 		b.memoryMoved = true

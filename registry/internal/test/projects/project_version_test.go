@@ -141,16 +141,20 @@ func TestApplyProject_DoesNotCompleteBetweenTwoCrashes(t *testing.T) {
 	})
 }
 
-func TestApplyProject_DoesNotTakeSilenceAfterACrashForHealth(t *testing.T) {
+func TestApplyProject_DoesNotTakeSilenceForHealth(t *testing.T) {
 	t.Parallel()
-	for then, current := range map[string]int{"crash": 1, "": 2} {
+	for _, c := range []struct {
+		knownCrashes int
+		then         string
+		current      int
+	}{{0, "crash", 1}, {0, "", 2}, {1, "crash", 1}, {1, "", 2}} {
 		InShop(t, []int{4096}, func(t *testing.T, s *Shop) {
 			s.Up(ShopFile("web"))
 			act := s.Alter
 			s.Alter = func(n *model.Node, m *model.InstanceReportInput) {
 				act(n, m)
 				for k, r := range m.Services {
-					m.Services[k].Restarts = s.View().Service(r.ID).Replica.Release - 1
+					m.Services[k].Restarts = c.knownCrashes * (s.View().Service(r.ID).Replica.Release - 1)
 				}
 			}
 			in := ShopFile("web=web2")
@@ -158,11 +162,11 @@ func TestApplyProject_DoesNotTakeSilenceAfterACrashForHealth(t *testing.T) {
 			s.Apply(in)
 			s.Pass(5 * time.Second)
 			s.Started("web web2")
-			s.Silent[s.Machines[0].UID], s.Acts["web2"] = true, then
+			s.Silent[s.Machines[0].UID], s.Acts["web2"] = true, c.then
 			s.Pass(15 * time.Second)
 			clear(s.Silent)
 			s.Pass(time.Minute)
-			Same(t, "the current release after "+then, current, s.View().AppAt("shop/web").CurrentRelease)
+			Same(t, fmt.Sprintf("the current release with %+v", c), c.current, s.View().AppAt("shop/web").CurrentRelease)
 		})
 	}
 }

@@ -253,7 +253,17 @@ func isRequested(s *model.Service) bool { return strings.HasPrefix(s.Name, "s-")
 // judgeIdle judges that a cluster that has settled does nothing: no change but
 // that something has had its time.
 func (c *cluster) judgeIdle(since int64) {
+	// A replica with a fixed port waits for the node of its predecessor until that is garbage-collected. Then its reason
+	// names the other nodes too.
+	collected := map[model.AppID]bool{}
 	for _, row := range c.book.since(since) {
+		if s := row.Service; row.Deleted && s != nil && s.Replica != nil {
+			collected[s.Replica.AppID] = true
+		}
+		if a := row.App; a != nil && collected[a.ID] && row.Status == row.PreviousStatus && a.Reason().Code.LacksRoom() {
+			delete(collected, a.ID)
+			continue
+		}
 		if !row.Deleted && row.PreviousStatus != string(model.Pending) {
 			c.fault("an idle cluster makes change %d: %s is %s: %s", row.Revision, row.ObjectID, row.Status, row.Reason)
 		}

@@ -31,12 +31,16 @@ func (r *Area) judgeCopy(
 	decided = true
 	r.apps.Stopwatches.Observe(model.AppID(j.ID), func(l *core.Laps) {
 		originals := projects.MembersOf(v, c.CopyOf)
+		noRoom := whyCopyHasNoRoom(v, c, l)
 		for _, a := range projects.InOrder(projects.MembersOf(v, c.Name)) {
 			k := slices.IndexFunc(originals, func(o *model.App) bool { return o.Name == a.Name })
 			if k < 0 || !slices.Contains(c.Only, a.Name) {
 				continue
 			}
 			result, known := judgeCopiedApp(v, a, l)
+			if !known && result.untested && noRoom != "" {
+				result.failure, known = noRoom, true
+			}
 			result.original = originals[k]
 			all = append(all, result)
 			decided = decided && known
@@ -48,6 +52,17 @@ func (r *Area) judgeCopy(
 		}
 	}
 	return all, decided
+}
+
+// whyCopyHasNoRoom returns the reason of an app that still waits for room after its deadline, or "". A first rollout
+// does not fail for that, so the test would last until the copy expires.
+func whyCopyHasNoRoom(v View, c *model.ProjectCopy, l *core.Laps) string {
+	for _, a := range projects.MembersOf(v, c.Name) {
+		if a.Reason().Code.LacksRoom() && l.Elapsed("room for "+string(a.ID), a.CreatedAt, a.Rollout.Deadline) {
+			return a.StatusReason
+		}
+	}
+	return ""
 }
 
 // judgeCopiedApp judges an app by its replicas, because a first rollout tolerates checks that fail. Crashes are left to

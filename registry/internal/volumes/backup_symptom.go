@@ -28,7 +28,7 @@ func BackupSymptoms(v View, now time.Time, hasKey bool) (found []state.Symptom) 
 			s.Summary = summary
 			s.Node = o.Home
 			s.Cause = placeCause(health.Backups, o.Name)
-			s.Remedies = []model.Remedy{backUpRemedy(o, hasKey)}
+			s.Remedies = []model.Remedy{backUpRemedy(v, o, hasKey)}
 			found = append(found, s)
 		}
 		if hasFailedTest(o) {
@@ -46,7 +46,7 @@ func BackupSymptoms(v View, now time.Time, hasKey bool) (found []state.Symptom) 
 func failedTestSymptom(v View, o *model.VolumeRecord, hasKey bool) state.Symptom {
 	s := symptomOf(v, o, model.VolumeBackupUnverified, o.Verification.At, o.Verification.Reason)
 	s.Summary = "the backup of the volume " + o.Name + " could not be restored"
-	s.Remedies = []model.Remedy{backUpRemedy(o, hasKey), {
+	s.Remedies = []model.Remedy{backUpRemedy(v, o, hasKey), {
 		Title:    "Verify " + o.Name,
 		Text:     "then test the backup again: %s",
 		Command:  "muster volume verify " + o.Name,
@@ -54,6 +54,9 @@ func failedTestSymptom(v View, o *model.VolumeRecord, hasKey bool) state.Symptom
 	}}
 	if o.Verification.Unreadable && hasKey {
 		s.Remedies[0] = RepairRemedy(v, o.Name)
+	}
+	if WhereLost(v, o.Name) != "" {
+		s.Remedies[1].Mutation = "" // it would test the same backup again
 	}
 	return s
 }
@@ -74,6 +77,7 @@ func RepairRemedy(v View, name string) model.Remedy {
 	}
 	if WhereLost(v, name) != "" {
 		r.Text = "bring the volume back, if need be from an older backup, and then " + r.Text
+		r.Mutation = "" // it would be refused
 	} else if !CanRepair(v, name) {
 		r.Text = "upgrade the agent of its node, and then " + r.Text
 	}
@@ -128,12 +132,19 @@ func symptomOf(v View, o *model.VolumeRecord, name model.ConditionName, since ti
 	}
 }
 
-func backUpRemedy(o *model.VolumeRecord, hasKey bool) model.Remedy {
+func backUpRemedy(v View, o *model.VolumeRecord, hasKey bool) model.Remedy {
 	if !hasKey {
 		return model.Remedy{
 			Title:   "Create the key",
 			Text:    "create the key, and keep it outside of the cluster: %s",
 			Command: "muster volume key create",
+		}
+	}
+	if WhereLost(v, o.Name) != "" {
+		return model.Remedy{
+			Title:   "Back up " + o.Name,
+			Text:    "bring the volume back, and then back it up: %s",
+			Command: "muster volume backup " + o.Name,
 		}
 	}
 	return model.Remedy{

@@ -256,7 +256,11 @@ func (c *cluster) judgeIdle(since int64) {
 	// A replica with a fixed port waits for the node of its predecessor until that is garbage-collected. Then its reason
 	// names the other nodes too.
 	collected := map[model.AppID]bool{}
+	expired := map[string]bool{} // the summaries of the problems that follow the end of a wait in the queue
 	for _, row := range c.book.since(since) {
+		if row.PreviousStatus == string(model.Pending) {
+			expired["instance "+row.ObjectID+" is "+row.Status] = true
+		}
 		if s := row.Service; row.Deleted && s != nil && s.Replica != nil {
 			collected[s.Replica.AppID] = true
 		}
@@ -264,7 +268,7 @@ func (c *cluster) judgeIdle(since int64) {
 			delete(collected, a.ID)
 			continue
 		}
-		if !row.Deleted && row.PreviousStatus != string(model.Pending) {
+		if !row.Deleted && !expired[row.Reason] && row.PreviousStatus != string(model.Pending) {
 			c.fault("an idle cluster makes change %d: %s is %s: %s", row.Revision, row.ObjectID, row.Status, row.Reason)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"path"
 	"slices"
 	"time"
 
@@ -94,7 +95,7 @@ func isOrphanedWriter(v View, i *model.Instance, m model.VolumeMount) bool {
 		return false
 	}
 	a := v.AppAt(i.AppPath)
-	return a == nil || !writesTo(keptMounts(v, a), m)
+	return a == nil || givesUp(i.Volumes, keptMounts(v, a), m)
 }
 
 // formerWriter returns why an applied app has to wait for a volume that it takes over from another app, or "". A
@@ -108,7 +109,7 @@ func formerWriter(v View, a *model.App, i *model.Instance) string {
 		if m.ReadOnly {
 			continue
 		}
-		if current != nil && writesTo(current.Spec.Volumes, m) {
+		if current != nil && covers(current.Spec.Volumes, m) {
 			continue
 		}
 		for _, other := range projects.MembersOf(v, a.Project) {
@@ -123,11 +124,12 @@ func formerWriter(v View, a *model.App, i *model.Instance) string {
 
 // outgoingWriter returns a replica that writes to the files of m although its app gives them up, or nil.
 func outgoingWriter(v View, a *model.App, m model.VolumeMount) *model.Service {
-	if writesTo(keptMounts(v, a), m) {
+	kept := keptMounts(v, a)
+	if covers(kept, m) {
 		return nil
 	}
 	for s := range v.ReplicasOf(a.ID) {
-		if !s.Gone() && !s.Replica.Abandoned && writesTo(v.AnyInstance(s.InstanceID).Volumes, m) {
+		if !s.Gone() && !s.Replica.Abandoned && givesUp(v.AnyInstance(s.InstanceID).Volumes, kept, m) {
 			return s
 		}
 	}
@@ -141,6 +143,20 @@ func keptMounts(v View, a *model.App) []model.VolumeMount {
 	}
 	latest := cmp.Or(v.UnresolvedFailure(a), v.Release(a.ID, a.TargetRelease), v.Release(a.ID, a.LatestRelease))
 	return slices.Concat(latest.Spec.Volumes, volumes.OwnMounts(a, latest, 1))
+}
+
+// givesUp reports whether the former mounts write to files of m that the kept ones do not.
+func givesUp(former, kept []model.VolumeMount, m model.VolumeMount) bool {
+	dropped := slices.DeleteFunc(slices.Clone(former), func(o model.VolumeMount) bool { return covers(kept, o) })
+	return writesTo(dropped, m) && !covers(kept, m)
+}
+
+// covers reports whether one of the mounts can change all files that m shows.
+func covers(mounts []model.VolumeMount, m model.VolumeMount) bool {
+	source := func(o model.VolumeMount) string { return path.Join("/", o.HostPath, o.Subpath) }
+	return slices.ContainsFunc(mounts, func(o model.VolumeMount) bool {
+		return writesTo([]model.VolumeMount{o}, m) && model.Within(source(m), source(o))
+	})
 }
 
 // writesTo reports whether one of the mounts can change files that m shows, at whatever path it is mounted.

@@ -3,6 +3,7 @@ package projects_test
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -111,6 +112,7 @@ func TestFoundReplica_KeepsASuccessorFromItsData(t *testing.T) {
 		"a renamed service":        {ShopFile("db @data"), ShopFile("next @data")},
 		"one with a host path":     {ShopFile("db /srv"), ShopFile("next /srv")},
 		"one with a nested path":   {ShopFile("db /srv/db"), ShopFile("next /srv")},
+		"a part of the path stays": {ShopFile("db /srv/db"), ShopFile("next /srv/db", "db /srv/db/logs")},
 		"a volume at another path": {ShopFile("db @data"), remounted},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -132,7 +134,7 @@ func TestFoundReplica_KeepsASuccessorFromItsData(t *testing.T) {
 				Same(t, "the reason", model.BecauseFormerReplica, reason.Code)
 				s.Must(s.TerminateInstance(Ctx, model.InstanceID(reason.Subject)))
 				s.Pass(15 * time.Second)
-				s.Started("next")
+				Same(t, "whether next has started", true, slices.Contains(s.Starts, "next"))
 			})
 		})
 	}

@@ -151,6 +151,8 @@ type VolumeBackup struct {
 	UploadedInPause bool `json:"uploadedInPause,omitempty"`
 	// Damaged reports that some of its data is lost at the place.
 	Damaged bool `json:"damaged,omitempty"`
+	// MayBeDeleted reports that a later backup has ended without a report, and no node has listed this one since.
+	MayBeDeleted bool `json:"mayBeDeleted,omitempty"`
 }
 
 // VolumeRecord describes a volume that belongs to an app or has backups. It outlasts the volume and its node.

@@ -161,6 +161,7 @@ func (w *world) checkBackups(p *project) (all []finding) {
 		}
 		for _, b := range o.Backups {
 			switch s := w.place.Find(o.Name, b.ID); {
+			case s == nil && b.MayBeDeleted && !w.hasRoom(): // only a node can list or restore it
 			case s == nil:
 				all = append(all, p.finding(backupsRestore, "%s lists the backup %s, which is deleted", o.Name, b.ID))
 			case s.Draft || s.Files[rowsFile] != s.Files[indexFile]:

@@ -115,7 +115,7 @@ func keepMissingBackup(record *model.VolumeRecord, known []model.VolumeBackup) {
 	if hasBackup(record, newest.ID) || !record.Backups[0].At.Before(newest.At) {
 		return
 	}
-	newest.Damaged = true
+	newest.Damaged, newest.MayBeDeleted = true, false
 	record.Backups = slices.Insert(record.Backups, 0, newest)
 	record.Failure = "its newest backup, " + newest.ID + ", is missing or damaged at the place"
 }

@@ -30,6 +30,7 @@ func mergeBackups(
 		merged := known[b.ID]
 		merged.ID, merged.At, merged.Size = b.ID, state.Stamp(b.At), max(b.Size, merged.Size)
 		merged.Line, merged.Foreign = b.Line, b.Foreign
+		merged.MayBeDeleted = false
 		if model.IsVolumeID(b.VolumeID) {
 			merged.VolumeID = b.VolumeID
 		}

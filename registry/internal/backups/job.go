@@ -183,7 +183,7 @@ func (r *Area) recordEnd(w *Writes, j *model.VolumeJob, failure string, cancelle
 				r.noteBackupHealth(w, j)
 			}
 			if isUnreported {
-				r.relistBackups(v, w, j)
+				markListsStale(w, j)
 			}
 		case model.VerifyJob:
 			r.noteVerification(v, w, j, cancelled, usedPlace)

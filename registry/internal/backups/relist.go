@@ -1,45 +1,67 @@
 package backups
 
 import (
+	"context"
 	"slices"
 
 	"github.com/muster-cloud/muster/internal/backup/place"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/claims"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
-// relistBackups scans the volumes of a backup that has ended without the report of its node. The node deletes expired
-// backups before it reports, so the records may list some that are gone.
-func (r *Area) relistBackups(v View, w *Writes, j *model.VolumeJob) {
-	n, err := resticNode(v, nil, func(n *model.Node) bool { return n.UID == j.NodeUID })
-	if err != nil {
-		return // the next backup corrects the list
-	}
-	keep := policyOf(v, j).Keep
-	for _, o := range j.Volumes {
-		listed := backupsOf(v, o.Name)
-		if len(listed) < keep {
-			continue
+// markListsStale marks the backups of a job's volumes, after the job has ended without the report of its node. The node
+// deletes expired backups before it reports, so the records may list some that are gone.
+func markListsStale(w *Writes, j *model.VolumeJob) {
+	w.Then(func(v View, w *Writes) error {
+		for _, o := range j.Volumes {
+			volumes.ChangeRecord(v, w, o.Name, "its list of backups may be stale", func(record *model.VolumeRecord) {
+				record.Backups = slices.Clone(record.Backups)
+				for k, b := range record.Backups {
+					record.Backups[k].MayBeDeleted = !b.Foreign
+				}
+			})
 		}
-		w.Then(func(v View, w *Writes) error {
-			scan := r.newScan(v, n, o.Name, sourcesOf(listed))
-			scan.Volumes[0].ExpectsBackups = true
-			r.enqueue(v, w, scan)
-			return nil
-		})
-	}
+		return nil
+	})
 }
 
-// policyOf returns the policy by which a backup retains older ones.
-func policyOf(v View, j *model.VolumeJob) *model.BackupPolicy {
-	if j.Volumes[0].Joint {
-		var t model.VolumeTask
-		assignJointBackup(v, j, &t)
-		return t.Policy
+func isStaleList(backups []model.VolumeBackup) bool {
+	return slices.ContainsFunc(backups, func(b model.VolumeBackup) bool { return b.MayBeDeleted })
+}
+
+// relistBackups scans a volume with a stale list, if a node can do that now.
+func (r *Area) relistBackups(ctx context.Context, name string) {
+	r.CommitStep(ctx, "list the backups of "+name+" again", func(v View, w *Writes) error {
+		listed := backupsOf(v, name)
+		if !isStaleList(listed) || !r.mayRelist(v, name) {
+			return nil
+		}
+		n, err := resticNode(v, nil, func(n *model.Node) bool { return n.HasVolume(name) })
+		if err != nil {
+			return nil // a later pass retries
+		}
+		scan := r.newScan(v, n, name, sourcesOf(listed))
+		scan.Volumes[0].ExpectsBackups = true
+		r.enqueue(v, w, scan)
+		return nil
+	})
+}
+
+// mayRelist reports whether nothing else is about to list the backups of a volume, and no scan has just failed.
+func (r *Area) mayRelist(v View, name string) bool {
+	for j := range v.VolumeJobs() {
+		if !claims.IsInJob(j, name) {
+			continue
+		}
+		willList := j.Status == model.JobWaiting || usesRepositories(j)
+		isFailedScan := j.Kind == model.ScanJob && j.Status == model.JobFailed
+		hasJustFailed := isFailedScan && !isDue(j.EndedAt, backupRetry, r.Opts.Now())
+		if willList || hasJustFailed {
+			return false
+		}
 	}
-	if a := v.App(j.AppID); a != nil {
-		return a.Backup.Policy()
-	}
-	return model.BackupSettings{}.Policy()
+	return r.checkTarget() == nil && r.rescan.isCurrent(v, name)
 }
 
 // sourcesOf returns the repositories that have the backups, in their order.

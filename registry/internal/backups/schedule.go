@@ -67,6 +67,9 @@ func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {
 		if len(o.Superseded) > 0 {
 			r.CommitStep(ctx, "set a former copy of "+o.Name+" aside", func(v View, w *Writes) error { return r.setAsideReturned(v, w, o.Name) })
 		}
+		if isStaleList(o.Backups) {
+			r.relistBackups(ctx, o.Name)
+		}
 		isAttended := o.App != "" || o.Every > 0
 		if !ofApps[o.Name] && isAttended && !usedBy(v, o) {
 			r.reconcileSet(ctx, volumes.SingleSet(o.Name))

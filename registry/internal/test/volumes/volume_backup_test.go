@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	. "github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
 
 func conditionText(f *Farm) (text string) {
@@ -145,5 +146,20 @@ func TestApp_WaitsForAFormerReplicaWithItsVolume(t *testing.T) {
 		}
 		f.Pass(10 * time.Second)
 		f.Is(model.AppRunning, "")
+	})
+}
+
+func TestBackups_OfALostVolumeAreNotOfferedAsAMutation(t *testing.T) {
+	t.Parallel()
+	WithData(t, func(t *testing.T, f *Farm) {
+		offersBackup := func() bool {
+			symptoms := volumes.BackupSymptoms(f.View(), time.Now().Add(3*time.Hour), true)
+			return symptoms[0].Remedies[0].Mutation != ""
+		}
+		Same(t, "whether a late backup is offered", true, offersBackup())
+		f.Lose(0)
+		_, _, err := f.RemoveNode(Ctx, "n1")
+		WantCode(t, err, "")
+		Same(t, "whether it is offered without the node", false, offersBackup())
 	})
 }

@@ -62,3 +62,41 @@ func TestRestore_AdvisesAdoptionOnlyWhereItHelps(t *testing.T) {
 		Same(t, "the advice", []string{"web-1 terminate", "web-1 terminate", "tool-1 adopt", "tool-1 adopt"}, advice)
 	})
 }
+
+func TestBackups_AreListedAgainAfterOneWithoutAReport(t *testing.T) {
+	t.Parallel()
+	for name, obstruct := range map[string]func(*Farm){
+		"at once":             func(*Farm) {},
+		"after a failed scan": func(f *Farm) { f.Disks.Failure = "the place is down" },
+		"when there is a node": func(f *Farm) {
+			for _, n := range f.Machines[1:] {
+				_, _, err := f.RemoveNode(Ctx, string(n.ID))
+				WantCode(f.T, err, "")
+				f.Silent[n.UID] = true
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			WithData(t, func(t *testing.T, f *Farm) {
+				f.Disks.Stalled = model.BackupTask
+				_, _, err := f.BackUpVolume(Ctx, "data")
+				WantCode(t, err, "")
+				f.Disks.Backups["data"] = []model.VolumeBackup{{ID: "0000abcd", At: time.Now()}}
+				obstruct(f)
+				f.Lose(0)
+				f.Pass(time.Minute)
+				f.Disks.Failure = ""
+				f.Add(2048)
+				f.Pass(5 * time.Minute)
+				listed := f.View().VolumeRecord("data").Backups
+				if len(listed) != 1 || listed[0].ID != "0000abcd" {
+					t.Errorf("the volume lists %+v", listed)
+				}
+				isOther := func(j *model.VolumeJob) bool { return j.Kind != model.ScanJob }
+				if scans := slices.DeleteFunc(slices.Collect(f.View().VolumeJobs()), isOther); len(scans) > 2 {
+					t.Errorf("there were %d scans", len(scans))
+				}
+			})
+		})
+	}
+}

@@ -263,7 +263,9 @@ func (c *change) linkMember(v View, w *Writes, m *member, out *model.PlannedApp)
 	}
 	link.OneShot = c.isOneShot(a.Name)
 	c.linkMigrations(v, a, m, out)
-	link.Node = cmp.Or(link.Node, runningNode(v, a), projects.AppliedOf(v, c.Name).Nodes[a.Name])
+	if before.Member == nil || v.Head().Revision != c.head { // this alone is no change of the project
+		link.Node = cmp.Or(link.Node, runningNode(v, a), projects.AppliedOf(v, c.Name).Nodes[a.Name])
+	}
 	isApplied := func(d model.Dependency) bool { return c.member(d.App) != nil }
 	begins := c.rolled[a.Name] || c.woken[a.Name]
 	if begins && slices.ContainsFunc(m.DependsOn, isApplied) {

@@ -215,6 +215,23 @@ func TestApplyProject_HasTheDefaultsOfCompose(t *testing.T) {
 	})
 }
 
+func TestApplyProject_ARepetitionWhileReplicasArePlacedIsNoChange(t *testing.T) {
+	t.Parallel()
+	InShop(t, []int{8192}, func(t *testing.T, s *Shop) {
+		for k := range 10 {
+			in := ShopFile("web")
+			in.Name, in.Apps[0].App.Replicas = fmt.Sprint("shop", k), new(2)
+			s.Apply(in)
+			for s.View().AppAt(in.Name+"/web").Member.Node == "" {
+				time.Sleep(5 * time.Millisecond)
+				for range 5 { // these race with the controller of apps
+					Same(t, "changed", false, s.Apply(in).Changed)
+				}
+			}
+		}
+	})
+}
+
 func TestApplyProject_RefusesBeforeAnyChange(t *testing.T) {
 	t.Parallel()
 	InShop(t, []int{1024}, func(t *testing.T, s *Shop) {

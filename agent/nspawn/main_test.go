@@ -46,7 +46,9 @@ func TestMain(m *testing.M) {
 		return
 	}
 	sweepDead()
-	longest := []string{"TestSystemd_SameTests", "TestDriver_Conforms", "TestSystemd", "TestVolumes_AreSeeded"}
+	longest := []string{
+		"TestSystemd_SameTests", "TestSystemd_Conforms", "TestDriver_Conforms", "TestSystemd", "TestVolumes_AreSeeded",
+	}
 	tier.Select()
 	os.Exit(isolate.Run(m, isolate.Options{First: longest, Around: isolate.FindLeaks}))
 }

@@ -22,14 +22,13 @@ import (
 // testBinary is this test's on a host.
 const testBinary = "/opt/nspawn.test"
 
-// onSystemd are the tests that run again on a host with systemd, where each machine is a unit. Units share the network
+// onSystemd are further tests that run again on a host with systemd, where each machine is a unit. Units share the network
 // of their host, so a host runs one test at a time. Each group gets a host.
 var onSystemd = map[string][]string{
-	"driver":    {"TestDriver_Conforms", "TestSurvive_AgentKilled", "TestLeak_FiftyLaunches", "TestUnsaved_"},
+	"driver":    {"TestLeak_FiftyLaunches", "TestUnsaved_"},
 	"processes": {"TestProcess_", "TestExec_", "TestHealth_", "TestService_", "TestShim_IsSmall"},
 	"limits and files": {
-		"TestLimits_CPU", "TestLimits_Memory", "TestLimits_EveryType", "TestPayload_KilledBySignal",
-		"TestPayload_EnvironmentIsSecret", "TestVolumes_", "TestInstall_",
+		"TestLimits_CPU", "TestLimits_EveryType", "TestPayload_KilledBySignal", "TestVolumes_", "TestInstall_",
 	},
 }
 
@@ -54,6 +53,12 @@ func TestSystemd(t *testing.T) {
 		t.Run(name, func(t *testing.T) { check(t, h) })
 	}
 	t.Run("the host is shut down", func(t *testing.T) { shutDown(t, h) })
+}
+
+func TestSystemd_Conforms(t *testing.T) {
+	runInside(t, bootHost(t, testhost.Options{}), []string{
+		"TestDriver_Conforms", "TestSurvive_AgentKilled", "TestLimits_Memory", "TestPayload_EnvironmentIsSecret",
+	})
 }
 
 func TestSystemd_SameTests(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -30,8 +31,10 @@ func TestKill_AtEachStepOfUnits(t *testing.T) {
 	})
 }
 
+// walk tries every step under the full load, and otherwise every fifth.
 func (k *killer) walk(t *testing.T, casesOf func(failpoint.Step) []killCase) {
-	for _, step := range failpoint.Steps() {
+	for steps := range slices.Chunk(failpoint.Steps(), load.Size(5, 1)) {
+		step := steps[0]
 		for _, c := range casesOf(step) {
 			ok := t.Run(string(step)+"/"+c.String(), func(t *testing.T) {
 				k.in(t)
@@ -44,7 +47,8 @@ func (k *killer) walk(t *testing.T, casesOf func(failpoint.Step) []killCase) {
 		}
 	}
 	missing, unknown := k.gate.unseen()
-	if len(missing)+len(unknown) > 0 {
+	hasMissedSteps := load.IsFull() && len(missing) > 0
+	if hasMissedSteps || len(unknown) > 0 {
 		t.Errorf("steps that were never reached: %q; steps that are not in the table: %q", missing, unknown)
 	}
 }

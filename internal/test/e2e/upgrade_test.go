@@ -43,33 +43,31 @@ type upgrade struct {
 	made    map[string]string // what each request made, by its requestId
 }
 
-// TestUpgrade upgrades a cluster of the last release in place, in both orders.
-func TestUpgrade(t *testing.T) { upgradeWithProject(t, lastRelease) }
+// TestUpgrade upgrades a cluster of the last release in place, in the order of the manual.
+func TestUpgrade(t *testing.T) { upgradeWithProject(t, lastRelease, "server first") }
+
+func TestUpgrade_AgentsFirst(t *testing.T) { upgradeWithProject(t, lastRelease, "agents first") }
 
 // TestUpgrade_FromThirdRelease skips the later releases, in both orders.
-func TestUpgrade_FromThirdRelease(t *testing.T) { upgradeWithProject(t, thirdRelease) }
+func TestUpgrade_FromThirdRelease(t *testing.T) {
+	for _, order := range []string{"agents first", "server first"} {
+		t.Run(order, func(t *testing.T) { upgradeWithProject(t, thirdRelease, order) })
+	}
+}
 
-func upgradeWithProject(t *testing.T, release string) {
-	t.Run("agents first", func(t *testing.T) {
-		u := newUpgrade(t, release)
-		checkApps := u.keepApps()
-		checkConnections := u.keepConnections()
-		project := u.keepProject()
+func upgradeWithProject(t *testing.T, release, order string) {
+	u := newUpgrade(t, release)
+	checkApps := u.keepApps()
+	checkConnections := u.keepConnections()
+	project := u.keepProject()
+	if order == "agents first" {
 		u.runUnderLoad(u.upgradeAgents, project.checkUnchanged, u.upgradeServer)
-		checkConnections()
-		project.checkUpdates()
-		checkApps()
-	})
-	t.Run("server first", func(t *testing.T) {
-		u := newUpgrade(t, release)
-		checkApps := u.keepApps()
-		checkConnections := u.keepConnections()
-		project := u.keepProject()
+	} else {
 		u.runUnderLoad(u.upgradeServer, project.checkUnchanged, u.upgradeAgents)
-		checkConnections()
-		project.checkUpdates()
-		checkApps()
-	})
+	}
+	checkConnections()
+	project.checkUpdates()
+	checkApps()
 }
 
 // TestUpgrade_FromSecondRelease skips the later releases, in both orders.

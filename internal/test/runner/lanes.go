@@ -41,13 +41,13 @@ func (l lanes) run() error {
 		return errors.Join(
 			l.runPackages(true, func(pkg string) bool { return pkg == e2e }, uncached),
 			l.runPackages(true, func(pkg string) bool { return pkg == driver }, uncached),
+			l.runPackages(true, func(pkg string) bool { return pkg != e2e && pkg != driver }, uncached),
 		)
 	})
 	group.Go(func() error {
 		return errors.Join(
 			l.runPackages(false, func(pkg string) bool { return !l.external[pkg] }, nil),
 			l.runPackages(false, func(pkg string) bool { return l.external[pkg] }, uncached),
-			l.runPackages(true, func(pkg string) bool { return pkg != e2e && pkg != driver }, uncached),
 		)
 	})
 	return group.Wait()

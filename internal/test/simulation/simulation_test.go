@@ -54,10 +54,7 @@ func seeds(usual int) (all []int) {
 // scenarioSeeds returns the seeds of the scenarios beside the simulation.
 func scenarioSeeds() []int { return seeds(load.Size(2, 8)) }
 
-const (
-	quickSeeds = 8
-	moreSeeds  = 32
-)
+const quickSeeds = 8
 
 // TestSimulation plays the first seeds, or what the flags select.
 func TestSimulation(t *testing.T) {
@@ -75,7 +72,7 @@ func TestSimulation(t *testing.T) {
 // TestSimulation_MoreSeeds continues where TestSimulation ends.
 func TestSimulation_MoreSeeds(t *testing.T) {
 	var all []int
-	for k := range moreSeeds {
+	for k := range load.Size(12, 32) {
 		all = append(all, quickSeeds+1+k)
 	}
 	simulateSeeds(t, all)

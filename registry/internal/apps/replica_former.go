@@ -76,14 +76,16 @@ func whyOrphanWrites(v View, i *model.Instance) model.Reason {
 	return model.Reason{}
 }
 
-// possibleWriters walks the users of a volume. For a host path, it walks the UNKNOWN instances in the project of i.
+// possibleWriters walks the users of a volume. For a host path, it walks instances in the project of i whose apps
+// do not keep that path.
 func possibleWriters(v View, i *model.Instance, m model.VolumeMount) iter.Seq[*model.Instance] {
 	if m.Name != "" {
 		return state.InstancesWith(v, m.Name)
 	}
 	project, _ := core.OwnerOf(v, i)
-	return state.Where(v.InstancesIn(model.Unknown), func(other *model.Instance) bool {
-		return volumes.IsInProject(other.AppPath, project)
+	return state.HostPathWriters(v, project, func(appPath string) bool {
+		a := v.AppAt(appPath)
+		return a == nil || !covers(keptMounts(v, a), m)
 	})
 }
 

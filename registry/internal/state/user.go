@@ -24,6 +24,7 @@ const (
 	SecretValue                           // the id
 	VariableValue                         // the id of a value of a project's variable
 	keptRelease                           // the id of a release in a version
+	appHostPaths                          // hostPathsKey of an app; only for its instances
 )
 
 // UserKind is a reason for which a resource is needed.

@@ -113,6 +113,7 @@ func instanceUses(_ View, i *model.Instance) *userRow {
 		row.add(ImageName, i.BaseImage)
 		row.add(ImageDigest, i.ImageDigest)
 		row.addMounts(User{Instance: i})
+		row.add(appHostPaths, hostPathsKey(i))
 	}
 	return row
 }

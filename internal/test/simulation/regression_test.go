@@ -24,6 +24,10 @@ func TestScripts(t *testing.T) {
 			7703, "+0s up shop good; +20s up shop good; +0s check shop; +0s unmount shop home; +30s restore shop newest; " +
 				"+0s check shop; +0s unmount shop home; +20s job shop run",
 		},
+		"an undo of apps that have never served loses its node": {
+			5666, "+0s up shop bad-db; +0s check shop; +0s up shop bad-db; +0s check shop; +3s undo shop default; " +
+				"@undo:SWITCHING lose shop home",
+		},
 		"a test restore loses its room": {
 			5666, "+0s up shop good; +30s backup shop project; +30s cordon shop next; +0s verify shop; " +
 				"@verify:WAITING wait shop; +1s cordon shop home",

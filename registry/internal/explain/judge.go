@@ -173,12 +173,21 @@ func (e Explainer) judgeApp(a *model.App) (found []*Finding) {
 }
 
 // isInterrupted reports whether an app that has served is being updated, started or moved, and has no ready replica.
+// An undo has no deadline, so its apps count even if they have never served.
 func (e Explainer) isInterrupted(a *model.App) bool {
 	isOneShot := a.Member != nil && a.Member.OneShot
 	if a.Status != model.AppDeploying || isOneShot {
 		return false
 	}
-	return a.Replicas > 0 && a.ReadyReplicas == 0 && e.hasServed(a)
+	return a.Replicas > 0 && a.ReadyReplicas == 0 && (e.hasServed(a) || e.awaitsUndo(a))
+}
+
+func (e Explainer) awaitsUndo(a *model.App) bool {
+	p := state.Projects.Get(e.View, strings.ToLower(a.Project))
+	if a.Member == nil || p == nil || p.Applied == nil {
+		return false
+	}
+	return p.Applied.Undo != nil && p.Applied.Undo.EndedAt == nil
 }
 
 // hasServed reports whether a rollout of an app has ever completed. During an undo, it has no current release.

@@ -99,7 +99,7 @@ func ruleOf(w Want) rule {
 	case StopForUndo:
 		return rule{waits: reads}
 	case EndDrain:
-		return rule{waits: data | downs, takesOver: true}
+		return rule{waits: data | downs}
 	case EndLateDrain:
 		return rule{waits: locks}
 	}

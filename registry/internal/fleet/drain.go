@@ -81,9 +81,24 @@ func ReturningReplica(v View, n *model.Node) *model.Instance {
 	return nil
 }
 
+// returnTime is the time that apps get to notice that a node is HEALTHY again.
+const returnTime = 10 * time.Second
+
+// awaitsReplica reports whether a drain has to wait for a replica that may start on its node again. That includes a
+// silent node, for which apps lack room only until it answers.
+func awaitsReplica(v View, n *model.Node, now time.Time) bool {
+	if n.Drain.Removes {
+		return n.Status == model.Healthy && ReturningReplica(v, n) != nil
+	}
+	if n.Status != model.Healthy || now.Sub(n.StatusSince).Abs() < returnTime {
+		return len(missingReplicasOn(v, n, func(*model.App) bool { return true })) > 0
+	}
+	return ReturningReplica(v, n) != nil
+}
+
 // missingReplicasOn returns the last instances of the replicas that some apps lack, and that may return to a node.
 func missingReplicasOn(v View, n *model.Node, counts func(*model.App) bool) (all []*model.Instance) {
-	if n.Status != model.Healthy || !TakesReplicasBack(n) {
+	if !TakesReplicasBack(n) {
 		return nil
 	}
 	v.Scope = state.Scope{}
@@ -123,7 +138,7 @@ func drainSteps(v View, now time.Time) (due []drainStep) {
 		}
 		late := n.Drain.Deadline != nil && !now.Before(*n.Drain.Deadline) && !n.Drain.Stopping
 		d.isComplete = len(d.busy) == 0 && claims.Holder(v, claims.DrainWant(n.Drain), claims.Node(n.UID)) == nil &&
-			ReturningReplica(v, n) == nil
+			!awaitsReplica(v, n, now)
 		if d.isComplete || late {
 			due = append(due, d)
 		}

@@ -234,6 +234,47 @@ func TestDrain_StopsATiedReplicaForGoodAtItsDeadline(t *testing.T) {
 	})
 }
 
+func TestDrain_WaitsForANodeThatFallsSilentDuringASwitch(t *testing.T) {
+	t.Parallel()
+	for name, begin := range map[string]func(*site) error{"an undo": (*site).undo, "a restore": (*site).restore} {
+		t.Run(name, func(t *testing.T) {
+			onSite(t, func(s *site) {
+				s.Must(s.DrainNode(Ctx, model.DrainNodeInput{ID: "n1"}))
+				s.Pass(30 * time.Second)
+				s.Disks.Stalled = model.RenameTask
+				WantCode(s.T, begin(s), "")
+				s.Pass(20 * time.Second)
+				s.Lose(0)
+				clear(s.Silent)
+				s.proceed()
+				s.Pass(time.Minute)
+				Same(s.T, "the ready replicas of db", 1, s.View().AppAt("shop/db").ReadyReplicas)
+			})
+		})
+	}
+}
+
+func TestDrain_WaitsForANodeThatFallsSilentDuringAMigration(t *testing.T) {
+	t.Parallel()
+	InShop(t, []int{4096}, func(t *testing.T, s *Shop) {
+		s.Acts["migrate"] = "exit 0"
+		s.Up(ShopFile("web @data migrate:COMPLETED", "migrate"))
+		s.Add(4096)
+		s.Must(s.DrainNode(Ctx, model.DrainNodeInput{ID: "n1"}))
+		update := ShopFile("web=web2 @data migrate:COMPLETED", "migrate=migrate2")
+		update.Migrations = model.MigrationsStop
+		s.Apply(update)
+		s.Pass(20 * time.Second)
+		s.Running("migrate2 n2")
+		s.Lose(0)
+		s.Acts["migrate2"] = "exit 0"
+		s.Pass(10 * time.Second)
+		clear(s.Silent)
+		s.Pass(time.Minute)
+		s.Running("web2 n1")
+	})
+}
+
 func TestWatchOperations_SendsEachDifferentList(t *testing.T) {
 	t.Parallel()
 	onSite(t, func(s *site) {

@@ -36,6 +36,16 @@ var conditionTitles = map[model.ConditionName]string{
 // IsCondition reports whether the code of a problem is a condition of the cluster.
 func IsCondition(code string) bool { return conditionTitles[model.ConditionName(code)] != "" }
 
+// HasSymptoms reports whether a condition summarizes the symptoms with its name as their code.
+func HasSymptoms(name model.ConditionName) bool {
+	switch name {
+	case model.VolumeBackupLate, model.VolumeBackupUnverified, model.VolumeBackupSlow, model.FilesDamaged,
+		model.CertificateFailing, model.AlertsUndelivered:
+		return true
+	}
+	return false
+}
+
 func conditionSeverity(name model.ConditionName) model.Severity {
 	switch name {
 	case model.Brake, model.DiskFailed, model.ReadOnly, model.FeedUnreachable, model.NoIngress:
@@ -52,6 +62,9 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 	w := e.begin(model.KindCluster, string(c.Name), string(c.Name), is(c.Name, conditionSeverity(c.Name)))
 	w.Summary, w.Evidence = conditionTitles[c.Name], &model.Evidence{Reason: c.Reason}
 	w.because("%s", c.Reason)
+	if HasSymptoms(c.Name) { // which have the remedies
+		return w.Why
+	}
 	switch c.Name {
 	case model.Brake:
 		w.brake()
@@ -63,8 +76,6 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 			Text:    "check the access to the target, and the free space there and on the server. Meanwhile: %s",
 			Command: "muster backup create muster.backup",
 		})
-	case model.VolumeBackupLate, model.VolumeBackupUnverified, model.VolumeBackupSlow, model.FilesDamaged,
-		model.CertificateFailing, model.AlertsUndelivered: // their symptoms have the remedies
 	case model.Insecure:
 		w.advise(model.Remedy{Title: "Use TLS", Text: "start the server without --insecure"})
 	case model.Restored:

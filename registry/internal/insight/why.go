@@ -2,6 +2,7 @@ package insight
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -129,7 +130,15 @@ func (f facts) ProjectOfVolume(name string) string {
 
 func (f facts) RecoverCommand(a *model.App) (string, []string) { return volumes.RecoverCommand(f.v, a) }
 
-func (f facts) Conditions() []*model.Condition { return f.conditions(f.v) }
+// Conditions leaves out those for which Symptoms has the details. The two are read at different moments, so a fault
+// that begins in between would be a problem twice.
+func (f facts) Conditions() []*model.Condition {
+	all := f.conditions(f.v)
+	if f.past != nil || !f.v.Scope.All() {
+		return all
+	}
+	return slices.DeleteFunc(all, func(c *model.Condition) bool { return explain.HasSymptoms(c.Name) })
+}
 
 func (f facts) FailedPulls() []explain.FailedPull {
 	if !f.v.Scope.All() {

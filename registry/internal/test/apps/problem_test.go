@@ -82,6 +82,35 @@ func (p *troubled) liveThrough(code string, set plant) {
 	Same(t, "its conditions", When(explain.IsCondition(code), []string{"HOLDS", "CLEAR"}), statuses)
 }
 
+// lateLoss loses its file after some questions.
+type lateLoss struct {
+	brokenParts
+	answers *atomic.Int64
+}
+
+func (l lateLoss) Lost() ([]string, time.Time) {
+	l.on.Store(l.answers.Add(-1) < 0)
+	return l.brokenParts.Lost()
+}
+
+func TestProblems_OneThatBeginsDuringAPollIsToldOnce(t *testing.T) {
+	t.Parallel()
+	for soundAnswers := range int64(4) {
+		withTrouble(t, func(t *testing.T, p *troubled) {
+			start, files := p.ServerInfo().Cursor, lateLoss{brokenParts{on: &p.on}, new(atomic.Int64)}
+			files.answers.Store(1 << 30)
+			p.attach(func(r *registry.Registry) { r.Files = files })
+			plants()["FILES_DAMAGED"](p, true)
+			p.run(10 * time.Second)
+			files.answers.Store(soundAnswers)
+			p.run(time.Minute)
+			events := p.Follow(t, Ctx, &model.HealthFilter{All: true}, watch.Request{Since: &start})()
+			told, _ := ofCode(events, "FILES_DAMAGED")
+			Same(t, "the events of problems", 1, len(told))
+		})
+	}
+}
+
 // Only memory has the flaws of the feed, so a new leader knows of none at first.
 func TestProblems_ANewLeaderKeepsAConditionUntilItCanTell(t *testing.T) {
 	t.Parallel()

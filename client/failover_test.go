@@ -38,7 +38,7 @@ func (s *oneOfTwo) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if s.frozen.Load() {
 		<-r.Context().Done()
-		return
+		panic(http.ErrAbortHandler) // a return would send an empty answer, which can overtake the client's timeout
 	}
 	w.Header().Set(model.ServersHeader, *s.names)
 	fmt.Fprint(w, `{"data":{"removeServer":{"revision":1}}}`)

@@ -222,7 +222,10 @@ func TestApplyProject_ARepetitionWhileReplicasArePlacedIsNoChange(t *testing.T) 
 			in := ShopFile("web")
 			in.Name, in.Apps[0].App.Replicas = fmt.Sprint("shop", k), new(2)
 			s.Apply(in)
-			for s.View().AppAt(in.Name+"/web").Member.Node == "" {
+			for began := time.Now(); s.View().AppAt(in.Name+"/web").Member.Node == ""; {
+				if time.Since(began) > 10*time.Second {
+					t.Fatal("the app gets no node")
+				}
 				time.Sleep(5 * time.Millisecond)
 				for range 5 { // these race with the controller of apps
 					Same(t, "changed", false, s.Apply(in).Changed)

@@ -213,3 +213,15 @@ func (r *serviceResolver) InProject(ctx context.Context, s *model.Service) (*mod
 func (r *serviceResolver) OfApp(ctx context.Context, s *model.Service) (*model.App, error) {
 	return r.seen(ctx).LinkedApp(model.LinkSource{Service: s}), nil
 }
+
+func (r *instanceResolver) Services(
+	ctx context.Context, i *model.Instance, first *int, after *string, orderBy *model.Order,
+) (*model.ServiceConnection, error) {
+	return r.seen(ctx).Services(&model.ServiceFilter{InstanceID: &i.ID}, orderedPage(first, after, orderBy))
+}
+
+func (r *nodeResolver) Services(
+	ctx context.Context, n *model.Node, first *int, after *string, orderBy *model.Order,
+) (*model.ServiceConnection, error) {
+	return r.seen(ctx).Services(&model.ServiceFilter{NodeID: new(string(n.UID))}, orderedPage(first, after, orderBy))
+}

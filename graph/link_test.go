@@ -29,6 +29,9 @@ func TestLinks_LeadBothWays(t *testing.T) {
 		s.want(`{ volumes(first: 2) { nodes { inProject { name } `+users+` } } }`, "blog app-2 clean blog report")
 		s.want(`{ app(id: "blog/web") { services { ofApp { id } inProject { name }
 			instance { inProject { name } usedImage { id } } } } }`, "app-2 blog blog image/blog")
+		s.want(`{ node(id: "n1") { services { nodes { id instance { id } } }
+			instances { nodes { node { id } services { nodes { id node { id } } } } } } }`,
+			"svc-1 i-1 svc-2 i-2 n1 svc-1 n1 n1 svc-2 n1")
 		s.want(`{ host(id: "") { id } secret(id: "none") { id } }`, "")
 
 		s.change(`runJob(input: {name: "shop/report"})`)

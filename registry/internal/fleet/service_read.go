@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/muster-cloud/muster/internal/text/naming"
@@ -35,6 +36,9 @@ func (r *Area) Services(
 		all = state.Where(slices.Values(v.ServicesOf(*f.InstanceID)), v.SeesService)
 	} else if f != nil && f.Name != nil {
 		all = v.ServicesNamed(*f.Name)
+	} else if f != nil && f.NodeID != nil {
+		uid, _ := core.ResolveNodeUID(v, f.NodeID) // ServiceMatcher has returned its error
+		all = slices.Values(servicesOn(v, uid))
 	}
 	if f == nil || f.Project == nil && f.InstanceID == nil {
 		all = state.Where(all, func(o *model.Service) bool { return !state.RunsTestRestore(v, o.InstanceID) })
@@ -62,6 +66,17 @@ func (r *Area) Services(
 	}
 	c.PageInfo = info
 	return c, nil
+}
+
+// servicesOn returns the services of a node in order of their number.
+func servicesOn(v View, uid model.NodeUID) (services []*model.Service) {
+	for i := range v.InstancesOn(uid) {
+		services = append(services, v.ServicesOf(i.ID)...)
+	}
+	slices.SortFunc(services, func(a, b *model.Service) int {
+		return cmp.Compare(state.SequenceNumber(string(a.ID)), state.SequenceNumber(string(b.ID)))
+	})
+	return services
 }
 
 // ServiceMatcher returns a function that evaluates a filter, including node and health. Removed services match only a

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -33,6 +34,7 @@ type Host struct {
 	processes       map[driver.ProcessRef]*fakeProcess
 	processWatchers map[*watcher]struct{}
 	starts          map[driver.ProcessRef]int
+	listeners       map[programPort]func(*Process, net.Conn)
 
 	payloads sync.WaitGroup
 }
@@ -68,6 +70,7 @@ func NewHost(images ...string) *Host {
 		processes:       map[driver.ProcessRef]*fakeProcess{},
 		processWatchers: map[*watcher]struct{}{},
 		starts:          map[driver.ProcessRef]int{},
+		listeners:       map[programPort]func(*Process, net.Conn){},
 	}
 }
 

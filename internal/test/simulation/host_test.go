@@ -3,12 +3,14 @@ package simulation_test
 import (
 	"context"
 	"errors"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/driver/drivertest"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/backup/snapshot"
 	"github.com/muster-cloud/muster/internal/test/snapshottest"
@@ -41,6 +43,7 @@ func (w *world) newHost(number int) *host {
 	h.host.Program("hold", w.holders.program(h.node))
 	h.host.Program("db", h.programOf((*program).serve))
 	h.host.Program("web", h.programOf((*program).serve))
+	h.host.Listen("web", 80, func(*drivertest.Process, net.Conn) {}) // for the check of its domain's port
 	h.host.Program("migrate", h.programOf((*program).migrate))
 	h.host.Program("report", h.programOf((*program).report))
 	h.host.Program(wikiName, h.programOf((*program).serveWiki))

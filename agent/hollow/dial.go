@@ -1,0 +1,28 @@
+package hollow
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
+)
+
+var _ driver.Dialer = (*Driver)(nil)
+
+// DialMachine fails without sending a packet: no command runs, and the machine's address may be somebody else's in the
+// real network.
+func (d *Driver) DialMachine(_ context.Context, machine, network, address string) (net.Conn, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	m := d.machines[machine]
+	switch {
+	case m == nil:
+		return nil, fmt.Errorf("%w: %s", driver.ErrNotFound, machine)
+	case m.at(time.Now()).State != driver.Running:
+		return nil, model.Errorf(model.Conflict, "machine %s does not run", machine)
+	}
+	return nil, fmt.Errorf("dial %s %s: the instance is simulated, and has no network", network, address)
+}

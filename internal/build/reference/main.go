@@ -1,4 +1,4 @@
-// Command reference generates commands.md, settings.md and metrics.md in docs/reference from the source.
+// Command reference generates commands.md, settings.md, metrics.md and codes.md in docs/reference from the source.
 // Run it at the top of the repository:
 //
 //	go run ./internal/build/reference
@@ -37,9 +37,16 @@ func generate(root string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	codes, err := codeReference(root)
+	if err != nil {
+		return nil, err
+	}
 	pages := map[string]string{}
 	for name, generated := range map[string]string{
-		"commands.md": cli.CommandReference(), "settings.md": cli.SettingReference(), "metrics.md": metrics,
+		"commands.md": cli.CommandReference(),
+		"settings.md": cli.SettingReference(),
+		"metrics.md":  metrics,
+		"codes.md":    codes,
 	} {
 		path := filepath.Join(root, "docs", "reference", name)
 		text, err := os.ReadFile(path)

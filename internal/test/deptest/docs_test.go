@@ -19,8 +19,6 @@ var (
 	heading = regexp.MustCompile(`(?m)^#{1,6} +(.+)$`)
 	fence   = regexp.MustCompile("(?ms)^```([a-z]*)\n(.*?)^```")
 	target  = regexp.MustCompile("`make ([a-z]+)`")
-	code    = regexp.MustCompile(`(?m)^(?:\t|const )\w+(?: ConditionName)? += "([A-Z_]+)"$`)
-	row     = regexp.MustCompile("(?m)^\\| `([A-Z_]+)` \\|")
 	source  = regexp.MustCompile("`((?:[a-z_]+/)*[a-z_]+\\.(?:go|graphqls?|sh|txt))`")
 )
 
@@ -229,41 +227,6 @@ func TestDocs_SourceFilesExist(t *testing.T) {
 	})
 	if count < 20 {
 		t.Errorf("found only %d names of files", count)
-	}
-}
-
-// The reference of conditions has a row for the code of each condition and warning, and no others.
-func TestDocs_ConditionsAreComplete(t *testing.T) {
-	declared, err := os.ReadFile(filepath.Join(root, "internal/net/routing/warning.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name := range strings.FieldsSeq(`model/cluster model/warning model/host model/path model/ingress model/alert
-		model/checkout model/cluster_backup registry/internal/explain/finding registry/internal/core/drill
-		model/project_variable registry/internal/backups/line registry/internal/backups/ancestor
-		registry/internal/versions/leftover registry/internal/backups/migration model/migration
-		registry/internal/explain/app_migration model/operation
-		model/project_copy model/project_undo model/project_following registry/internal/following/message`) {
-		text, err := os.ReadFile(filepath.Join(root, name+".go"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		declared = append(declared, text...)
-	}
-	page, err := os.ReadFile(filepath.Join(root, "docs/reference/conditions.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	codes := func(pattern *regexp.Regexp, text []byte) (found []string) {
-		for _, m := range pattern.FindAllSubmatch(text, -1) {
-			found = append(found, string(m[1]))
-		}
-		slices.Sort(found)
-		return slices.Compact(found)
-	}
-	want, have := codes(code, declared), codes(row, page)
-	if len(want) < 20 || !slices.Equal(want, have) {
-		t.Errorf("docs/reference/conditions.md has\n%q\nthe code has\n%q", have, want)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -231,22 +230,4 @@ func TestWording_ConsoleReadsCodes(t *testing.T) {
 			t.Errorf("%s reads the wording of a message with %s: select reasonCode", path, reads.Find(data))
 		}
 	})
-}
-
-func TestDocs_ReasonsAreComplete(t *testing.T) {
-	codes := func(path, pattern string) (found []string) {
-		text, err := os.ReadFile(filepath.Join(root, path))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range regexp.MustCompile(pattern).FindAllSubmatch(text, -1) {
-			found = append(found, string(m[1]))
-		}
-		slices.Sort(found)
-		return slices.Compact(found)
-	}
-	want := codes("model/reason.go", `ReasonCode = "(\w+)"`)
-	if have := codes("docs/reference/reasons.md", "(?m)^\\| `([A-Z_]+)` "); len(want) == 0 || !slices.Equal(have, want) {
-		t.Errorf("docs/reference/reasons.md has %v, want %v", have, want)
-	}
 }

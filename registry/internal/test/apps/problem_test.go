@@ -27,10 +27,10 @@ func withTrouble(t *testing.T, test func(*testing.T, *troubled)) {
 	WithAlerts(t, func(t *testing.T, a *Alerted) { test(t, &troubled{Alerted: a}) })
 }
 
-// The reference has a row for each code, as deptest checks.
+// The reference is generated, so it has a row for each code.
 func TestProblems_EachCode(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../../docs/reference/conditions.md")
+	page, err := os.ReadFile("../../../../docs/reference/codes.md")
 	WantCode(t, err, "")
 	tables, _, _ := strings.Cut(string(page), "\n## Warnings")
 	for _, row := range regexp.MustCompile("(?m)^\\| `([A-Z_]+)` \\|").FindAllStringSubmatch(tables, -1) {

@@ -101,7 +101,7 @@ func missingCommands() map[string]string {
 		"pause":   "use muster compose stop",
 		"publish": builder,
 		"push":    "muster compose build puts images into the cluster; to fill a registry, " + builder,
-		"stats":   "use muster app top",
+		"stats":   "use muster instance top",
 		"top":     "use muster exec --tools PROJECT/SERVICE ps",
 		"unpause": "use muster compose start",
 		"volumes": "use muster volume list",

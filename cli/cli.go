@@ -96,6 +96,7 @@ func newRootCommand(cli *kit.CLI) *cobra.Command {
 	root := kit.NewGroup("muster", "Manage a small cloud of systemd-nspawn containers")
 	addCommands(cli, root)
 	addSynonyms(root)
+	suggestProjectCommands(cli, root)
 	useProjectOfDirectory(cli, root)
 	root.Long = rootLong
 	root.SilenceErrors, root.SilenceUsage = true, true
@@ -109,6 +110,7 @@ func newRootCommand(cli *kit.CLI) *cobra.Command {
 	root.SetFlagErrorFunc(kit.ExplainFlagError)
 	root.SetUsageFunc(func(c *cobra.Command) error { return help.PrintUsage(cli, c) })
 	help.Shorten(cli, root)
+	help.ArrangeBackupCommands(root)
 	kit.AddSuggestions(root)
 	return root
 }

@@ -82,6 +82,9 @@ func backupRestoreCommand(cli *kit.CLI) *cobra.Command {
 }
 
 func restoreBackup(ctx context.Context, cli *kit.CLI, path, dir string, keys *backupKeys) error {
+	if err := refuseProjectName(path); err != nil {
+		return err
+	}
 	from, err := keys.open(ctx, cli, path)
 	if err != nil {
 		return err

@@ -16,6 +16,15 @@ func databaseCommands(*kit.CLI) []*cobra.Command {
 		return exit.UsageError("this program is only the client; to recover the cluster on a blank machine, run " +
 			"muster init USER@HOST --recover PLACE")
 	}
+	leftOut := commands[2].RunE
+	commands[2].RunE = func(c *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			if err := refuseProjectName(args[0]); err != nil {
+				return err
+			}
+		}
+		return leftOut(c, args)
+	}
 	return commands
 }
 

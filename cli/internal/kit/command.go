@@ -23,17 +23,22 @@ func ExplainFlagError(c *cobra.Command, err error) error {
 		return badValue("--"+invalid.GetFlag().Name, invalid.GetFlag(), invalid.GetValue(), err)
 	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
-		if own := dockerEquivalents()[unknown.GetSpecifiedName()]; c.Flags().Lookup(own) != nil {
+		if word := c.Flags().Arg(0); adviceFor(c, word) != "" { // the flag belongs to the other tool's command
+			return unknownCommandError(c, word)
+		}
+		if own := flagEquivalents()[unknown.GetSpecifiedName()]; c.Flags().Lookup(own) != nil {
 			return exit.UsageError("%s; see --%s in %s --help", err.Error(), own, c.CommandPath())
 		}
 	}
 	return exit.UsageError("%s; see %s --help", err.Error(), c.CommandPath())
 }
 
-// dockerEquivalents maps flags of docker run to muster's flags for the same purpose.
-func dockerEquivalents() map[string]string {
+// flagEquivalents maps flags of docker run and other tools to muster's flags for the same purpose.
+func flagEquivalents() map[string]string {
 	return map[string]string{
 		"cap-add":      "capability",
+		"domain":       "host",
+		"domains":      "host",
 		"expose":       "port",
 		"health-cmd":   "check",
 		"mount":        "volume",
@@ -52,11 +57,7 @@ func NewGroup(use, short string, commands ...*cobra.Command) *cobra.Command {
 			if len(args) == 0 {
 				return c.Help()
 			}
-			hint := "see " + c.CommandPath() + " --help"
-			if similar := suggestions(c, args[0]); len(similar) > 0 {
-				hint = "did you mean " + output.JoinWords(similar, "or") + "?"
-			}
-			return exit.UsageError("%s has no command %s; %s", c.CommandPath(), output.Quote(args[0]), hint)
+			return unknownCommandError(c, args[0])
 		},
 	}
 	c.AddCommand(commands...)

@@ -23,7 +23,7 @@ const (
 var readsWording = map[string]string{
 	"model/older_text.go": "the sentences of older versions have no code",
 
-	"registry/internal/alerts/quoted_log.go": "agents report the end of a process and its log as one text",
+	"registry/internal/alerts/quoted_log.go": "older agents report the end of a process and its log as one text",
 
 	"agent/internal/restic/complaints.go":           foreignText,
 	"agent/nspawn/internal/machine/console.go":      foreignText,
@@ -63,7 +63,7 @@ var readsWording = map[string]string{
 	"model/port_input.go:PortCheckAdvice":  "the output of a check has no code",
 	"internal/compose/risk.go:isServed":    "a plan has the settings of a host only as text",
 	"internal/image/oci/registry.go":       "it retries by the texts of the network and of package oci",
-	"registry/internal/backups/failure.go": "agents of all versions mark a command's output with these words",
+	"registry/internal/backups/failure.go": "older agents mark a command's output with these words",
 }
 
 var (

@@ -110,6 +110,9 @@ func (c constant) heading() string {
 	if c.typeName != "" {
 		return map[string]string{"ConditionName": clusterConditions, "ReasonCode": reasons}[c.typeName]
 	}
+	if strings.Contains(c.comment, "needs a confirmation") {
+		return confirmations
+	}
 	if found := codeOfKind.FindStringSubmatch(c.comment + " " + c.groupComment); found != nil {
 		return map[string]string{
 			"problem":      problems,

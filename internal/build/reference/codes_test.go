@@ -24,6 +24,7 @@ const (
 	BecauseIdle ReasonCode = "IDLE" // nothing to do
 	WarnOld = "OLD" // an old image
 	WarnBig = "BIG" // a big image
+	WarnLive = "LIVE" // needs a confirmation
 	Running Status = "UNLISTED_STATUS"
 	variable = "UNLISTED_VARIABLE"
 )
@@ -50,7 +51,7 @@ func TestCodes_AppearUnderTheirHeadings(t *testing.T) {
 		clusterConditions: "| `SPLIT` | servers disagree |",
 		reasons:           "| `IDLE` | nothing to do |",
 		warnings:          "| `OLD` | an old image |",
-		confirmations:     "| `BIG` | a big image | `--acknowledge` or `--yes` |",
+		confirmations:     "| `BIG` | a big image | `--acknowledge` or `--yes` |\n| `LIVE` |",
 	} {
 		_, rest, _ := strings.Cut(page, "## "+heading)
 		if table, _, _ := strings.Cut(rest, "##"); !strings.Contains(table, row) {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"crypto/rand"
 
+	"github.com/Khan/genqlient/graphql"
+
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/model"
 )
@@ -13,6 +15,23 @@ import (
 func (c *Client) ProjectVariables(ctx context.Context, project string) (*model.ProjectVariables, error) {
 	pick := func(r *operations.ListProjectVariablesResponse) *model.ProjectVariables { return r.ProjectVariables }
 	return repeat(ctx, c, newCall(operations.ListProjectVariables, project, pick))
+}
+
+// DifferingProjectVariables returns the sorted names of those variables that the server stores with another value. It
+// sends only checksums. FORBIDDEN: the key may not set the variables of the project.
+func (c *Client) DifferingProjectVariables(ctx context.Context, project string, values model.Map) ([]string, error) {
+	checksums := model.Map{}
+	for name, value := range values {
+		checksums[name] = model.VariableChecksum(value)
+	}
+	answer, err := repeat(ctx, c,
+		func(ctx context.Context, api graphql.Client) (*operations.ListDifferingProjectVariablesResponse, error) {
+			return operations.ListDifferingProjectVariables(ctx, api, project, checksums)
+		})
+	if err != nil {
+		return nil, err
+	}
+	return answer.DifferingProjectVariables, nil
 }
 
 // SetProjectVariables sets and removes variables for the next deployment of a project, which need not exist yet.

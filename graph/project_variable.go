@@ -12,6 +12,12 @@ func (r *queryResolver) ProjectVariables(ctx context.Context, project string) (*
 	return r.registry.Versions().Variables(ctx, project)
 }
 
+func (r *queryResolver) DifferingProjectVariables(
+	ctx context.Context, project string, checksums model.Map,
+) ([]string, error) {
+	return r.registry.Versions().DifferingVariables(ctx, project, checksums)
+}
+
 func (r *mutationResolver) SetProjectVariables(
 	ctx context.Context, input model.SetProjectVariablesInput,
 ) (*model.SetProjectVariablesPayload, error) {

@@ -81,7 +81,7 @@ func matchReason(pattern *regexp.Regexp, text string) Reason {
 	at := pattern.FindStringSubmatchIndex(text)
 	for k := 2; k < len(at); k += 2 {
 		if at[k] >= 0 {
-			return Reason{ReasonCode(pattern.SubexpNames()[k/2]), text[at[k]:at[k+1]], text}
+			return Reason{Code: ReasonCode(pattern.SubexpNames()[k/2]), Subject: text[at[k]:at[k+1]], Text: text}
 		}
 	}
 	return Reason{Text: text}
@@ -90,7 +90,7 @@ func matchReason(pattern *regexp.Regexp, text string) Reason {
 // Reason returns Message with its code, also for a condition that an older agent has reported.
 func (c NodeCondition) Reason() Reason {
 	if c.ReasonCode != "" {
-		return Reason{c.ReasonCode, c.ReasonSubject, c.Message}
+		return Reason{Code: c.ReasonCode, Subject: c.ReasonSubject, Text: c.Message}
 	}
 	return matchReason(olderCondition(), c.Message)
 }

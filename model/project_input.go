@@ -60,7 +60,7 @@ type ProjectAppInput struct {
 	Skip bool `json:"skip,omitzero"`
 	// Recreate replaces its replicas although nothing has changed.
 	Recreate bool `json:"recreate,omitzero"`
-	// RenewVolumes deletes its anonymous volumes, which then get the files of the image. It implies Recreate.
+	// RenewVolumes sets its anonymous volumes aside. New ones get the files of the image. It implies Recreate.
 	RenewVolumes bool `json:"renewVolumes,omitzero"`
 	// RehearsalCheck is a command that a rehearsal runs in a replica of the copy. It has to end with status 0.
 	RehearsalCheck []string `json:"rehearsalCheck,omitzero"`

@@ -90,6 +90,8 @@ type RecoverProjectInput struct {
 	Backup     string  `json:"backup,omitzero"`
 	NodeID     *string `json:"nodeId,omitzero"`     // nil: any that fits
 	AllowEmpty bool    `json:"allowEmpty,omitzero"` // volumes without any backup start empty
+	// EvenIfServing confirms WarnAppStillServes.
+	EvenIfServing bool `json:"evenIfServing,omitzero"`
 }
 
 // Validate refuses invalid input.

@@ -33,6 +33,8 @@ type UndoPoint struct {
 	Backups Map      `json:"backups,omitempty"`
 	// Secrets has the ids of the values that its apps had, by named secret. They are not part of the API.
 	Secrets Map `json:"secrets,omitempty"`
+	// ReasonOutput is the part of StatusReason that a program has printed.
+	ReasonOutput string `json:"reasonOutput,omitempty"`
 }
 
 // UndoInput makes a rollback restore the volumes too.

@@ -1,6 +1,8 @@
 package model
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"maps"
 	"slices"
 	"strings"
@@ -40,6 +42,12 @@ type ProjectVariables struct {
 	Pasted []string `json:"pasted"`
 	// Removed has the names of the variables that the latest version has, and that are no longer stored.
 	Removed []string `json:"removed,omitempty"`
+}
+
+// VariableChecksum returns the checksum by which a value is compared with that of a ProjectVariable.
+func VariableChecksum(value string) string {
+	sum := sha256.Sum256([]byte(value))
+	return hex.EncodeToString(sum[:])
 }
 
 // SetProjectVariablesInput sets and removes variables of a project, which need not exist.
@@ -83,6 +91,8 @@ const (
 	WarnVariablesRestored = "VARIABLES_RESTORED"
 	// WarnVariablesIgnored: the input comes from a client that does not read the variables, or stopped apps keep theirs.
 	WarnVariablesIgnored = "VARIABLES_IGNORED"
+	// WarnVariablesDiffer: muster up ignores local values that differ from those on the server.
+	WarnVariablesDiffer = "VARIABLES_DIFFER"
 	// WarnVariablesKept: the variables outlast the removal of their project with its volumes.
 	WarnVariablesKept = "VARIABLES_KEPT"
 )

@@ -114,7 +114,7 @@ type Member struct {
 	Node NodeUID `json:"node,omitempty"`
 	// Fills has its choices by volume. They are not part of the API.
 	Fills map[string]FillChoice `json:"fills,omitempty"`
-	// Renews has the anonymous volumes that are deleted before its next replica starts. It is not part of the API.
+	// Renews has the anonymous volumes that are set aside before its next replica starts. It is not part of the API.
 	Renews []string `json:"renews,omitempty"`
 	// Migrations is that of its ProjectAppInput. It is not part of the API.
 	Migrations MigrationMode `json:"migrations,omitempty"`

@@ -41,7 +41,8 @@ const (
 //
 //   - LinkName: the addresses of the name Target; ProbeRefused if the machine uses other name servers; ProbeNoAnswer
 //   - LinkFilter: ProbeRefused if the filter has refused the Target "ADDRESS:PORT SENDER"
-//   - LinkRoute: a Probe constant for a TCP connection to the Target "ADDRESS:PORT [NODE]", perhaps with a reason
+//   - LinkRoute: a Probe constant for a TCP connection to the Target "ADDRESS:PORT [NODE]", perhaps with a reason.
+//     Without a Machine, the node itself connects.
 //   - LinkListener: the addresses on which programs listen, those with the port of Target first
 //   - LinkReplica: ProbeUnwritten if none of its volumes has changed within the duration Target, or since
 //     its launch. With ProbeExactly after the duration, the launch does not count.

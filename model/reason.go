@@ -59,6 +59,7 @@ type Reason struct {
 	Code    ReasonCode
 	Subject string // the argument of the code, if it has one
 	Text    string
+	Output  string // the part of Text that a program has printed
 }
 
 // Reasonf returns a reason without a subject.
@@ -68,7 +69,7 @@ func Reasonf(code ReasonCode, format string, args ...any) Reason {
 
 // ReasonAbout returns a reason whose subject is the first operand of format.
 func ReasonAbout(code ReasonCode, format, subject string, args ...any) Reason {
-	return Reason{code, subject, fmt.Sprintf(format, append([]any{subject}, args...)...)}
+	return Reason{Code: code, Subject: subject, Text: fmt.Sprintf(format, append([]any{subject}, args...)...)}
 }
 
 // Prefixed returns the same reason as the end of a longer sentence.
@@ -83,6 +84,7 @@ type StoredCode struct {
 	Code    ReasonCode `json:"code,omitempty"`
 	Subject string     `json:"subject,omitempty"`
 	Sum     int64      `json:"sum"` // CRC-32 of the sentence
+	Output  string     `json:"output,omitempty"`
 }
 
 func sumOf(text string) int64 { return int64(crc32.ChecksumIEEE([]byte(text))) }
@@ -91,7 +93,7 @@ func storeCode(r Reason) *StoredCode {
 	if r.Text == "" {
 		return nil
 	}
-	return &StoredCode{r.Code, r.Subject, sumOf(r.Text)}
+	return &StoredCode{r.Code, r.Subject, sumOf(r.Text), r.Output}
 }
 
 // reason returns a sentence with its code. parse reads a sentence that was stored without one.
@@ -102,7 +104,7 @@ func (c *StoredCode) reason(text string, parse func(string) Reason) Reason {
 	case c == nil || c.Sum != sumOf(text):
 		return parse(text)
 	}
-	return Reason{c.Code, c.Subject, text}
+	return Reason{c.Code, c.Subject, text, c.Output}
 }
 
 // Reason returns StatusReason with its code.
@@ -134,13 +136,23 @@ func (i *Instance) SetReasonCode(code ReasonCode) {
 }
 
 // ReasonCode returns the code of StatusReason, or that of HealthReason if the former is empty.
-func (s *Service) ReasonCode() ReasonCode {
-	return s.StoredCode.reason(cmp.Or(s.StatusReason, s.HealthReason), parseProcessReason).Code
-}
+func (s *Service) ReasonCode() ReasonCode { return s.Reason().Code }
 
 // SetReasonCode gives the present StatusReason a code, or HealthReason if the former is empty.
 func (s *Service) SetReasonCode(code ReasonCode) {
 	s.StoredCode = storeCode(Reason{Code: code, Text: cmp.Or(s.StatusReason, s.HealthReason)})
+}
+
+// Reason returns StatusReason with its code, or HealthReason if the former is empty.
+func (s *Service) Reason() Reason {
+	return s.StoredCode.reason(cmp.Or(s.StatusReason, s.HealthReason), parseProcessReason)
+}
+
+// SetReason sets StatusReason, shortened to MaxReasonBytes. If that is empty, the code is that of HealthReason.
+func (s *Service) SetReason(r Reason) {
+	s.StatusReason = Printable(r.Text, MaxReasonBytes)
+	r.Text = cmp.Or(s.StatusReason, s.HealthReason)
+	s.StoredCode = storeCode(r)
 }
 
 // reportedCode returns the code of an agent's report. It keeps unknown codes, because the agent can be newer, and drops

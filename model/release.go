@@ -46,6 +46,8 @@ type Release struct {
 	CreatedAt time.Time `gorm:"column:created_at;autoCreateTime:false" json:"createdAt"`
 	// Revision is the revision of the last change.
 	Revision int64 `gorm:"column:revision" json:"revision"`
+	// ReasonOutput is the part of StatusReason that a program has printed.
+	ReasonOutput string `gorm:"column:reason_output" json:"reasonOutput,omitempty"`
 }
 
 // TableName returns the name of the database table.

@@ -156,6 +156,7 @@ func (r *Release) replicaFields() []byte {
 	c := *r
 	c.ID, c.AppID, c.Number, c.RestartOf = "", "", 0, 0
 	c.Prepared, c.Status, c.StatusReason = false, "", ""
+	c.ReasonOutput = ""
 	c.Actor, c.CreatedAt, c.Revision = "", time.Time{}, 0
 	text, _ := json.Marshal(c) // cannot fail for settings
 	return text

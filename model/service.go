@@ -297,6 +297,8 @@ type ServiceReportInput struct {
 	Forwarded    bool          `json:"forwarded,omitempty"` // the shared port of its app leads to it
 	// ReasonCode is the code of Reason, or of HealthReason if Reason is empty.
 	ReasonCode ReasonCode `json:"reasonCode,omitempty"`
+	// ReasonOutput is the part of Reason that a program has printed.
+	ReasonOutput string `json:"reasonOutput,omitempty"`
 }
 
 // ServiceIDOf returns the id of the n-th service.

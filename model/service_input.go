@@ -350,6 +350,7 @@ func checkServiceReports(reports []ServiceReportInput) error {
 			return err
 		}
 		m.Reason, m.HealthReason = Printable(m.Reason, MaxReasonBytes), Printable(m.HealthReason, MaxReasonBytes)
+		m.ReasonOutput = Printable(m.ReasonOutput, MaxReasonBytes)
 		m.ReasonCode = reportedCode(m.ReasonCode, cmp.Or(m.Reason, m.HealthReason))
 		for k := range m.Checks {
 			c := &m.Checks[k]

@@ -185,6 +185,8 @@ type VolumeRecord struct {
 	Kept []KeptVolume `gorm:"column:kept;serializer:json" json:"kept"`
 	// Revision is the revision of the last change.
 	Revision int64 `gorm:"column:revision" json:"revision"`
+	// FailureOutput is the part of Failure that a program has printed.
+	FailureOutput string `gorm:"column:failure_output" json:"failureOutput,omitempty"`
 }
 
 // TableName returns the name of the database table.
@@ -212,6 +214,8 @@ type Verification struct {
 	NeverPassed bool `json:"neverPassed,omitempty"`
 	// Unreadable reports that the download has failed, although the place has answered.
 	Unreadable bool `json:"unreadable,omitempty"`
+	// ReasonOutput is the part of Reason that a program has printed.
+	ReasonOutput string `json:"reasonOutput,omitempty"`
 }
 
 // VolumeRecordEdge is a record with its cursor.
@@ -242,6 +246,8 @@ type RestoreVolumeInput struct {
 	RequestID string `json:"requestId,omitempty"`
 	// StopApps stops the apps of the volumes and their dependents after the download, until the job has ended.
 	StopApps bool `json:"stopApps,omitzero"`
+	// EvenIfServing confirms WarnAppStillServes.
+	EvenIfServing bool `json:"evenIfServing,omitzero"`
 }
 
 // Validate refuses invalid input.
@@ -260,6 +266,8 @@ type RecoverAppInput struct {
 	Backup string  `json:"backup,omitzero"` // empty: the newest; it also selects those made together with it
 	NodeID *string `json:"nodeId,omitzero"` // nil: any that fits
 	Empty  bool    `json:"empty,omitzero"`  // start with empty volumes
+	// EvenIfServing confirms WarnAppStillServes.
+	EvenIfServing bool `json:"evenIfServing,omitzero"`
 }
 
 // Validate refuses invalid input.

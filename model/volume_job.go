@@ -40,6 +40,8 @@ type VolumeJob struct {
 	EndedAt   *time.Time    `gorm:"column:ended_at" json:"endedAt"`
 	// Revision is the revision of the last change.
 	Revision int64 `gorm:"column:revision" json:"revision"`
+	// ReasonOutput is the part of StatusReason that a program has printed.
+	ReasonOutput string `gorm:"column:reason_output" json:"reasonOutput,omitempty"`
 }
 
 // TableName returns the name of the database table.
@@ -182,6 +184,8 @@ type VolumeTaskResult struct {
 	PausedMs int            `json:"pausedMs"`
 	// Volumes has the volumes whose repositories were read, also after a failure.
 	Volumes []VolumeResult `json:"volumes,omitempty"`
+	// FailureOutput is the part of Failure that a program has printed.
+	FailureOutput string `json:"failureOutput,omitempty"`
 }
 
 // VolumeResult is the outcome of a task for one volume.
@@ -195,6 +199,7 @@ func checkTaskResults(results []VolumeTaskResult) error {
 	for k := range results {
 		r := &results[k]
 		r.Failure = Printable(r.Failure, MaxReasonBytes)
+		r.FailureOutput = Printable(r.FailureOutput, MaxReasonBytes)
 		if len(r.Volumes) > MaxJobVolumes {
 			return InvalidField("volumeTasks.volumes", "there are %d, at most %d are allowed",
 				len(r.Volumes), MaxJobVolumes)

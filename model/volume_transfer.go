@@ -17,6 +17,8 @@ type ImportVolumeInput struct {
 	NodeID *string `json:"nodeId,omitempty"`
 	// RequestID makes a request to the API safe to repeat for 24 hours.
 	RequestID string `json:"requestId,omitempty"`
+	// EvenIfServing confirms WarnAppStillServes.
+	EvenIfServing bool `json:"evenIfServing,omitzero"`
 }
 
 // VolumeTransfer connects the streams of a session to a tar file of a volume.

@@ -23,6 +23,10 @@ const (
 	WarnNoAddress = "NO_ADDRESS"
 	// WarnPathOpened: a path stays served, and loses a restriction of access.
 	WarnPathOpened = "PATH_OPENED"
+	// WarnPathPublic: a path below a restricted domain or path has a host of its own, without any restriction.
+	WarnPathPublic = "PATH_PUBLIC"
+	// WarnAppStillServes: a recovery would give up a silent node that still serves. It needs a confirmation.
+	WarnAppStillServes = "APP_STILL_SERVES"
 	// WarnPortPublic: a release begins to publish a port at all addresses of its node.
 	WarnPortPublic = "PORT_PUBLIC"
 	// WarnFeedPrivate: the discovery feed has addresses of instances that only the cluster reaches.
@@ -49,16 +53,20 @@ const (
 	WarnHostDropped = "HOST_DROPPED"
 	// WarnAnonymousVolume: an anonymous volume may hide the files of a new image.
 	WarnAnonymousVolume = "ANONYMOUS_VOLUME"
-	// WarnVolumeRenewed: an anonymous volume is deleted, as requested.
+	// WarnVolumeRenewed: an anonymous volume is replaced by a new one, as requested.
 	WarnVolumeRenewed = "VOLUME_RENEWED"
 )
+
+// EvenIfServingField is the Field of the CONFLICT that refuses a recovery because of WarnAppStillServes. The input
+// field of that name confirms it.
+const EvenIfServingField = "evenIfServing"
 
 // WarningCodes returns the codes that DeployAppInput.Acknowledge accepts.
 func WarningCodes() []string {
 	return []string{
 		WarnFeedPrivate, WarnFileUnmounted, WarnNoAddress, WarnPathOpened, WarnPortPublic, WarnPortTarget, WarnTagMoved,
 		WarnVolumeAtTmp, WarnVolumeHidden, WarnVolumeLeftBehind, WarnVolumeNotBackedUp, WarnVolumeNotMigrated,
-		WarnVolumeShared, WarnCopyEnded,
+		WarnVolumeShared, WarnCopyEnded, WarnPathPublic,
 	}
 }
 

@@ -47,6 +47,9 @@ type Why struct {
 	LogID   string // the id of the object in the change log
 	CauseID string // the same for the object that is to blame
 	Until   int64  // the revision of a past state; 0: the present
+
+	// Outputs has what Summary and Because may quote from the output of programs. Alerts leave it out.
+	Outputs []string `json:"-"`
 }
 
 // Remedy is something that an operator can do about the state of an object.

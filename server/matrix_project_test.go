@@ -32,6 +32,7 @@ func deployerCalls() map[string][]string {
 			`why(id: "$project.data")`, `instance(id: "$instance")`, `service(id: "$service")`,
 			`app(id: "$app")`, `app(id: "$project/web")`, `appSettings(id: "$app")`,
 			`project(name: "$project")`, `projectMove(name: "$project")`, `projectVariables(project: "$project")`,
+			`differingProjectVariables(project: "$project", checksums: {of_$project: "0"})`,
 			`host(id: "$project.internal")`, `secret(id: "$project/token")`, `job(name: "$project/tidy")`,
 			`image(name: "$project.web")`, `imageTag(name: "$project.web")`, `composeFile(project: "$project")`,
 			`volumeRecord(name: "$project.data")`, `volumeJob(id: "$volumeJob")`,

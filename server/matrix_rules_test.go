@@ -151,6 +151,9 @@ func queries() map[string]rule {
 		"fillConflicts":          only(admin+operator, plain(`fillConflicts(input: {volume: "none", files: []})`)),
 		"assignmentChanges":      ofAgents(`assignmentChanges(uid: %q, incarnation: 1, since: "") { tag }`),
 		"peerChanges":            ofAgents(`peerChanges(uid: %q, incarnation: 1, since: "") { tag }`),
+
+		"differingProjectVariables": only(admin+operator,
+			plain(`differingProjectVariables(project: "none", checksums: {})`)),
 	}
 }
 

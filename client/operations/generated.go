@@ -4217,6 +4217,18 @@ type ListChangesResponse struct {
 // GetChanges returns ListChangesResponse.Changes, and is useful for accessing the field via an interface.
 func (v *ListChangesResponse) GetChanges() *ChangeConnection { return v.Changes }
 
+// ListDifferingProjectVariablesResponse is returned by ListDifferingProjectVariables on success.
+type ListDifferingProjectVariablesResponse struct {
+	// Returns the sorted names of those given variables that the server stores with another value. It needs a key that may
+	// replace them.
+	DifferingProjectVariables []string `json:"differingProjectVariables"`
+}
+
+// GetDifferingProjectVariables returns ListDifferingProjectVariablesResponse.DifferingProjectVariables, and is useful for accessing the field via an interface.
+func (v *ListDifferingProjectVariablesResponse) GetDifferingProjectVariables() []string {
+	return v.DifferingProjectVariables
+}
+
 // ListHostCertificatesResponse is returned by ListHostCertificates on success.
 type ListHostCertificatesResponse struct {
 	// Lists the certificates of hosts, sorted by name. No query returns their keys.
@@ -13022,6 +13034,18 @@ func (v *__ListChangesInput) GetObjectId() *string { return v.ObjectId }
 // GetFirst returns __ListChangesInput.First, and is useful for accessing the field via an interface.
 func (v *__ListChangesInput) GetFirst() *int { return v.First }
 
+// __ListDifferingProjectVariablesInput is used internally by genqlient
+type __ListDifferingProjectVariablesInput struct {
+	Project   string    `json:"project"`
+	Checksums model.Map `json:"checksums"`
+}
+
+// GetProject returns __ListDifferingProjectVariablesInput.Project, and is useful for accessing the field via an interface.
+func (v *__ListDifferingProjectVariablesInput) GetProject() string { return v.Project }
+
+// GetChecksums returns __ListDifferingProjectVariablesInput.Checksums, and is useful for accessing the field via an interface.
+func (v *__ListDifferingProjectVariablesInput) GetChecksums() model.Map { return v.Checksums }
+
 // __ListHostCertificatesInput is used internally by genqlient
 type __ListHostCertificatesInput struct {
 	After *string `json:"after"`
@@ -21824,6 +21848,40 @@ func ListChanges(
 	}
 
 	data_ = &ListChangesResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by ListDifferingProjectVariables.
+const ListDifferingProjectVariables_Operation = `
+query ListDifferingProjectVariables ($project: String!, $checksums: Map!) {
+	differingProjectVariables(project: $project, checksums: $checksums)
+}
+`
+
+func ListDifferingProjectVariables(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	project string,
+	checksums model.Map,
+) (data_ *ListDifferingProjectVariablesResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListDifferingProjectVariables",
+		Query:  ListDifferingProjectVariables_Operation,
+		Variables: &__ListDifferingProjectVariablesInput{
+			Project:   project,
+			Checksums: checksums,
+		},
+	}
+
+	data_ = &ListDifferingProjectVariablesResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(

@@ -42,6 +42,25 @@ func (r *Area) Variables(ctx context.Context, project string) (*model.ProjectVar
 	return out, nil
 }
 
+// DifferingVariables returns the sorted names of the stored variables whose model.VariableChecksum is not the given
+// one. That confirms a guessed value, as setting it does, so only callers who may set variables can be allowed.
+func (r *Area) DifferingVariables(ctx context.Context, project string, checksums model.Map) ([]string, error) {
+	if err := cmp.Or(core.RequireProject(ctx, project), model.CheckProjectName("project", project)); err != nil {
+		return nil, err
+	}
+	v := r.core.View()
+	names := []string{}
+	for name, o := range catalog.VariablesOf(v, project) {
+		given, isGiven := checksums[name]
+		value, isStored := core.LoadSecret(v, o.ValueID)
+		if isGiven && isStored && given != model.VariableChecksum(string(value)) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names, nil
+}
+
 // latestVersion returns the zero value if there is none.
 func latestVersion(v View, project string) model.ProjectVersion {
 	return core.ValueOrZero(core.ProjectVersions.Get(v, core.VersionKey(project, projects.AppliedOf(v, project).Version)))

@@ -67,7 +67,8 @@ func (c *consent) declare(f *pflag.FlagSet, yesUsage string) {
 // normalizeCodes accepts lower case and hyphens, and refuses unknown codes.
 func (c *consent) normalizeCodes() error {
 	known := slices.Concat(codesOfYes(), askedWarnings(), doubtfulWarnings(),
-		[]string{codeIgnoredFile, codeTakeOverCopy, model.WarnMigrationInterrupted})
+		[]string{codeIgnoredFile, codeTakeOverCopy, model.WarnMigrationInterrupted},
+		[]string{model.WarnPathPublic, model.WarnVariablesDiffer})
 	for k, code := range c.codes {
 		c.codes[k] = strings.ToUpper(strings.ReplaceAll(strings.TrimSpace(code), "-", "_"))
 		if !slices.Contains(known, c.codes[k]) {

@@ -3,11 +3,15 @@ package stack
 import (
 	"context"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/internal/compose/composefile"
+	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -24,6 +28,42 @@ func withServerVariables(ctx context.Context, cli *kit.CLI, s composefile.Source
 		}
 		return stored, err
 	})
+}
+
+// warnOfIgnoredValues adds a warning for each local source with values that differ from those on the server.
+func (u *up) warnOfIgnoredValues(ctx context.Context, plan *model.ProjectPlan) error {
+	for _, local := range u.project.Files.OverriddenValues() {
+		names, err := u.api.DifferingProjectVariables(ctx, u.result.Project, local.Values)
+		cannotCompare := model.ServerLacks(err) || model.CodeOf(err) == model.Forbidden
+		if cannotCompare { // the plan still has the source of each variable
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if len(names) > 0 {
+			plan.Warnings = append(plan.Warnings, ignoredValuesWarning(u.result.Project, local, names))
+		}
+	}
+	return nil
+}
+
+func ignoredValuesWarning(project string, local composefile.Overridden, names []string) model.Warning {
+	source := local.Source
+	if dir, err := os.Getwd(); err == nil {
+		source = strings.TrimPrefix(source, dir+string(filepath.Separator))
+	}
+	arguments := names
+	if local.IsWhole { // otherwise it would also store variables that have to stay local, such as the tag of an image
+		arguments = []string{"--file", source}
+	}
+	return model.Warning{
+		Code: model.WarnVariablesDiffer,
+		Message: source + " differs from the server in " + output.JoinWords(names, "and") +
+			"; the apps get what the server has",
+		Avoid:       "store your values with muster project env set " + project + " " + phrase.Words(arguments),
+		Acknowledge: "remove the variables from " + source + ", or give --acknowledge " + model.WarnVariablesDiffer,
+	}
 }
 
 // variableRows has one row for each source.

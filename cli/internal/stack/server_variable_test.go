@@ -56,6 +56,28 @@ func TestUp_WithVariablesOnTheServer(t *testing.T) {
 	c.muster(0, "up")
 }
 
+func TestUp_NamesLocalValuesThatDifferFromTheServer(t *testing.T) {
+	c := newCluster(t, 1)
+	delete(c.env, "PASSWORD")
+	const others = "MODE=live\nPASSWORD=of-$MODE\n"
+	c.enter("shop", shopWithVariables+"-- .env --\nTOKEN=first\n"+others)
+	c.muster(0, "project env set shop --file .env")
+	c.muster(0, "up"+wait, "not differs")
+
+	c.write(".env", "TOKEN="+secret+"\n"+others)
+	c.muster(0, "up", "no changes", ".env differs from the server in TOKEN;", "muster project env set shop --file .env")
+	c.muster(0, "compose up -d", "in TOKEN;")
+	c.muster(0, "up --plan -o json", model.WarnVariablesDiffer)
+	c.muster(0, "up --acknowledge VARIABLES_DIFFER", "not differs")
+	c.muster(0, "project env set shop --file .env")
+	c.muster(0, "up"+wait, "not no changes", "not differs")
+
+	c.write(".env", "TAG=local\nTOKEN=\n"+others)
+	c.muster(0, "up --plan", "in TOKEN;", "muster project env set shop TOKEN", "not --file")
+	c.env["PASSWORD"] = secret
+	c.muster(0, "up --plan", "the shell differs from the server in PASSWORD;")
+}
+
 func TestPasted_WithVariablesOnTheServer(t *testing.T) {
 	c := newCluster(t, 1)
 	c.muster(0, "project env set shop TOKEN=t PASSWORD="+secret)

@@ -129,6 +129,9 @@ func (u *up) planAndApply(ctx context.Context, prepareImages func(context.Contex
 	if err != nil {
 		return err
 	}
+	if err := u.warnOfIgnoredValues(ctx, plan); err != nil {
+		return err
+	}
 	u.project.WarnOfProxy(plan)
 	u.project.HideChanges(plan)
 	u.result.Plan = plan

@@ -130,6 +130,29 @@ func TestUp_KeepsRestrictions(t *testing.T) {
 			{"", "deploy PROJECT/web --host SITE/b", refused, "SITE/b loses its login"},
 			{"", "deploy PROJECT/web --host SITE/c --acknowledge PATH_OPENED,PORT_PUBLIC,FEED_PRIVATE", 0, "not loses"},
 		},
+		"public-path": {
+			{hosted("web", "SITE") + hosted("files", "SITE/media, SITE/a/b"), "up", 0, "not is public"},
+			{"", "up --host web=SITE,logins=users", 0, "SITE/a/b is public|--host files=SITE/media,logins=FILE"},
+			{"", "up", 0, "no changes|SITE/media is public, without the login of SITE"},
+			{"", "up --acknowledge PATH_PUBLIC", 0, "not is public"},
+			{"", "why https://SITE/", 0, "SITE/a/b is public|SITE/media is public"},
+			{"", "up --host files=SITE/media,logins=users", 0, "SITE/a/b is public|not media is public"},
+			{hosted("web", "SITE") + hosted("files", "{host: SITE/a/b, logins: []}"), "up", 0, "not is public"},
+			{"", "why https://SITE/a/b", 0, "SITE/a/b is public|not media is public"},
+		},
+		"public-path-of-an-app": {
+			{hosted("web", "SITE") + hosted("files", "SITE/media"), "up", 0, ""},
+			{"", "deploy PROJECT/web --host SITE/admin,logins=users", 0, "not is public"},
+			{
+				"", "deploy PROJECT/web --host SITE,allow-from=10.0.0.0/8", 0,
+				"without the allowed networks of SITE|deploy PROJECT/files --host SITE/media,allow-from=NETWORK",
+			},
+		},
+		"public-path-by-flag": {
+			{hosted("web", "SITE") + hosted("files", ""), "up --host files=SITE/media", 0, ""},
+			{hosted("web", guarded) + hosted("files", "") + sso, "up", 0, "without the forward authentication of SITE"},
+			{"", "up", 0, "SITE/media is public"},
+		},
 		"second-name": {
 			{hosted("web", locked), "up", 0, ""},
 			{"", "up --yes --host web=a.SITE", refused, "a.SITE makes pages of SITE public, without its login"},

@@ -56,6 +56,7 @@ func (r *Area) Reach(ctx context.Context, address string) (*model.Reach, error) 
 	} else if slices.ContainsFunc(t.links, func(l *model.Link) bool { return l.Status == model.LinkUnknown }) {
 		out.Summary += ", if a replica accepts connections"
 	}
+	out.Summary += describePublicPaths(t.hosts)
 	return out, nil
 }
 

@@ -246,7 +246,8 @@ func (o Opening) Removal() string {
 	return "muster deploy " + o.before.AppName + " --remove-host " + quoteHost(keyOf(o.before))
 }
 
-// OpeningWarnings names the paths that the deployment of a single app opens. Apply must have accepted the input.
+// OpeningWarnings names the paths that the deployment of a single app opens or leaves public. Apply must have
+// accepted the input.
 func OpeningWarnings(v View, a *model.App, in *model.DeployAppInput) (all []model.Warning) {
 	if len(in.Hosts) == 0 && !in.Replace {
 		return nil
@@ -266,10 +267,17 @@ func OpeningWarnings(v View, a *model.App, in *model.DeployAppInput) (all []mode
 		after.put(h)
 	}
 	before := RoutesOf(v, keys)
-	for _, o := range slices.Concat(Openings(before, after, in), Bypasses(v, before, after, in)) {
+	review := PathReview{
+		Before:   before,
+		After:    after,
+		Inputs:   []*model.DeployAppInput{in},
+		Openings: slices.Concat(Openings(before, after, in), Bypasses(v, before, after, in)),
+		App:      core.AppPath(a),
+	}
+	for _, o := range review.Openings {
 		all = append(all, o.Warning(false))
 	}
-	return all
+	return append(all, review.Warnings()...)
 }
 
 // AuthGap is a host that answers 503, because the app of its forward authentication is missing or stopped.

@@ -8,8 +8,9 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/hosts"
 )
 
-// reviewRestrictions returns the step that warns of opened paths and of hosts that lose their authentication app. It
-// refuses a rollback, which asks no questions. Call it before the change forgets removed apps.
+// reviewRestrictions returns the step that warns of opened and public paths, and of hosts that lose their
+// authentication app. It refuses a rollback that opens or loses one, because that asks no questions.
+// Call it before the change forgets removed apps.
 func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
 	keys := hosts.KeysOfProject(before, c.Name)
 	for _, m := range c.members {
@@ -45,6 +46,14 @@ func (c *change) reviewRestrictions(before View) func(View, *Writes) error {
 			}
 			c.plan.Warnings = append(c.plan.Warnings, o.Warning(true))
 		}
+		review := hosts.PathReview{
+			Before:   routes,
+			After:    after,
+			Inputs:   inputs,
+			Openings: openings,
+			Project:  c.Name,
+		}
+		c.plan.Warnings = append(c.plan.Warnings, review.Warnings()...)
 		for _, gap := range hosts.AuthGaps(v) {
 			isOld := slices.ContainsFunc(gaps, func(old hosts.AuthGap) bool { return old.Key == gap.Key })
 			if isOld || !routes.Serves(gap.Key) {

@@ -93,7 +93,13 @@ func (r *Registry) connectAreas(c *core.Core) {
 		AgentCalls: r.agentcalls,
 		Fleet:      r.fleet,
 	})
-	r.backups = backups.New(c, r.heartbeats, r.fleet, r.apps, r.volumes)
+	r.backups = backups.New(c, backups.Areas{
+		Heartbeats: r.heartbeats,
+		Volumes:    r.volumes,
+		Hosts:      r.hosts,
+		Fleet:      r.fleet,
+		Apps:       r.apps,
+	})
 	r.disaster = disaster.New(c, r.fleet, r.backups)
 	r.connectProjectAreas(c)
 	r.nodesync = nodesync.New(c, nodesync.Areas{

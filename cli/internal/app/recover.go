@@ -30,6 +30,7 @@ const recoverPatience = 30 * time.Minute
 
 func appRecoverCommand(cli *kit.CLI) *cobra.Command {
 	var in model.RecoverAppInput
+	var consent volume.RecoveryConsent
 	var node string
 	var detach bool
 	c := &cobra.Command{
@@ -37,7 +38,7 @@ func appRecoverCommand(cli *kit.CLI) *cobra.Command {
 		Args: kit.ExactArgs(1, kit.AppArgument),
 		RunE: func(c *cobra.Command, args []string) error {
 			in.ID, in.NodeID = model.AppID(args[0]), flagvalue.NilIfEmpty(node)
-			return recoverApp(c.Context(), cli, in, detach)
+			return recoverApp(c.Context(), cli, in, consent, detach)
 		},
 	}
 	c.Flags().StringVar(&in.Backup, "backup", "",
@@ -45,15 +46,23 @@ func appRecoverCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volumes, by id or uid; if unset, any that fits")
 	c.Flags().BoolVar(&in.Empty, "empty", false, "start with empty volumes, without the data")
 	volume.DeclareDetachFlag(c, &detach)
+	consent.Declare(c)
 	return c
 }
 
-func recoverApp(ctx context.Context, cli *kit.CLI, in model.RecoverAppInput, detach bool) error {
+func recoverApp(
+	ctx context.Context, cli *kit.CLI, in model.RecoverAppInput, consent volume.RecoveryConsent, detach bool,
+) error {
 	api, err := cli.Connect()
 	if err != nil {
 		return err
 	}
-	recovery, err := api.RecoverApp(ctx, in)
+	var recovery *client.Recovery
+	err = consent.Send(ctx, cli, func(evenIfServing bool) (err error) {
+		in.EvenIfServing = evenIfServing
+		recovery, err = api.RecoverApp(ctx, in)
+		return err
+	})
 	if err != nil {
 		return err
 	}

@@ -2,15 +2,11 @@ package migration
 
 import (
 	"context"
-	"errors"
-	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/cli/internal/access"
-	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/kit"
-	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -28,25 +24,15 @@ func (c *Consent) Agree() { c.code = model.WarnMigrationInterrupted }
 // Send sends a request without the consent. If the server refuses it because of a migration, and the user has agreed or
 // does so on the terminal, it sends it again with the consent.
 func (c *Consent) Send(ctx context.Context, cli *kit.CLI, send func(interrupts bool) error) error {
-	code := strings.ToUpper(strings.ReplaceAll(strings.TrimSpace(c.code), "-", "_"))
-	if code != "" && code != model.WarnMigrationInterrupted {
-		return exit.UsageError("--acknowledge: %s is not the code of a question; use %s", output.Quote(c.code),
-			model.WarnMigrationInterrupted)
+	confirmation := access.Confirmation{
+		Code:     model.WarnMigrationInterrupted,
+		Field:    model.InterruptMigrationField,
+		Question: "Interrupt it now?",
 	}
-	err := send(false)
-	refusal, isKnown := errors.AsType[*model.Error](err)
-	if !isKnown || refusal.Code != model.Conflict || refusal.Field != model.InterruptMigrationField {
-		return err
-	}
-	if code == "" {
-		agreed, failed := access.Confirm(ctx, cli, output.OneLine(refusal.Message)+"\nInterrupt it now?")
-		if failed != nil {
-			return failed
+	return confirmation.Send(ctx, cli, c.code, func(interrupts bool) error {
+		if interrupts {
+			c.Agree()
 		}
-		if !agreed {
-			return err
-		}
-		c.Agree()
-	}
-	return send(true)
+		return send(interrupts)
+	})
 }

@@ -85,6 +85,7 @@ func printJobs(ctx context.Context, w io.Writer, api *client.Client, jobs []mode
 
 func recoverCommand(cli *kit.CLI) *cobra.Command {
 	var in model.RecoverProjectInput
+	var consent volume.RecoveryConsent
 	var node string
 	var detach bool
 	c := &cobra.Command{
@@ -96,7 +97,7 @@ func recoverCommand(cli *kit.CLI) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			in.Name = args[0]
 			in.NodeID = flagvalue.NilIfEmpty(node)
-			return recoverProject(c.Context(), cli, in, detach)
+			return recoverProject(c.Context(), cli, in, consent, detach)
 		},
 	}
 	c.Flags().StringVar(&in.Backup, "backup", "",
@@ -104,15 +105,23 @@ func recoverCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volumes, by id or uid; if unset, any that fits")
 	c.Flags().BoolVar(&in.AllowEmpty, "allow-empty", false, "let volumes that have no backup start empty")
 	volume.DeclareDetachFlag(c, &detach)
+	consent.Declare(c)
 	return c
 }
 
-func recoverProject(ctx context.Context, cli *kit.CLI, in model.RecoverProjectInput, detach bool) error {
+func recoverProject(
+	ctx context.Context, cli *kit.CLI, in model.RecoverProjectInput, consent volume.RecoveryConsent, detach bool,
+) error {
 	api, err := cli.Connect()
 	if err != nil {
 		return err
 	}
-	recovery, err := api.RecoverProject(ctx, in)
+	var recovery *client.ProjectRecovery
+	err = consent.Send(ctx, cli, func(evenIfServing bool) (err error) {
+		in.EvenIfServing = evenIfServing
+		recovery, err = api.RecoverProject(ctx, in)
+		return err
+	})
 	if err != nil {
 		return err
 	}

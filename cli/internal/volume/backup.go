@@ -70,6 +70,7 @@ The volumes of an app that were backed up together are restored together, except
 
 func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 	var in model.RestoreVolumeInput
+	var consent RecoveryConsent
 	var node string
 	var detach bool
 	c := &cobra.Command{
@@ -79,7 +80,12 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			restore := func(api *client.Client, ctx context.Context, name string) (*model.VolumeJob, error) {
 				in.Name, in.NodeID = name, flagvalue.NilIfEmpty(node)
-				begun, err := api.RestoreVolumeWithWarnings(ctx, in)
+				var begun *client.VolumeRestore
+				err := consent.Send(ctx, cli, func(evenIfServing bool) (err error) {
+					in.EvenIfServing = evenIfServing
+					begun, err = api.RestoreVolumeWithWarnings(ctx, in)
+					return err
+				})
 				if err != nil {
 					return nil, err
 				}
@@ -94,6 +100,7 @@ func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().BoolVar(&in.StopApps, "stop-apps", false, "after the download, stop its apps and their dependents for the switch")
 	c.Flags().BoolVar(&in.Alone, "alone", false, "leave out the volumes that were backed up together with it")
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volume, by id or uid; if unset, its present one or any")
+	consent.Declare(c)
 	DeclareDetachFlag(c, &detach)
 	return c
 }

@@ -36,8 +36,15 @@ unless all files arrive. The former volume is kept under another name.`
 const importExamples = `  muster volume import shop.uploads ./uploads
   docker run --rm -v shop_db:/v busybox tar -c -C /v . | muster volume import shop.db -`
 
+// importRequest is the input of an import, with the answer to its confirmation.
+type importRequest struct {
+	model.ImportVolumeInput
+	consent RecoveryConsent
+}
+
 func volumeImportCommand(cli *kit.CLI) *cobra.Command {
 	var node string
+	var in importRequest
 	c := &cobra.Command{
 		Use:     "import VOLUME SOURCE",
 		Short:   "Create or replace a volume from a directory or a tar file",
@@ -45,7 +52,7 @@ func volumeImportCommand(cli *kit.CLI) *cobra.Command {
 		Example: importExamples,
 		Args:    kit.ExactArgs(2, "the name of a volume, and a directory, a tar file or -"),
 		RunE: func(c *cobra.Command, args []string) error {
-			in := model.ImportVolumeInput{NodeID: flagvalue.NilIfEmpty(node)}
+			in.NodeID = flagvalue.NilIfEmpty(node)
 			start := func(api *client.Client, ctx context.Context, name string) (*model.VolumeJob, error) {
 				in.Name = name
 				return importSource(ctx, cli, api, in, args[1])
@@ -54,13 +61,14 @@ func volumeImportCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volume; if unset, its own, or that of its project's volumes")
+	in.consent.Declare(c)
 	cli.SetCompletionIn(c, "SOURCE", kit.CompleteFiles)
 	return c
 }
 
 // importSource returns the job of an import once its node has all files.
 func importSource(
-	ctx context.Context, cli *kit.CLI, api *client.Client, in model.ImportVolumeInput, source string,
+	ctx context.Context, cli *kit.CLI, api *client.Client, in importRequest, source string,
 ) (*model.VolumeJob, error) {
 	if source == "-" {
 		if output.IsTerminal(cli.Std.In) {
@@ -110,9 +118,14 @@ func packDirectory(ctx context.Context, to io.Writer, dir string) (summary volum
 }
 
 func sendArchive(
-	ctx context.Context, cli *kit.CLI, api *client.Client, in model.ImportVolumeInput, from io.Reader,
+	ctx context.Context, cli *kit.CLI, api *client.Client, in importRequest, from io.Reader,
 ) (*model.VolumeJob, error) {
-	j, err := api.ImportVolume(ctx, in)
+	var j *model.VolumeJob
+	err := in.consent.Send(ctx, cli, func(evenIfServing bool) (err error) {
+		in.EvenIfServing = evenIfServing
+		j, err = api.ImportVolume(ctx, in.ImportVolumeInput)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/hosts"
 	"github.com/muster-cloud/muster/registry/internal/moves"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -31,6 +32,7 @@ type Area struct {
 	volumes    *volumes.Area
 	fleet      *fleet.Area
 	apps       *apps.Area
+	hosts      *hosts.Area
 	moves      *moves.Area
 	copier     Copier
 
@@ -53,9 +55,25 @@ type Area struct {
 	recoveryBegan   atomic.Int64                                 // a revision; 0: not yet
 }
 
+// Areas are the other areas that this one uses.
+type Areas struct {
+	Heartbeats *heartbeats.Area
+	Volumes    *volumes.Area
+	Hosts      *hosts.Area
+	Fleet      *fleet.Area
+	Apps       *apps.Area
+}
+
 // New returns the area. It starts nothing.
-func New(c *core.Core, h *heartbeats.Area, f *fleet.Area, a *apps.Area, v *volumes.Area) *Area {
-	r := &Area{Core: c, heartbeats: h, fleet: f, apps: a, volumes: v}
-	r.moves = moves.New(c, moves.Areas{Volumes: v, Fleet: f, Apps: a, Jobs: moveJobs{r}})
+func New(c *core.Core, uses Areas) *Area {
+	r := &Area{
+		Core:       c,
+		heartbeats: uses.Heartbeats,
+		volumes:    uses.Volumes,
+		hosts:      uses.Hosts,
+		fleet:      uses.Fleet,
+		apps:       uses.Apps,
+	}
+	r.moves = moves.New(c, moves.Areas{Volumes: r.volumes, Fleet: r.fleet, Apps: r.apps, Jobs: moveJobs{r}})
 	return r
 }

@@ -14,7 +14,7 @@ import (
 // ImportVolume is RestoreVolume from a tar file, which the caller sends to the job through a session. CONFLICT: an
 // instance or another job uses the volume.
 func (r *Area) ImportVolume(ctx context.Context, in model.ImportVolumeInput) (*model.VolumeJob, int64, error) {
-	return r.orderJob(ctx, model.CheckName("name", in.Name), func(v View, w *Writes) (*model.VolumeJob, error) {
+	return r.orderJob(ctx, r.checkImport(ctx, &in), func(v View, w *Writes) (*model.VolumeJob, error) {
 		if volumes.IsTemporary(v, in.Name) {
 			return nil, model.InvalidField("name", "it is reserved for the downloads of restores; choose another")
 		}

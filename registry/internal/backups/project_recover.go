@@ -17,7 +17,8 @@ import (
 // fit there, and otherwise group by group.
 func (r *Area) RecoverProject(ctx context.Context, in model.RecoverProjectInput) (*ProjectJobs, error) {
 	var out *ProjectJobs
-	_, revision, err := r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (*model.VolumeJob, error) {
+	refusal := r.checkProjectRecovery(ctx, &in)
+	_, revision, err := r.orderJob(ctx, refusal, func(v View, w *Writes) (*model.VolumeJob, error) {
 		all, err := volumes.ProjectGroup(v, in.Name)
 		if err == nil {
 			out, err = r.recoverReplicas(v, w, all, &in)

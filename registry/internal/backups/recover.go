@@ -24,11 +24,13 @@ type Recovery struct {
 
 // RecoverApp gives up the replicas of an app on nodes that are not HEALTHY, and restores their volumes elsewhere. The
 // replicas start again when the jobs have succeeded. A node that returns stops its replicas, and renames its
-// volumes. CONFLICT: nothing is lost, or a volume has no backup; NO_CAPACITY: no other node fits.
+// volumes. CONFLICT: nothing is lost, the node still serves, or a volume has no backup; NO_CAPACITY: no other node
+// fits.
 func (r *Area) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recovery, error) {
 	out := &Recovery{}
+	refusal := r.checkAppRecovery(ctx, &in)
 	var err error
-	_, out.Revision, err = r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (_ *model.VolumeJob, err error) {
+	_, out.Revision, err = r.orderJob(ctx, refusal, func(v View, w *Writes) (_ *model.VolumeJob, err error) {
 		a, err := apps.ChangeableApp(v, in.ID)
 		if err != nil {
 			return nil, err

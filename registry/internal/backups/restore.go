@@ -20,7 +20,7 @@ import (
 // instance can be launched with the volume meanwhile. Without As and Alone, the volumes that were backed up together
 // with it are restored too. CONFLICT: an instance uses one of them, or it is unclear which backup is meant.
 func (r *Area) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (*model.VolumeJob, int64, error) {
-	return r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (*model.VolumeJob, error) {
+	return r.orderJob(ctx, r.checkRestore(ctx, &in), func(v View, w *Writes) (*model.VolumeJob, error) {
 		name := cmp.Or(in.As, in.Name)
 		if err := claims.Check(v, claims.Restore, claims.Volumes(name)); err != nil {
 			return nil, err

@@ -14,8 +14,8 @@ const (
 	stuckAfter = 5 * time.Minute
 	// settleFor is the time for which a service that has crashed repeatedly must run before it counts as healthy.
 	settleFor = 30 * time.Second
-	// servedFor is the time for which a successful request shows that an app on a silent node serves.
-	servedFor = 5 * time.Minute
+	// ServedFor is the time for which a successful request shows that an app on a silent node serves.
+	ServedFor = 5 * time.Minute
 )
 
 // The states that are not also a status.
@@ -273,7 +273,7 @@ func (e Explainer) absenceVerdict(a *model.App, sick []*model.Service) model.Ver
 			continue
 		}
 		v.State = unreachable
-		if at := e.Facts.ServedAt(a); at.After(e.View.NodeByUID(i.NodeUID).StatusSince) && e.Now.Sub(at) < servedFor {
+		if at := e.Facts.ServedAt(a); at.After(e.View.NodeByUID(i.NodeUID).StatusSince) && e.Now.Sub(at) < ServedFor {
 			v.Severity = model.SeverityWarning
 		}
 	}

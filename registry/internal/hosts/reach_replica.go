@@ -144,8 +144,12 @@ func listensAt(listeners, target string) bool {
 
 // askAgent returns the result of a probe in an instance, and whether there is one.
 func (t *trace) askAgent(ctx context.Context, i *model.Instance, kind model.LinkKind, target string) (string, bool) {
-	probe := &model.ProbeRequest{Kind: kind, Machine: i.Machine, Target: target}
-	answer, err := t.agents.Requests.Ask(ctx, i.NodeUID, model.AgentRequest{Probe: probe})
+	return t.sendProbe(ctx, i.NodeUID, &model.ProbeRequest{Kind: kind, Machine: i.Machine, Target: target})
+}
+
+// sendProbe returns the result of a probe on a node, and whether there is one.
+func (r *Area) sendProbe(ctx context.Context, node model.NodeUID, probe *model.ProbeRequest) (string, bool) {
+	answer, err := r.agents.Requests.Ask(ctx, node, model.AgentRequest{Probe: probe})
 	if err != nil || answer == nil || answer.Code != nil {
 		return "", false
 	}

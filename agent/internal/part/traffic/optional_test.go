@@ -13,6 +13,7 @@ var (
 	_ escapeLister      = (*network.Router)(nil)
 	_ prober            = (*nspawn.Driver)(nil)
 	_ writeInspector    = (*nspawn.Driver)(nil)
+	_ nodeDialer        = (*nspawn.Driver)(nil)
 	_ resolverReader    = (*nspawn.Driver)(nil)
 	_ DirectoryConsumer = (*nspawn.Driver)(nil)
 	_ DirectoryConsumer = (*network.Router)(nil)

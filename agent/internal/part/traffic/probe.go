@@ -28,6 +28,11 @@ type prober interface {
 	driver.Listeners
 }
 
+// nodeDialer is a driver whose node is in a real network.
+type nodeDialer interface {
+	DialFromNode(ctx context.Context, to netip.AddrPort) (net.Conn, error)
+}
+
 // resolverReader is a driver that can tell which name servers a machine uses.
 type resolverReader interface {
 	NameServers(ctx context.Context, machine string) ([]string, error)
@@ -108,7 +113,7 @@ func (p *Part) probeFilter(ctx context.Context, _ prober, request model.ProbeReq
 // probeRoute connects to a target, which may end with the id of the receiver's node.
 func (p *Part) probeRoute(ctx context.Context, machines prober, request model.ProbeRequest) (string, error) {
 	target, node, _ := strings.Cut(request.Target, " ")
-	conn, err := machines.DialMachine(ctx, request.Machine, "tcp", target)
+	conn, err := dialTarget(ctx, machines, request.Machine, target)
 	_, ofNetwork := errors.AsType[*net.OpError](err)
 	switch {
 	case err == nil:
@@ -124,6 +129,22 @@ func (p *Part) probeRoute(ctx context.Context, machines prober, request model.Pr
 		return model.ProbeNoAnswer, nil
 	}
 	return "", err
+}
+
+// dialTarget connects from a machine, or from the node if machine is empty.
+func dialTarget(ctx context.Context, machines prober, machine, target string) (net.Conn, error) {
+	if machine != "" {
+		return machines.DialMachine(ctx, machine, "tcp", target)
+	}
+	node, able := machines.(nodeDialer)
+	if !able {
+		return nil, errors.New("this node has no network of its own")
+	}
+	to, err := netip.ParseAddrPort(target)
+	if err != nil {
+		return nil, err
+	}
+	return node.DialFromNode(ctx, to)
 }
 
 func probeListeners(ctx context.Context, machines prober, request model.ProbeRequest) (string, error) {

@@ -38,3 +38,33 @@ func withoutConditionReasons(conditions []model.NodeConditionInput) *[]model.Nod
 	}
 	return &out
 }
+
+func hasReasonOutputs(reports []model.InstanceReportInput) bool {
+	return slices.ContainsFunc(reports, func(i model.InstanceReportInput) bool {
+		return slices.ContainsFunc(i.Services, func(s model.ServiceReportInput) bool { return s.ReasonOutput != "" })
+	})
+}
+
+// withoutReasonOutputs returns reports for an older server, which finds the output in the sentences.
+func withoutReasonOutputs(reports []model.InstanceReportInput) []model.InstanceReportInput {
+	out := slices.Clone(reports)
+	for i := range out {
+		out[i].Services = slices.Clone(out[i].Services)
+		for k := range out[i].Services {
+			out[i].Services[k].ReasonOutput = ""
+		}
+	}
+	return out
+}
+
+func hasFailureOutputs(results []model.VolumeTaskResult) bool {
+	return slices.ContainsFunc(results, func(r model.VolumeTaskResult) bool { return r.FailureOutput != "" })
+}
+
+func withoutFailureOutputs(results []model.VolumeTaskResult) []model.VolumeTaskResult {
+	out := slices.Clone(results)
+	for k := range out {
+		out[k].FailureOutput = ""
+	}
+	return out
+}

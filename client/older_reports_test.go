@@ -36,3 +36,29 @@ func TestClient_OlderServersGetAllButTheCodesOfReasons(t *testing.T) {
 		}
 	})
 }
+
+func TestClient_OlderServersGetReasonsWithoutTheFieldsOfOutput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &scripted{t: t, answer: func(_ int, r request) (int, string) {
+			text, _ := json.Marshal(r.Variables)
+			if strings.Contains(string(text), `Output"`) {
+				return 200, `{"errors":[{"message":"unknown field","extensions":{"code":"INVALID"}}]}`
+			}
+			if !strings.Contains(string(text), "EXITED") {
+				t.Errorf("more than the output was left out: %s", text)
+			}
+			return 200, `{"data":{"registerNode":{},"reportInstances":{}}}`
+		}}
+		api := serve(t, server, client.Options{})
+		instances := []model.InstanceReportInput{
+			{Services: []model.ServiceReportInput{{ReasonCode: model.BecauseExited, ReasonOutput: "a row"}}},
+		}
+		tasks := []model.VolumeTaskResult{{FailureOutput: "a row"}}
+		_, registered := api.RegisterNode(t.Context(), model.RegisterNodeInput{Instances: instances})
+		report := model.ReportInstancesInput{Instances: instances, VolumeTasks: tasks}
+		_, reported := api.ReportInstances(t.Context(), report)
+		if registered != nil || reported != nil || len(server.asked) != 4 {
+			t.Errorf("%d requests: %v, %v", len(server.asked), registered, reported)
+		}
+	})
+}

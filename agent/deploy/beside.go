@@ -41,7 +41,21 @@ func (m *Manager) runCommand(ctx context.Context, w wanted, env model.Map, comma
 		return err
 	}
 	text := redact.Output(string(*out), w.service.Env)
-	return errors.New(strings.TrimSuffix(exit.String()+": "+strings.TrimSpace(model.Storable(text, 300)), ": "))
+	return exitError{exit, strings.TrimSpace(model.Storable(text, 300))}
+}
+
+// exitError is the failure of a command, with the end of its output.
+type exitError struct {
+	exit   driver.Exit
+	output string
+}
+
+func (e exitError) Error() string { return strings.TrimSuffix(e.exit.String()+": "+e.output, ": ") }
+
+// OutputOf returns the output that an error of RunBeside quotes, as one line. It is empty for other errors.
+func OutputOf(err error) string {
+	failed, _ := errors.AsType[exitError](err)
+	return model.Printable(failed.output, model.MaxReasonBytes)
 }
 
 // findUnit returns the unit of a service with its desired state. It waits until the manager knows its services.

@@ -20,7 +20,7 @@ const preStopTime = time.Minute
 type hookState struct {
 	postStartDue   bool
 	preStopped     time.Time // the start of the process for which PreStop has run
-	preStopFailure string
+	preStopFailure error
 }
 
 // programEnv returns the variables of a service that its program gets.
@@ -83,11 +83,11 @@ func (u *unit) runPreStop(ctx context.Context, w wanted) {
 	if err != nil || !found || stays || p.State != driver.Running || p.Started.Equal(u.hooks.preStopped) {
 		return
 	}
-	u.hooks.preStopped, u.hooks.preStopFailure = p.Started, ""
+	u.hooks.preStopped, u.hooks.preStopFailure = p.Started, nil
 	limited, cancel := context.WithTimeout(ctx, max(preStopTime, u.stopOf(w).Grace))
 	defer cancel()
 	if err := u.runHooks(limited, w, "pre-stop", s.Runtime.PreStop); err != nil && ctx.Err() == nil {
-		u.hooks.preStopFailure = model.Printable(err.Error(), model.MaxReasonBytes)
+		u.hooks.preStopFailure = err
 		u.m.o.Logger.Warn("a service is stopped although its hook has failed", "service", u.id, "err", err)
 	}
 }

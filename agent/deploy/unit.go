@@ -273,7 +273,9 @@ func (u *unit) halt(ctx context.Context, w wanted) time.Duration {
 	u.end(w)
 	status, _ := u.m.supervisor.Status(w.ref())
 	r := model.ServiceReportInput{Status: model.ServiceStopping, Health: model.HealthUnknown, ExitCode: status.ExitCode}
-	r.Reason = u.hooks.preStopFailure
+	if err := u.hooks.preStopFailure; err != nil {
+		r.Reason, r.ReasonOutput = model.Printable(err.Error(), model.MaxReasonBytes), OutputOf(err)
+	}
 	if status.State == proc.Stopped {
 		r.Status = model.ServiceStopped
 	}
@@ -364,20 +366,22 @@ func (u *unit) failGeneration(w wanted, err error) {
 	u.withdraw()
 	u.end(w)
 	u.tell(w, model.ServiceReportInput{
-		Status: model.ServiceFailed,
-		Health: model.HealthBad,
-		Reason: model.Printable(err.Error(), model.MaxReasonBytes),
+		Status:       model.ServiceFailed,
+		Health:       model.HealthBad,
+		Reason:       model.Printable(err.Error(), model.MaxReasonBytes),
+		ReasonOutput: OutputOf(err),
 	})
 }
 
 // ofProcess returns the report of a service whose process does not run.
 func ofProcess(p proc.Status) model.ServiceReportInput {
 	r := model.ServiceReportInput{
-		Reason:     p.Reason,
-		ReasonCode: p.ReasonCode,
-		Restarts:   p.Restarts,
-		ExitCode:   p.ExitCode,
-		Health:     model.HealthUnknown,
+		Reason:       p.Reason,
+		ReasonCode:   p.ReasonCode,
+		ReasonOutput: p.ReasonOutput,
+		Restarts:     p.Restarts,
+		ExitCode:     p.ExitCode,
+		Health:       model.HealthUnknown,
 	}
 	switch p.State {
 	case proc.Waiting:

@@ -142,7 +142,7 @@ func (k *keeper) pass(ctx context.Context, w want) (wait time.Duration, done boo
 		if now.Reason != reason { // log it once, because attempts can follow each other quickly
 			k.s.o.Logger.Warn("a process cannot be brought to its desired state", "process", k.ref.String(), "err", err)
 		}
-		now.Reason, now.ReasonCode = reason, ""
+		now.Reason, now.ReasonCode, now.ReasonOutput = reason, "", ""
 		k.tell(now)
 		return k.s.o.Retry, false
 	}

@@ -54,6 +54,7 @@ type Decision struct {
 	// process has completed its work.
 	Failed bool
 	Reason string // why it ended, and why it is not started again
+	Output string // the end of Reason that the process has printed
 }
 
 // Decide applies the restart policy to a process that has ended and should run. It is a pure function of the policy and
@@ -69,15 +70,18 @@ func Decide(policy model.RestartPolicy, p driver.ProcessStatus) Decision {
 		return d
 	}
 	failed := p.ExitCode == nil || *p.ExitCode != 0
-	reason := withOutput(p)
+	reason, output := p.Reason, lastOutput(p)
+	if output != "" {
+		reason += ": " + output
+	}
 	if policy.When == model.RestartNever || policy.When == model.RestartOnFailure && !failed {
-		return Decision{Failed: failed, Reason: reason}
+		return Decision{Failed: failed, Reason: reason, Output: output}
 	}
 	recent := within(m.Recent, p.Ended.Add(-policy.Window), p.Ended)
 	if policy.Attempts >= 0 && len(recent) >= policy.Attempts {
 		window := strings.Replace(policy.Window.String(), "m0s", "m", 1)
-		return Decision{Failed: true, Reason: fmt.Sprintf("gave up after %s in %s: %s",
-			times(len(recent)), window, reason)}
+		reason = fmt.Sprintf("gave up after %s in %s: %s", times(len(recent)), window, reason)
+		return Decision{Failed: true, Reason: reason, Output: output}
 	}
 	next := Memory{Generation: m.Generation, Artifact: m.Artifact, Restarts: m.Restarts + 1, Pause: policy.Backoff}
 	if m.Pause > 0 && !ranFor(p, policy.Window) {
@@ -86,7 +90,7 @@ func Decide(policy model.RestartPolicy, p driver.ProcessStatus) Decision {
 	if policy.Attempts >= 0 {
 		next.Recent = append(recent, p.Ended.Add(next.Pause).UnixMilli())
 	}
-	return Decision{Start: true, Pause: next.Pause, Next: next, Reason: reason}
+	return Decision{Start: true, Pause: next.Pause, Next: next, Reason: reason, Output: output}
 }
 
 // keep starts the process if it does not run, as far as the restart policy allows.
@@ -112,17 +116,18 @@ func (k *keeper) keep(ctx context.Context, w want) (wait time.Duration, err erro
 		return 0, nil
 	}
 	decision := Decide(w.spec.Restart, p)
+	now := k.describe(p, Stopped, decision.Reason)
+	now.ReasonOutput = decision.Output
 	if !decision.Start {
-		state := Stopped
 		if decision.Failed {
-			state = Failed
+			now.State = Failed
 		}
-		k.tell(k.describe(p, state, decision.Reason))
+		k.tell(now)
 		return 0, nil
 	}
 	// If the clock was set back, the pause must not last for hours.
 	if wait := min(time.Until(p.Ended.Add(decision.Pause)), decision.Pause); wait > 0 {
-		now := k.describe(p, Waiting, decision.Reason)
+		now.State = Waiting
 		now.Next = time.Now().Add(wait)
 		k.tell(now)
 		return wait, nil
@@ -178,8 +183,8 @@ func times(n int) string {
 // maxLines is the number of output lines in a reason.
 const maxLines = 3
 
-// withOutput returns the reason for a process's end, followed by its last lines of output.
-func withOutput(p driver.ProcessStatus) string {
+// lastOutput returns the last lines that a process has printed, as one line.
+func lastOutput(p driver.ProcessStatus) string {
 	lines := strings.Split(strings.TrimSpace(p.Output), "\n")
 	lines = lines[max(0, len(lines)-maxLines):]
 	var distinct []string // the output also has the lines of earlier starts
@@ -187,10 +192,6 @@ func withOutput(p driver.ProcessStatus) string {
 		line = strings.TrimSpace(line)
 		distinct = append(slices.DeleteFunc(distinct, func(earlier string) bool { return earlier == line }), line)
 	}
-	text := strings.Join(distinct, " | ")
-	if text == "" {
-		return p.Reason
-	}
 	const longest = 600 // bytes of output
-	return p.Reason + ": " + model.Printable(text, longest)
+	return model.Printable(strings.Join(distinct, " | "), longest)
 }

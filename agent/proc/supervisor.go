@@ -53,6 +53,8 @@ type Status struct {
 	Next       time.Time        // while Waiting: the next start
 	Overdue    bool             // while Stopped: it was killed after its grace period, as Reason says
 	ReasonCode model.ReasonCode // of Reason
+	// ReasonOutput is the end of Reason that the process has printed.
+	ReasonOutput string
 }
 
 // Options configures a Supervisor. Driver is required.

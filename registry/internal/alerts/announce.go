@@ -10,12 +10,12 @@ import (
 )
 
 // Announce queues a message that has no all-clear for each target, in the commit of the event that it reports.
-// Silences apply. It fills in the ids, the cluster and the time.
-func Announce(v View, w *Writes, m notify.Message, now time.Time) error {
+// Silences apply. It fills in the ids, the cluster and the time, and leaves out the outputs of programs.
+func Announce(v View, w *Writes, m notify.Message, outputs []string, now time.Time) error {
 	if isSilenced(v, m.Subject, now) {
 		return nil
 	}
-	m = withoutLogs(m)
+	m = withoutOlderOutput(withoutOutput(m, outputs))
 	m.Alert = newID()
 	m.Cluster = state.ShortID(v.Meta().ClusterUID)
 	m.At = now

@@ -82,7 +82,7 @@ func (l *ledger) deleteRecord(key string) {
 func (l *ledger) queueMessage(t *target, m notify.Message) {
 	l.sequence++
 	m.ID = newID()
-	l.unsaved[fmt.Sprintf("%s/%012d", t.UID, l.sequence)] = &queued{Message: withoutLogs(m)}
+	l.unsaved[fmt.Sprintf("%s/%012d", t.UID, l.sequence)] = &queued{Message: withoutOlderOutput(m)}
 }
 
 func (l *ledger) isDirty() bool { return len(l.changed)+len(l.unsaved) > 0 }

@@ -68,7 +68,7 @@ func (r *round) problemMessage(key string, o *record, why *model.Why) notify.Mes
 	for _, remedy := range why.Remedies {
 		m.Remedies = append(m.Remedies, remedy.Text)
 	}
-	return m
+	return withoutOutput(m, why.Outputs)
 }
 
 func (r *round) allClear(key string, o *record) notify.Message {

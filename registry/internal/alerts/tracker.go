@@ -162,7 +162,7 @@ func (r *round) reportProblem(key string, e *episode) {
 	why := r.Problems[key].Explain()
 	o.Severity = r.severityOf(key)
 	o.Code = r.Problems[key].Code
-	o.Summary = model.Printable(summaryOf(r.Problems[key], why), model.MaxReasonBytes)
+	o.Summary = model.Printable(cutOutput(summaryOf(r.Problems[key], why), why.Outputs), model.MaxReasonBytes)
 	for _, t := range due {
 		o.Told[t.UID] = notice{Alert: o.ID, Severity: o.Severity, At: r.now}
 		r.queueMessage(t, r.problemMessage(key, o, why))

@@ -24,6 +24,8 @@ type observedMember struct {
 
 	heldForData bool // see holdForData
 	stopped     bool // see stopForMigrations
+
+	failureOutput string // the part of failure that a program has printed
 }
 
 // observeMember applies the rules of an applied project to an app whose replicas have been observed.

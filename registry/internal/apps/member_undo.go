@@ -60,10 +60,11 @@ func CheckBackedUp(v View, a *model.App, release int) error {
 }
 
 // FailRollout fails the target of a member that has not begun to roll it out.
-func FailRollout(v View, w *Writes, a *model.App, reason string) {
+func FailRollout(v View, w *Writes, a *model.App, reason model.Reason) {
 	a = a.Clone()
 	a.EditMember().Renews = nil
-	o := &observedApp{app: a, target: v.Release(a.ID, a.TargetRelease), member: observedMember{failure: reason}}
+	o := &observedApp{app: a, target: v.Release(a.ID, a.TargetRelease)}
+	o.member = observedMember{failure: reason.Text, failureOutput: reason.Output}
 	failRollout(v, w, o, "", "")
 }
 

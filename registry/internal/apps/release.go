@@ -134,6 +134,7 @@ func (r *Area) setTargetRelease(v View, w *Writes, a *model.App, release *model.
 	a.UpdatedReplicas = 0 // until updateApp counts them
 	if a.RollsOut() {
 		release.Status, release.StatusReason, release.Output = model.ReleaseRollingOut, "", ""
+		release.ReasonOutput = ""
 		w.Release(release, cause)
 	}
 }

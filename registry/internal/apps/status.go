@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/muster-cloud/muster/internal/text/redact"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -58,6 +59,9 @@ func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 	} else if latest != nil && a.Status == model.AppRunning && !a.RollsOut() {
 		reason = model.Reasonf(model.BecauseReleaseFailed,
 			"release %d has failed, and release %d runs", latest.Number, a.TargetRelease)
+	}
+	if reason.Text != "" {
+		reason.Output = redact.Quoted(reason.Text, state.OutputsOf(v, a)...)
 	}
 	a.SetReason(reason)
 	hasSettled := a.Status == model.AppRunning && o.app.Status != model.AppRunning

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/text/redact"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/heartbeats"
@@ -248,6 +249,7 @@ func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 	}
 	note := o.describeNewerData(v)
 	failed.StatusReason = model.Printable(failed.StatusReason, model.MaxReasonBytes-len(note)) + note
+	failed.ReasonOutput = redact.Quoted(failed.StatusReason, append(state.OutputsOf(v, a), o.member.failureOutput)...)
 	w.Release(failed, failed.StatusReason)
 	volumes.ChooseFills(v, a, failed, v.Release(a.ID, a.CurrentRelease))
 	a.TargetRelease, a.Paused = a.CurrentRelease, false

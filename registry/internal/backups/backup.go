@@ -153,7 +153,7 @@ func hasBackup(o *model.VolumeRecord, id string) bool {
 func noteBackup(v View, w *Writes, j *model.VolumeJob) {
 	for _, o := range j.Volumes {
 		volumes.ChangeRecord(v, w, o.Name, "a backup has "+string(j.Status), func(o *model.VolumeRecord) {
-			o.Failure = j.StatusReason
+			o.Failure, o.FailureOutput = j.StatusReason, j.ReasonOutput
 			if j.Paused > 0 || j.Status == model.JobSucceeded {
 				o.Paused = j.Paused
 			}

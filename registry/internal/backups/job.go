@@ -229,7 +229,7 @@ func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesIn
 				return nil
 			}
 			j = j.Clone()
-			result.Failure = hideCommandOutput(v, j, result.Failure)
+			result.Failure, j.ReasonOutput = hideCommandOutput(v, j, &result)
 			if j.Task == model.RenameTask && result.Failure != "" { // the node retries
 				if reason := "the node cannot rename yet: " + result.Failure; j.StatusReason != reason {
 					j.StatusReason = reason

@@ -108,7 +108,7 @@ func appsToExamine(v View, work controller.Work[model.AppID]) (due []*model.App)
 
 // advanceJob starts a job whose turn has come, fails one whose node is lost, and deletes an old one.
 func (r *Area) advanceJob(ctx context.Context, seen *model.VolumeJob) {
-	decided, failure := false, ""
+	decided, failure := false, model.Reason{}
 	if seen.Kind == model.VerifyJob && seen.Service != "" && !seen.Ended() {
 		decided, failure = r.judgeChecks(ctx, r.View(), seen)
 	}
@@ -137,10 +137,12 @@ func (r *Area) advanceJob(ctx context.Context, seen *model.VolumeJob) {
 			r.endJob(v, w, j.Clone(), "the server was restored from a backup")
 		case j.Kind == model.VerifyJob && j.Service != "" && isAbandoned(v, j):
 			r.endWithFilesOnly(v, w, j.Clone(), "the app or the instance for its checks was removed")
-		case decided && failure != "" && !hasPassedAlone(v, j, j.AppID):
-			r.endWithFilesOnly(v, w, j.Clone(), "the app has never passed its checks without a network: "+failure)
-		case decided && failure != "":
-			r.endJob(v, w, j.Clone(), "the app does not run with the restored data: "+failure)
+		case decided && failure.Text != "" && !hasPassedAlone(v, j, j.AppID):
+			j = cloneWithOutput(j, failure.Output)
+			r.endWithFilesOnly(v, w, j, "the app has never passed its checks without a network: "+failure.Text)
+		case decided && failure.Text != "":
+			j = cloneWithOutput(j, failure.Output)
+			r.endJob(v, w, j, "the app does not run with the restored data: "+failure.Text)
 		case decided:
 			r.endJob(v, w, j.Clone(), "")
 			r.changeTestHistory(w, "an app has passed alone", func(h *testHistory) { delete(h.Passed, j.AppID) })

@@ -207,9 +207,9 @@ func missedBackup(v View, j *model.VolumeJob, result *model.VolumeTaskResult) st
 const longestSteady = 5 * time.Second
 
 // judgeChecks returns whether the isolated replica of a job has passed or failed its checks, and why it has failed.
-func (r *Area) judgeChecks(ctx context.Context, v View, j *model.VolumeJob) (decided bool, reason string) {
+func (r *Area) judgeChecks(ctx context.Context, v View, j *model.VolumeJob) (decided bool, failure model.Reason) {
 	if isAbandoned(v, j) {
-		return false, ""
+		return false, model.Reason{}
 	}
 	a, s := v.App(j.AppID), v.Service(j.Service)
 	replica := s.Clone()
@@ -219,18 +219,18 @@ func (r *Area) judgeChecks(ctx context.Context, v View, j *model.VolumeJob) (dec
 		steady = isSteady(v, s, l)
 		late = l.Elapsed(j.ID, j.CreatedAt, a.Rollout.Deadline)
 	})
-	reason = apps.ReplicaFailure(replica, v.AnyInstance(s.InstanceID))
+	reason := apps.ReplicaFailure(replica, v.AnyInstance(s.InstanceID))
 	switch {
 	case reason == "" && steady:
-		return true, ""
+		return true, model.Reason{}
 	case reason == "" && late:
 		reason = fmt.Sprintf("it was not healthy within %s: %s",
 			a.Rollout.Deadline, apps.WhyNotReady(v, replica).Text)
-		return true, r.withOutput(ctx, v, s, reason)
+		return true, describeTestFailure(v, s, reason, r.apps.LastOutputOf(ctx, s))
 	case reason == "":
-		return false, ""
+		return false, model.Reason{}
 	}
-	return true, core.HideOutput(v, reason, v.AnyInstance(s.InstanceID))
+	return true, describeTestFailure(v, s, reason, "")
 }
 
 // isAbandoned reports whether the app of a verification, or its isolated replica, was removed.
@@ -279,6 +279,7 @@ func (r *Area) noteVerification(v View, w *Writes, j *model.VolumeJob, cancelled
 			Took: max(j.EndedAt.Sub(*cmp.Or(j.StartedAt, j.EndedAt)), 0), Reason: j.StatusReason,
 		}
 		test.Unreadable = unreadable
+		test.ReasonOutput = j.ReasonOutput
 		test.Checked = test.Restorable && j.Service != "" && j.StatusReason == ""
 		volumes.ChangeRecord(v, w, o.Name, "a verification has "+string(j.Status), func(record *model.VolumeRecord) {
 			passes := test.Checked && isJudgedBy(v, record, j.AppID)

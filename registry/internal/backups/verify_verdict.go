@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/apps"
@@ -20,6 +19,7 @@ import (
 type verdict struct {
 	original *model.App
 	failure  string         // empty: it has passed
+	output   string         // the part of failure that a program has printed
 	untested bool           // the failure says nothing about the data
 	late     *model.Service // that was not healthy in time; may be nil
 }
@@ -48,7 +48,8 @@ func (r *Area) judgeCopy(
 	})
 	for k, result := range all {
 		if decided && result.late != nil {
-			all[k].failure = r.withOutput(ctx, v, result.late, result.failure)
+			failure := describeTestFailure(v, result.late, result.failure, r.apps.LastOutputOf(ctx, result.late))
+			all[k].failure, all[k].output = failure.Text, failure.Output
 		}
 	}
 	return all, decided
@@ -91,6 +92,7 @@ func judgeCopiedApp(v View, a *model.App, l *core.Laps) (result verdict, decided
 		result.failure = "it has ended"
 	case failed != nil:
 		result.failure = cmp.Or(failed.StatusReason, "its rollout has failed")
+		result.output = failed.ReasonOutput
 	case late && unready != nil:
 		result.late = unready
 		result.failure = fmt.Sprintf("it was not healthy within %s: %s",
@@ -107,27 +109,22 @@ func isSteady(v View, s *model.Service, l *core.Laps) bool {
 		l.Elapsed(string(s.ID), apps.HealthySince(s), min(s.StableFor, longestSteady))
 }
 
-// withOutput adds the end of a replica's log to a reason, and hides the secrets in both.
-func (r *Area) withOutput(ctx context.Context, v View, s *model.Service, reason string) string {
-	const most = 400
-	if printed := model.Storable(r.apps.LastOutputOf(ctx, s), most); printed != "" {
-		reason += "; it printed: " + strings.ReplaceAll(strings.TrimSpace(printed), "\n", " | ")
-	}
-	return core.HideOutput(v, reason, v.AnyInstance(s.InstanceID))
-}
-
 // endProjectTest ends the test of a project, which must be a clone. An app that has passed before and no longer does
 // fails it for all volumes, because any of them may be the cause.
 func (r *Area) endProjectTest(v View, w *Writes, j *model.VolumeJob, verdicts []verdict) {
 	var passed []model.AppID
 	remark := ""
 	for _, o := range verdicts {
+		if remark == "" {
+			j.ReasonOutput = o.output
+		}
 		switch name := o.original.Name; {
 		case o.failure == "":
 			passed = append(passed, o.original.ID)
 		case o.untested:
 			remark = cmp.Or(remark, name+" could not be tested: "+o.failure)
 		case hasPassedWithProject(v, j, o.original):
+			j.ReasonOutput = o.output
 			r.endJob(v, w, j, "the app does not run with the restored data: "+name+": "+o.failure)
 			return
 		default:

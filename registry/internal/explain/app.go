@@ -17,6 +17,7 @@ const servesUnseen = "its visitors are still served, but the agent of its node i
 func (e Explainer) App(a *model.App) *model.Why {
 	path := model.AppPath(a.Project, a.Name)
 	w := e.begin(model.KindApp, string(a.ID), path, e.AppVerdict(a))
+	w.noteOutputs(state.OutputsOf(e.View, a)...)
 	w.Well = a.Status == model.AppRunning || a.Status == model.AppStopped || w.State == string(model.AppCompleted)
 	w.Summary = fmt.Sprintf("app %s (%s) is %s with %d of %d replicas ready",
 		path, a.ID, w.State, a.ReadyReplicas, a.Replicas)
@@ -46,7 +47,7 @@ func (e Explainer) App(a *model.App) *model.Why {
 	w.explainLastKill(a)
 	for _, o := range e.Facts.VolumeRecordsOf(a) {
 		for _, kept := range o.Kept {
-			w.because("a restore or a move has kept the former data of %s as %s on %s", o.Name, kept.Name, kept.Node)
+			w.because("the previous data of %s is kept as %s on %s", o.Name, kept.Name, kept.Node)
 		}
 	}
 	w.explainVolumes(a)

@@ -84,6 +84,15 @@ func (w answer) because(format string, args ...any) {
 	w.Because = append(w.Because, strings.TrimSuffix(fmt.Sprintf(format, args...), ": "))
 }
 
+// noteOutputs records output of programs that the explanation may quote.
+func (w answer) noteOutputs(outputs ...string) {
+	for _, output := range outputs {
+		if output != "" {
+			w.Outputs = append(w.Outputs, output)
+		}
+	}
+}
+
 // advise adds a remedy. Its text may have one %s for the command.
 func (w answer) advise(r model.Remedy) {
 	r.Text = strings.Replace(r.Text, "%s", r.Command, 1)

@@ -146,6 +146,7 @@ func (e Explainer) Recall(p *state.Problem, remark ...string) *Finding {
 			w := e.begin(p.Kind, p.SubjectID, p.Subject, is(p.Code, p.Severity))
 			w.Summary = p.Summary
 			w.Because = append(append(w.Because, p.Because...), remark...)
+			w.noteOutputs(p.Outputs...)
 			w.Remedies = append(w.Remedies, p.Remedies...)
 			return w.Why
 		},
@@ -174,6 +175,7 @@ func (w answer) addFindings(found []*Finding) {
 	for _, f := range found[:min(len(found), named)] {
 		why := f.Explain()
 		w.Because = append(append(w.Because, why.Summary), why.Because...)
+		w.noteOutputs(why.Outputs...)
 		for _, r := range why.Remedies {
 			w.advise(*r)
 		}

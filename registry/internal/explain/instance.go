@@ -78,14 +78,14 @@ func (w answer) instance(i *model.Instance, n *model.Node) {
 	case model.Lost:
 		w.because("%s", orNothing(i.StatusReason))
 		w.advise(model.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or launch another one"})
-		w.terminate(i, "or give it up: %s")
+		w.terminate(i, "or give it up with its disk: %s")
 	case model.Unknown:
 		if w.explainFormerReplica(i) {
 			return
 		}
 		w.because("its node runs it, but the server has no record of it: %s", i.StatusReason)
 		w.adopt(i.ID, "manage it: %s")
-		w.terminate(i, "or terminate it: %s")
+		w.terminate(i, "or terminate it, which deletes its disk: %s")
 	case model.Stopping, model.Terminating:
 		w.because("%s", orNothing(i.StatusReason))
 		w.ends(n, ofNode)
@@ -176,7 +176,7 @@ func (w answer) waits(i *model.Instance) {
 		Title: "Add a machine", Text: "add a node or free resources: it is placed as soon as a node has room",
 		Command: "muster token create",
 	})
-	w.terminate(i, "or cancel it: %s")
+	w.terminate(i, "or cancel it, which deletes its disk: %s")
 }
 
 // refused adds each reason once, with the nodes that give it.
@@ -210,6 +210,7 @@ func (w answer) ended(i *model.Instance) {
 	}
 	if last := lastLines(i.Output); last != "" {
 		w.because("its last output:\n%s", last)
+		w.noteOutputs(last)
 	}
 	start := model.Remedy{
 		Title: "Start " + i.Name, Text: "start it: %s",
@@ -223,7 +224,7 @@ func (w answer) ended(i *model.Instance) {
 	start.Text = "start it again: %s"
 	w.advise(start)
 	if i.Status == model.Failed && w.Kind == model.KindInstance {
-		w.terminate(i, "or delete it: %s")
+		w.terminate(i, "or delete it with its disk: %s")
 	}
 }
 
@@ -242,6 +243,7 @@ func (w answer) itsServices(i *model.Instance, n *model.Node) {
 			continue
 		}
 		w.because("its service %s (%s) is %s: %s", s.ID, s.Name, w.serviceState(s), w.serviceReason(s))
+		w.noteOutputs(s.Reason().Output)
 		w.look("check the service: %s", string(s.ID), "service "+s.Name)
 		w.CauseID = string(s.ID)
 	}

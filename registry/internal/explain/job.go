@@ -28,6 +28,7 @@ func (e Explainer) Job(j *state.Job) *model.Why {
 	}
 	if last := len(runs) - 1; last >= 0 && runs[last] != problem {
 		w.because("its newest run, %d, is %s: %s", runs[last].Number, runs[last].Status, runs[last].StatusReason)
+		w.noteOutputs(runs[last].ReasonOutput)
 	}
 	if j.NextAt != nil {
 		w.because("its next run is due on %s", schedule.Format(*j.NextAt, j.TimeZone))
@@ -69,6 +70,7 @@ func hasSucceededSince(runs []*state.Run, problem *state.Run) bool {
 func (w answer) explainRun(j *state.Job, runs []*state.Run, run *state.Run) {
 	w.Summary = fmt.Sprintf("the job %s has missed %s", j.Path(), countMissed(runs, run))
 	w.because("run %d, due on %s: %s", run.Number, schedule.Format(run.DueAt, j.TimeZone), run.StatusReason)
+	w.noteOutputs(run.ReasonOutput)
 	if run.Status == model.RunFailed {
 		w.Summary = fmt.Sprintf("the job %s has failed after %s", j.Path(), phrase.Counted(run.Attempts, "attempt"))
 		w.advise(model.Remedy{

@@ -36,6 +36,7 @@ func (w answer) explainOperations(all []*model.Operation) {
 func (w answer) explainFailedMove(a *model.App) {
 	if m := w.View.MoveOf(a); m != nil && m.Status == model.MoveFailed {
 		w.because("the move of its project to %s is %s: %s", m.To, m.Status, m.StatusReason)
+		w.noteOutputs(m.ReasonOutput)
 	}
 }
 

@@ -172,6 +172,7 @@ func (w answer) explainDependencies(a *model.App) {
 		if v := w.AppVerdict(other); v.Severity != model.SeverityOK && v.State != string(model.AppCompleted) {
 			if w.failedRelease(a) == nil { // otherwise the reason of the release names the cause
 				w.because("its dependency %s is %s: %s", other.Name, v.State, other.StatusReason)
+				w.noteOutputs(other.Reason().Output)
 			}
 			w.lookAtApp(other)
 		}

@@ -13,6 +13,7 @@ import (
 func (e Explainer) Service(s *model.Service) *model.Why {
 	w := e.begin(model.KindService, string(s.ID), s.Name, e.ServiceVerdict(s))
 	w.Evidence = e.Facts.ServiceEvidence(s)
+	w.noteOutputs(s.Reason().Output)
 	w.Summary = fmt.Sprintf("service %s (%s) is %s in %s", s.ID, s.Name, e.serviceState(s), s.InstanceID)
 	i := e.View.AnyInstance(s.InstanceID)
 	var n *model.Node
@@ -238,6 +239,7 @@ func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 	}
 	if last := lastLines(r.Output); last != "" {
 		text += CheckOutputIntro + "\n" + last
+		w.noteOutputs(last)
 	}
 	w.because("%s", text)
 	w.logs(s)

@@ -96,6 +96,7 @@ func (e Explainer) judgeSymptom(s state.Symptom) *Finding {
 
 func (w answer) addSymptom(s state.Symptom) {
 	w.Because = append(w.Because, s.Because...)
+	w.noteOutputs(s.Output)
 	for _, r := range s.Remedies {
 		w.advise(r)
 	}

@@ -62,6 +62,16 @@ func newMessage(v View, f *state.Following) notify.Message {
 	return m
 }
 
+// quotableOutputs returns the output of programs that the reason of the newest update may quote.
+func quotableOutputs(v View, f *state.Following) []string {
+	outputs := state.OutputsOf(v, projects.MembersOf(v, f.Project)...)
+	for _, point := range projects.AppliedOf(v, f.Project).UndoPoints {
+		outputs = append(outputs, point.ReasonOutput)
+	}
+	rehearsal := state.Rehearsals.Get(v, state.RehearsalKey(f.Updates[0].RehearsalID))
+	return append(outputs, core.ValueOrZero(rehearsal).ReasonOutput)
+}
+
 func describeUpdate(v View, f *state.Following) (lines []string) {
 	u := f.Updates[0]
 	if u.Reason != "" {

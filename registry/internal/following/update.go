@@ -162,7 +162,7 @@ func (r *Area) endUpdate(v View, w *Writes, f *state.Following, outcome model.Ta
 	}
 	m := newMessage(v, f)
 	if outcome != f.Look.Told && !(f.Look.Stopped && outcome == model.TagUpdateInconclusive) {
-		if err := alerts.Announce(v, w, m, r.now()); err != nil {
+		if err := alerts.Announce(v, w, m, quotableOutputs(v, f), r.now()); err != nil {
 			return err
 		}
 	}

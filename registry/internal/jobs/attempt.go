@@ -154,6 +154,7 @@ func (r *Area) observeAttempt(v View, w *Writes, j *state.Job, run state.Run) er
 			return r.setStatus(w, &run, model.RunSucceeded, "")
 		}
 		failure = cmp.Or(s.StatusReason, "its command has failed")
+		run.ReasonOutput = s.Reason().Output
 	case core.IsEnding(s, i) || s.Desired != model.WantRunning:
 		failure = "its service was stopped or removed"
 	case v.WasRebooted(&run, i):

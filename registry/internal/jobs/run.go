@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/text/redact"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -103,6 +104,7 @@ func (r *Area) addRun(v View, w *Writes, j *state.Job, run *state.Run) error {
 func (r *Area) setStatus(w *Writes, run *state.Run, status model.JobRunStatus, reason string) error {
 	run.Status = status
 	run.StatusReason = model.Printable(reason, model.MaxReasonBytes)
+	run.ReasonOutput = redact.Quoted(run.StatusReason, run.ReasonOutput)
 	if status != model.RunWaiting {
 		run.RetryAt = nil
 	}

@@ -261,6 +261,7 @@ func (r *Area) awaitStart(v View, w *Writes, m *state.Move) error {
 		case !claims.NeedsReplica(set.App, set.Number):
 		case s != nil && s.Replica.Serving && set.App.Status != model.AppDeploying:
 		case r.isOverdue(v, m):
+			m.ReasonOutput = set.App.Reason().Output
 			return r.setStep(w, m, model.MoveFailed, fmt.Sprintf("%s is on %s now, but is not ready: %s",
 				core.AppPath(set.App), m.To, set.App.StatusReason))
 		default:

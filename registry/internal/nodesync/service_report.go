@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/text/redact"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/agentcalls"
 	"github.com/muster-cloud/muster/registry/internal/apps"
@@ -96,13 +97,6 @@ func (r *Area) observeService(
 	next := s.Clone()
 	now := state.Stamp(r.Opts.Now())
 	next.Status = m.Status
-	reason := core.HideServiceOutput(r.View(), m.Reason, i, s) // it quotes the log
-	code := m.ReasonCode
-	next.StatusReason = model.Printable(withMemoryAdvice(r.View(), i, code, reason), model.MaxReasonBytes)
-	if reason == "" && m.Status == model.ServiceRestarting && s.Status == m.Status {
-		next.StatusReason = s.StatusReason // the agent no longer reports the crash while it starts the next process
-		code = s.ReasonCode()
-	}
 	if s.Desired == model.WantStopped && m.Status != model.ServiceStopped && m.Status != model.ServiceFailed {
 		next.Status = model.ServiceStopping
 	} else if s.Desired == model.WantStopped {
@@ -114,7 +108,7 @@ func (r *Area) observeService(
 	}
 	next.CheckResults = turned(s.CheckResults, m.Checks, now)
 	next.Health, next.HealthReason = m.Health, m.HealthReason
-	next.SetReasonCode(code)
+	next.SetReason(reportedReason(r.View(), i, s, m))
 	next.Health = state.HealthOf(next)
 	if next.Status == model.ServiceRunning || next.Status == model.ServiceStopped ||
 		next.Status == model.ServiceFailed {
@@ -137,6 +131,19 @@ func (r *Area) observeService(
 		return
 	}
 	w.Service(next, observed(s, next))
+}
+
+// reportedReason returns the status reason of a service after a report, without the values of variables and secrets.
+func reportedReason(v View, i *model.Instance, s *model.Service, m *model.ServiceReportInput) model.Reason {
+	if m.Reason == "" && m.Status == model.ServiceRestarting && s.Status == m.Status {
+		reason := s.Reason() // the agent no longer reports the crash while it starts the next process
+		reason.Text = s.StatusReason
+		return reason
+	}
+	own, output := redact.SplitAtQuote(m.Reason, m.ReasonOutput)
+	own = core.HideServiceOutput(v, own, i, s) // that of an older agent includes the output
+	output = core.HideServiceOutput(v, output, i, s)
+	return model.Reason{Code: m.ReasonCode, Text: withMemoryAdvice(v, i, m.ReasonCode, own+output), Output: output}
 }
 
 // observed returns a short description of the change that a report caused.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/text/redact"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/explain"
@@ -200,6 +201,12 @@ func addTexts(p *state.Problem, f *explain.Finding) {
 			p.Because = append(p.Because, line+" …")
 		} else if text != p.Summary {
 			p.Because = append(p.Because, text)
+		}
+	}
+	p.Outputs = nil
+	for _, text := range append([]string{p.Summary}, p.Because...) {
+		if output := redact.Quoted(text, why.Outputs...); output != "" {
+			p.Outputs = append(p.Outputs, output)
 		}
 	}
 }

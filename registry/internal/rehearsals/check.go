@@ -153,6 +153,7 @@ func (t *trial) checkRollout(v View) error {
 		if a.Member.OneShot {
 			kind = model.RehearsalOneShot
 		}
+		t.quotable = append(t.quotable, state.OutputsOf(v, a)...)
 		c := t.checkOf(kind, a.Name, "")
 		var err error
 		switch failed := v.UnresolvedFailure(a); {

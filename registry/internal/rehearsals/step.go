@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/sys/delay"
+	"github.com/muster-cloud/muster/internal/text/redact"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/access"
 	"github.com/muster-cloud/muster/registry/internal/comparison"
@@ -48,6 +49,7 @@ type trial struct {
 	*Area
 	*state.Rehearsal           // editable
 	output           model.Map // of the commands, by app
+	quotable         []string  // the output of programs that its findings may quote
 	observations
 }
 
@@ -95,6 +97,7 @@ func (t *trial) reachResult(ctx context.Context) error {
 	log := t.collectLog(ctx)
 	t.Report = t.finishReport()
 	t.setResult(t.Rehearsal, found)
+	t.ReasonOutput = redact.Quoted(found.reason, t.quotable...)
 	return t.save(ctx, log)
 }
 
@@ -278,6 +281,7 @@ func (t *trial) orderCopy(ctx context.Context) error {
 			return err
 		}
 		if j == nil || j.Status != model.JobSucceeded {
+			t.quotable = append(t.quotable, core.ValueOrZero(j).ReasonOutput)
 			return inconclusive("the backup has failed: %s", cmp.Or(core.ValueOrZero(j).StatusReason, id+" is gone"))
 		}
 		for _, volume := range j.Volumes {

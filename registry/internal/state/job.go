@@ -30,6 +30,8 @@ type Job struct {
 type Run struct {
 	model.JobRun
 	BootID string `json:"bootId,omitempty"` // of its node, at the launch of the last attempt
+	// ReasonOutput is the part of StatusReason that a program has printed.
+	ReasonOutput string `json:"reasonOutput,omitempty"`
 }
 
 // JobKey returns the key of the job [PROJECT/]NAME.

@@ -18,6 +18,8 @@ type Problem struct {
 	// The node and the instance of a subject that is a node, an instance or a service.
 	NodeUID    model.NodeUID    `json:"nodeUid,omitempty"`
 	InstanceID model.InstanceID `json:"instanceId,omitempty"`
+	// Outputs has the parts of Summary and Because that programs have printed.
+	Outputs []string `json:"outputs,omitempty"`
 }
 
 // Change returns the change that brings a problem from a status to its present one. It has no revision yet.

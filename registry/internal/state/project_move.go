@@ -16,6 +16,8 @@ type Move struct {
 	Target model.NodeUID `json:"target"`
 	Copies []MoveCopy    `json:"copies"`
 	Actor  string        `json:"actor,omitempty"`
+	// ReasonOutput is the part of StatusReason that a program has printed.
+	ReasonOutput string `json:"reasonOutput,omitempty"`
 }
 
 // MoveCopy has the ids of the two jobs that copy the volumes of one node.

@@ -23,6 +23,8 @@ type Rehearsal struct {
 	Work   *RehearsalWork `json:"work,omitempty"` // nil once it has ended
 	// Differences are those that stop an update, also the accepted ones.
 	Differences Differences `json:"differences,omitempty"`
+	// ReasonOutput is the part of StatusReason that a program has printed.
+	ReasonOutput string `json:"reasonOutput,omitempty"`
 }
 
 // Differences identifies what differs after an update, each with the share that is lost, from 0 to 1.

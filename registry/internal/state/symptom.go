@@ -27,6 +27,7 @@ type Symptom struct {
 	Notice   bool
 	Summary  string // one sentence that names the subject, without ages or counters
 	Because  []string
+	Output   string         // the part of Because that a program has printed
 	Remedies []model.Remedy // the text of each may have one %s for its command
 }
 

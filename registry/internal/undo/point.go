@@ -150,9 +150,10 @@ func (r *Area) advancePoints(v View, w *Writes, p model.Project) error {
 			r.ResumeRollouts(v, w, p.Name, "it no longer waits for a backup")
 			points = points[1:]
 		case status == model.JobFailed:
+			failure := model.Reason{Text: points[0].StatusReason, Output: points[0].ReasonOutput}
 			for _, a := range projects.MembersOf(v, p.Name) {
 				if a.RollsOut() && a.Desired != model.WantTerminated {
-					apps.FailRollout(v, w, a, "the backup of its project has failed: "+points[0].StatusReason)
+					apps.FailRollout(v, w, a, failure.Prefixed("the backup of its project has failed: "))
 				}
 			}
 		}
@@ -178,6 +179,7 @@ func collectBackups(v View, point *model.UndoPoint) {
 	for _, id := range point.Jobs {
 		if failure := swap.JobFailure(v, id); failure != "" {
 			point.Status, point.StatusReason = model.JobFailed, failure
+			point.ReasonOutput = core.ValueOrZero(v.VolumeJob(id)).ReasonOutput
 			point.Jobs, point.Backups, point.DataAt = nil, nil, nil
 			return
 		}

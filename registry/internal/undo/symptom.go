@@ -24,6 +24,7 @@ func Symptoms(v View) (found []state.Symptom) {
 			Severity: model.SeverityWarning,
 			Summary:  "the update of project " + name + " was taken back, because its backup has failed",
 			Because:  []string{p.Applied.UndoPoints[0].StatusReason},
+			Output:   p.Applied.UndoPoints[0].ReasonOutput,
 			Remedies: []model.Remedy{{
 				Title:   "Deploy again",
 				Text:    "correct the cause, and run %s again",

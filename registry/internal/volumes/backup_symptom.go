@@ -26,6 +26,7 @@ func BackupSymptoms(v View, now time.Time, hasKey bool) (found []state.Symptom) 
 		if since, summary, reason := whyLate(v, o, now); reason != "" {
 			s := symptomOf(v, o, model.VolumeBackupLate, since, reason)
 			s.Summary = summary
+			s.Output = o.FailureOutput
 			s.Node = o.Home
 			s.Cause = placeCause(health.Backups, o.Name)
 			s.Remedies = []model.Remedy{backUpRemedy(v, o, hasKey)}
@@ -46,6 +47,7 @@ func BackupSymptoms(v View, now time.Time, hasKey bool) (found []state.Symptom) 
 func failedTestSymptom(v View, o *model.VolumeRecord, hasKey bool) state.Symptom {
 	s := symptomOf(v, o, model.VolumeBackupUnverified, o.Verification.At, o.Verification.Reason)
 	s.Summary = "the backup of the volume " + o.Name + " could not be restored"
+	s.Output = o.Verification.ReasonOutput
 	s.Remedies = []model.Remedy{backUpRemedy(v, o, hasKey), {
 		Title:    "Verify " + o.Name,
 		Text:     "then test the backup again: %s",

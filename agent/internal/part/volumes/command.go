@@ -54,7 +54,7 @@ func (p *Part) owedPath(c backupCommand) string {
 }
 
 // commandError is the failure of a backupCommand. Its text ends in the command's output, in which the server hides the
-// secrets. The server finds that output by the words before it.
+// secrets. An older server finds that output by the words before it.
 type commandError struct {
 	setting string
 	cause   error
@@ -67,12 +67,17 @@ func (e commandError) Unwrap() error { return e.cause }
 
 // withoutOutput returns an error for the agent's log. The agent does not keep the secrets that it would have to hide.
 func withoutOutput(err error) error {
-	failed, ok := errors.AsType[commandError](err)
-	if !ok || errors.Is(err, deploy.ErrNotRun) {
+	failure, output := describeFailure(err)
+	if output == "" {
 		return err
 	}
-	status, _, _ := strings.Cut(failed.cause.Error(), ": ")
-	return commandError{failed.setting, errors.New(status)}
+	own, _, _ := strings.Cut(failure, ": "+output)
+	return errors.New(own)
+}
+
+// describeFailure returns the text of an error for a report, and the part of it that a command has printed.
+func describeFailure(err error) (failure, output string) {
+	return model.Printable(err.Error(), model.MaxReasonBytes), deploy.OutputOf(err)
 }
 
 func (p *Part) runCommand(ctx context.Context, c backupCommand) error {

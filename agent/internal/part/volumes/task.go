@@ -103,7 +103,7 @@ func (p *Part) runVolumeTask(ctx context.Context, t *volumeTask, backups chan st
 	t.result = model.VolumeTaskResult{Job: t.Job, Kind: t.Kind}
 	err := p.doVolumeTask(ctx, t)
 	if err != nil {
-		t.result.Failure = model.Printable(err.Error(), model.MaxReasonBytes)
+		t.result.Failure, t.result.FailureOutput = describeFailure(err)
 		p.o.Logger.Warn("a volume task failed", "job", t.Job, "task", t.Kind, "err", withoutOutput(err))
 	} else {
 		p.o.Logger.Info("a volume task is done", "job", t.Job, "task", t.Kind, "took", time.Since(began))

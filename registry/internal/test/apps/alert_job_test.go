@@ -57,9 +57,12 @@ func TestAlerts_ADeadMachineStandsForMissedRuns(t *testing.T) {
 	})
 }
 
-func TestAlerts_QuoteNoLog(t *testing.T) {
+func TestAlerts_QuoteNoLogOfAnOlderAgent(t *testing.T) {
 	t.Parallel()
-	for _, end := range []string{"exited with status 3", "killed by signal 6 (SIGABRT)", model.ReasonOutOfMemory} {
+	for _, end := range []string{
+		"exited with status 3", "killed by signal 6 (SIGABRT)", model.ReasonOutOfMemory,
+		"gave up after 1 restart in 10m: its check up stayed CRITICAL", "could not start: no such user",
+	} {
 		WithAlerts(t, func(t *testing.T, a *Alerted) {
 			const row = "eve@client.example"
 			a.Up(ThreeTiers("migrate", "web"))

@@ -50,6 +50,9 @@ func TestBackUpProject_HidesTheValuesOfAllApps(t *testing.T) {
 		if got := f.View().VolumeRecord("queue").Failure; !strings.Contains(got, want) {
 			t.Errorf("the failure is %q, want %q", got, want)
 		}
+		f.Disks.Failure, f.Disks.FailureOutput = NewFailure+": hunter22 is wrong", "hunter22 is wrong"
+		f.BackUpShop(t)
+		f.Has(*f.View().VolumeRecord("queue"), NewFailure+": $pw is wrong", "!hunter22")
 	})
 }
 

@@ -7,6 +7,6 @@ func downloadingTests() []string {
 		"TestPackages_ARM", "TestPackages_Debian", "TestPackages_MachineAdd", "TestPackages_Native",
 		"TestPackages_OwnVersion", "TestPackages_RPM", "TestPackages_Version",
 		"TestUpgrade", "TestUpgrade_FromFirstRelease", "TestUpgrade_FromSecondRelease", "TestUpgrade_ThreeServers",
-		"TestUpgrade_AgentsFirst", "TestUpgrade_FromThirdRelease",
+		"TestUpgrade_AgentsFirst", "TestUpgrade_FromThirdRelease", "TestUpgrade_FromFourthRelease",
 	}
 }

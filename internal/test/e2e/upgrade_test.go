@@ -22,6 +22,9 @@ const secondRelease = "e1b7151"
 // thirdRelease has neither undo points nor copies.
 const thirdRelease = "f542515"
 
+// fourthRelease has no list of operations, and its undo points have no ids.
+const fourthRelease = "c8a43f7"
+
 // lastRelease stands for the commit of the baseline of internal/test/compat.
 const lastRelease = ""
 
@@ -48,6 +51,13 @@ func TestUpgrade(t *testing.T) { upgradeWithProject(t, lastRelease, "server firs
 
 func TestUpgrade_AgentsFirst(t *testing.T) { upgradeWithProject(t, lastRelease, "agents first") }
 
+// TestUpgrade_FromFourthRelease skips the later releases, in both orders.
+func TestUpgrade_FromFourthRelease(t *testing.T) {
+	for _, order := range []string{"agents first", "server first"} {
+		t.Run(order, func(t *testing.T) { upgradeWithProject(t, fourthRelease, order) })
+	}
+}
+
 // TestUpgrade_FromThirdRelease skips the later releases, in both orders.
 func TestUpgrade_FromThirdRelease(t *testing.T) {
 	for _, order := range []string{"agents first", "server first"} {
@@ -59,6 +69,7 @@ func upgradeWithProject(t *testing.T, release, order string) {
 	u := newUpgrade(t, release)
 	checkApps := u.keepApps()
 	checkConnections := u.keepConnections()
+	checkDisk := u.keepStoppedInstance()
 	project := u.keepProject()
 	if order == "agents first" {
 		u.runUnderLoad(u.upgradeAgents, project.checkUnchanged, u.upgradeServer)
@@ -66,6 +77,7 @@ func upgradeWithProject(t *testing.T, release, order string) {
 		u.runUnderLoad(u.upgradeServer, project.checkUnchanged, u.upgradeAgents)
 	}
 	checkConnections()
+	checkDisk()
 	project.checkUpdates()
 	checkApps()
 }
@@ -109,6 +121,21 @@ func TestUpgrade_ThreeServers(t *testing.T) {
 	u.addServers(releasedProgram(t, lastRelease))
 	u.runUnderLoad(u.upgradeServers, u.upgradeAgents, u.loseFirstServer)
 	checkApps()
+}
+
+// keepStoppedInstance launches an instance that counts its starts on its disk, and exits. The function that it returns
+// starts it again.
+func (u *upgrade) keepStoppedInstance() func() {
+	i := u.launch(u.light[0], model.Nano, model.Stopped, `echo >>/starts; echo "start number $(wc -l </starts)"`)
+	return func() {
+		if out, err := u.cli("instance", "start", string(i.ID)); err != nil {
+			u.t.Fatalf("%v: %s", err, out)
+		}
+		until(u.t, "the stopped instance finds its file", func() bool {
+			out, _ := u.cli("logs", string(i.ID))
+			return strings.Contains(out, "start number 2")
+		})
+	}
 }
 
 // runUnderLoad runs the steps of an upgrade. What ran continues to run, stays reachable and is never restarted;

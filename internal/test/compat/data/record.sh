@@ -21,8 +21,8 @@ if [ -z "${INNER:-}" ]; then
 	tar c -C "$top" internal/test/compat/data internal/test/isolate | tar x -C "$old"
 	cd "$old/internal/test/compat/data"
 	case $commit in # these releases lack what the tests use
-	fc9f5b7) rm apps_test.go projects_test.go updates_test.go ;;
-	e1b7151) rm projects_test.go updates_test.go ;;
+	fc9f5b7) rm apps_test.go instances_test.go projects_test.go updates_test.go ;;
+	e1b7151) rm instances_test.go projects_test.go updates_test.go ;;
 	f542515) rm updates_test.go ;;
 	esac
 	sed -i -E '\#test/tier"|tier\.Select#d' recorded_test.go # a recording runs all tests
@@ -111,8 +111,10 @@ graphql() { # prints the answer to an operation
 # A scenario that builds on an earlier one replaces these.
 extend_single_server() { :; }
 extend_projects() { :; }
+extend_updates() { :; }
 extend_without_agent() { :; }
 extend_three_servers() { :; }
+opens_path=() # the flags with which `up` makes a restricted path public
 
 packed=(agent server)
 . "$set/scenario.sh"

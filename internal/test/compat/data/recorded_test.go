@@ -41,11 +41,12 @@ const (
 	withApps     release = "e1b7151"
 	withProjects release = "f542515"
 	withUndo     release = "c8a43f7"
+	withDisk     release = "772964c"
 )
 
 // since runs a test for the data of a release and of each later one.
 func since(t *testing.T, oldest release, test func(*testing.T, release)) {
-	all := []release{first, withApps, withProjects, withUndo}
+	all := []release{first, withApps, withProjects, withUndo, withDisk}
 	for _, r := range all[slices.Index(all, oldest):] {
 		t.Run(string(r), func(t *testing.T) { test(t, r) })
 	}

@@ -45,6 +45,7 @@ extend_projects() {
 	echo 'of version 3' >"$page"
 	muster project copy wiki try --for 100h
 	echo LATER=s3cr3t-unused | "$program" project env set wiki --file -
+	extend_updates
 	muster backup setup "$dir/volume-backups" >/dev/null
 	wait_for "the backups end" stays_quiet
 	cd "$dir"

@@ -17,7 +17,7 @@ extend_single_server() {
 	printf 'written\0' | tee -a "/proc/$pid/root/data/app.db" >"/proc/$pid/root/data/app.db-wal"
 
 	echo two >data/config.yml
-	muster up --wait --host page=pinned.internal,port=80
+	muster up --wait --host page=pinned.internal,port=80 "${opens_path[@]}"
 	MODE=undone muster up --wait
 	muster project rollback blog --wait
 	printf s3cr3t-password | "$program" secret set blog/password --wait

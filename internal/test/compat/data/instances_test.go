@@ -1,0 +1,63 @@
+package data_test
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"github.com/muster-cloud/muster/agent/nspawn"
+)
+
+// named returns the instance or service with a name, with some of its fields.
+func (o *opened) named(list, name, fields string) any {
+	o.t.Helper()
+	answer := o.ask(fmt.Appendf(nil, `{"query": "{ %s(first: 100) { nodes { name %s } } }"}`, list, fields))
+	for _, object := range field(answer, list, "nodes").([]any) {
+		if field(object, "name") == name {
+			return object
+		}
+	}
+	o.t.Fatalf("the %s lack %s", list, name)
+	return nil
+}
+
+// TestAgent_StoppedInstance finds a new file and a changed file of the image on the disk of a stopped instance.
+func TestAgent_StoppedInstance(t *testing.T) {
+	since(t, withDisk, func(t *testing.T, r release) {
+		o := openServer(t, r)
+		parked := o.named("instances", "parked", "id status")
+		if field(parked, "status") != "STOPPED" {
+			t.Errorf("the instance is %v", parked)
+		}
+		state := filepath.Join(o.dir, "agent")
+		d := nspawn.New(nspawn.Options{StateDir: state, Launcher: nspawn.Direct, CgroupPrefix: "muster-compat"})
+		machines, err := d.List(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		disks := map[any]string{}
+		for _, m := range machines {
+			disks[m.Spec.Instance] = m.Spec.Disk
+		}
+		for path, want := range map[string]string{
+			"srv/note":           "written before the stop\n",
+			"usr/lib/os-release": "ID=toy\nVERSION_ID=2\n",
+		} {
+			if got := readFile(t, state, "disks", disks[field(parked, "id")], "upper", path); string(got) != want {
+				t.Errorf("%s has %q, want %q", path, got, want)
+			}
+		}
+	})
+}
+
+// TestServer_UploadedService downloads the files of a service that is no replica.
+func TestServer_UploadedService(t *testing.T) {
+	since(t, withDisk, func(t *testing.T, r release) {
+		o := openServer(t, r)
+		sum := field(o.named("services", "uploaded", "sha256"), "sha256").(string)
+		if status, body := o.get("/uploads/" + sum); fmt.Sprintf("%x", sha256.Sum256(body)) != sum {
+			t.Errorf("its upload is answered with %d and another content: %.100q", status, body)
+		}
+	})
+}

@@ -88,16 +88,10 @@ func FindBusybox(path string) (string, error) {
 }
 
 func writeMinimal(root, busybox string, applets []string) error {
-	if err := os.Chmod(root, 0o755); err != nil {
-		return err
-	}
 	for _, dir := range []string{"bin", "dev", "etc", "proc", "root", "run", "sbin", "sys", "tmp", "usr/bin", "usr/lib", "usr/sbin", "var/log"} {
 		if err := os.MkdirAll(filepath.Join(root, dir), 0o755); err != nil {
 			return err
 		}
-	}
-	if err := os.Chmod(filepath.Join(root, "tmp"), fs.ModeSticky|0o777); err != nil {
-		return err
 	}
 	if err := copyFile(busybox, filepath.Join(root, "bin/busybox")); err != nil {
 		return err
@@ -110,7 +104,24 @@ func writeMinimal(root, busybox string, applets []string) error {
 			return err
 		}
 	}
-	return writeFiles(root)
+	if err := writeFiles(root); err != nil {
+		return err
+	}
+	if err := filepath.Walk(root, makeReadable); err != nil {
+		return err
+	}
+	return os.Chmod(filepath.Join(root, "tmp"), fs.ModeSticky|0o777)
+}
+
+// makeReadable gives all users the access to a file that the umask may have taken.
+func makeReadable(path string, info fs.FileInfo, err error) error {
+	if err != nil || info.Mode()&fs.ModeSymlink != 0 {
+		return err
+	}
+	if info.Mode()&0o100 != 0 {
+		return os.Chmod(path, 0o755)
+	}
+	return os.Chmod(path, 0o644)
 }
 
 func writeFiles(root string) error {

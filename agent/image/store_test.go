@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/muster-cloud/muster/agent/driver"
@@ -15,6 +16,7 @@ import (
 )
 
 func TestStore_BuildMinimal(t *testing.T) {
+	defer syscall.Umask(syscall.Umask(0o077))
 	dir := filepath.Join(t.TempDir(), "images")
 	store := image.Open(dir)
 	made, err := store.BuildMinimal(t.Context(), "")
@@ -29,7 +31,8 @@ func TestStore_BuildMinimal(t *testing.T) {
 			t.Errorf("the image lacks %s: %v", path, err)
 		}
 	}
-	out, err := exec.CommandContext(t.Context(), "chroot", made.Path, "/bin/sh", "-c", "echo works").CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), "chroot", "--userspec=65534:65534", made.Path,
+		"/bin/sh", "-c", "grep -q root /etc/passwd && echo works").CombinedOutput()
 	if err != nil || string(out) != "works\n" {
 		t.Errorf("its shell says %q, %v", out, err)
 	}

@@ -222,6 +222,8 @@ func (f *agentFlags) examine(ctx context.Context, log *slog.Logger) (err error) 
 
 // run runs the agent until ctx ends. Call examine first.
 func (f *agentFlags) run(ctx context.Context, api *client.Client, log *slog.Logger) error {
+	// The users in instances read what the agent unpacks and mounts. Its private files have their own modes.
+	syscall.Umask(0o022)
 	machines := f.machines(log)
 	publisher := network.NewPublisher(machines.Network(), network.PublisherOptions{Logger: log})
 	defer func() { _ = publisher.Close() }()

@@ -2,6 +2,8 @@ package daemon
 
 import (
 	"context"
+	"errors"
+	"net"
 	"slices"
 
 	"github.com/muster-cloud/muster/agent/driver"
@@ -20,12 +22,18 @@ type simulatedDriver struct {
 }
 
 var (
+	_ driver.Dialer = simulatedDriver{}
 	_ driver.Health = simulatedDriver{}
 	_ driver.Images = simulatedDriver{}
 	_ driver.Logs   = simulatedDriver{}
 )
 
 func (simulatedDriver) Images(context.Context) ([]string, error) { return []string{image.Minimal}, nil }
+
+// DialMachine keeps the agent from connecting to the address of an instance in the real network.
+func (simulatedDriver) DialMachine(context.Context, string, string, string) (net.Conn, error) {
+	return nil, errors.New("the instances of the simulated node have no network")
+}
 
 func (d simulatedDriver) Problems(context.Context) []model.NodeConditionInput {
 	return []model.NodeConditionInput{{

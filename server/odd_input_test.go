@@ -123,7 +123,7 @@ func (o *odd) collect() {
 	o.uids = []string{o.w.ids["own uid"], uid, uid, uid}
 	o.w.launch(uid)
 	o.w.service(o.w.launch(uid), "odd")
-	o.ids = []string{"a1", "b1", o.w.ids["own uid"], o.w.ids["foreign uid"], "minimal", "i-999", "svc-999", "web", "on-a1", "n-0", "up", "own", "k-999", "t-1", "prod", "http", "192.0.2.1", "2001:db8::1"}
+	o.ids = []string{"a1", "b1", o.w.ids["own uid"], o.w.ids["foreign uid"], "minimal", "i-999", "svc-999", "web", "on-a1", "n-0", "up", "own", "k-999", "t-1", "prod", "http", "127.0.0.3", "::1"}
 	a := o.w.ask(admin, `{ serverInfo { epoch clusterUid } instances(first: 60) { edges { node { id generation } } } services(first: 60) { edges { node { id } } } }`)
 	var of struct {
 		ServerInfo          struct{ Epoch, ClusterUID string }
@@ -318,7 +318,7 @@ func (o *odd) text(name string) string {
 	case "images", "image", "baseimage":
 		return "minimal"
 	case "address", "addr":
-		return o.one([]any{"192.0.2.1", "10.0.0.1", "127.0.0.1"}).(string)
+		return o.one([]any{"127.0.0.3", "127.0.0.2", "127.0.0.1"}).(string) // the server calls its nodes
 	case "command":
 		return o.one([]any{"idle", "/bin/sh", "x"}).(string)
 	case "name", "service", "cluster", "protocol", "check":

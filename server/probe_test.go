@@ -28,9 +28,19 @@ func quick(listen string) server.Options {
 
 func TestServer_AsksItsOwnPort(t *testing.T) {
 	t.Parallel()
-	for listen, host := range map[string]string{
-		"127.0.0.1:0": "127.0.0.1", "[::1]:0": "::1", "0.0.0.0:0": "127.0.0.1", ":0": "127.0.0.1", "[::]:0": "::1", "localhost:0": "localhost",
-	} {
+	checkOwnPort(t, map[string]string{
+		"127.0.0.1:0": "127.0.0.1", "0.0.0.0:0": "127.0.0.1", ":0": "127.0.0.1", "localhost:0": "localhost",
+	})
+}
+
+func TestServer_AsksItsOwnPortByIPv6(t *testing.T) {
+	t.Parallel()
+	checkOwnPort(t, map[string]string{"[::1]:0": "::1", "[::]:0": "::1"})
+}
+
+// checkOwnPort starts a server on each address, and reaches it at the host.
+func checkOwnPort(t *testing.T, hosts map[string]string) {
+	for listen, host := range hosts {
 		t.Run(listen, func(t *testing.T) {
 			o := quick(listen)
 			o.MaxConnections = 0 // a closed connection counts until the server has noticed its end

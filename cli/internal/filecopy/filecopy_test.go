@@ -22,6 +22,7 @@ func TestCopy_KeepsATreeUnderANewName(t *testing.T) {
 	from, to := t.TempDir(), t.TempDir()
 	check(t, os.Mkdir(from+"/sub", 0o750), os.WriteFile(from+"/sub/run", []byte("text"), 0o700),
 		os.Symlink("sub/run", from+"/link"), syscall.Mkfifo(from+"/pipe", 0o600))
+	check(t, os.Chmod(from+"/sub", 0o750)) // regardless of the umask
 	var stream bytes.Buffer
 	skipped := ""
 	check(t, filecopy.Pack(&stream, filecopy.Source{Path: from, Name: "a"}, func(name string) { skipped += name }))

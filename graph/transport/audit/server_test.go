@@ -99,7 +99,7 @@ func (s *server) change(upTo int64) (first string) {
 	}
 	if info.Revision == 0 {
 		_, err := s.api.RegisterNode(s.t.Context(), model.RegisterNodeInput{
-			ID: "n1", Hostname: "n1", Addr: "192.0.2.7", Port: 8080, Role: model.Compute, CPUCount: 4, MemoryMB: 4096, Incarnation: 1,
+			ID: "n1", Hostname: "n1", Addr: "127.0.0.1", Port: 1, Role: model.Compute, CPUCount: 4, MemoryMB: 4096, Incarnation: 1,
 		})
 		if err != nil {
 			s.t.Fatal(err)

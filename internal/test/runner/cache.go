@@ -35,12 +35,13 @@ func uniquePath() string { return os.Getenv("PATH") + ":/nonexistent/" + rand.Te
 // earlyVariable matches the variables that are read before the first test, when Go does not record reads yet.
 var earlyVariable = regexp.MustCompile(`^(TEST_LOAD|RAPID_\w+|GOGC|GOMEMLIMIT|GOMAXPROCS|GORACE|TMPDIR|TZ)=`)
 
-// cacheKey returns a word that differs between privileges, kernels and early variables, and is the name of no test.
-// As a part of -skip, it keeps their results apart.
-func cacheKey(m tier.Machine, dropsPrivileges bool) string {
+// cacheKey returns a word that differs between privileges, networks, kernels and early variables, and is the name of
+// no test. As a part of -skip, it keeps their results apart.
+func cacheKey(m tier.Machine, dropsPrivileges, loopback bool) string {
 	variables := slices.DeleteFunc(os.Environ(), func(v string) bool { return !earlyVariable.MatchString(v) })
 	slices.Sort(variables)
 	var kernel unix.Utsname
 	_ = unix.Uname(&kernel) // it fails only for a bad pointer
-	return fmt.Sprintf("machine-%.8x", sha256.Sum256(fmt.Append(nil, m, dropsPrivileges, kernel.Release, variables)))
+	inputs := fmt.Append(nil, m, dropsPrivileges, loopback, kernel.Release, variables)
+	return fmt.Sprintf("machine-%.8x", sha256.Sum256(inputs))
 }

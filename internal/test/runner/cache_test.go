@@ -40,7 +40,7 @@ func TestLanes_ReuseOnlyWhatCannotHaveChanged(t *testing.T) {
 		t.Helper()
 		var out strings.Builder
 		r := newReport(&out, plan{run: tests})
-		l := lanes{report: r, events: io.Discard, cacheKey: cacheKey(m, false), external: external}
+		l := lanes{report: r, events: io.Discard, cacheKey: cacheKey(m, false, false), external: external}
 		if err := l.run(); err != nil || !r.summarize() {
 			t.Fatalf("%s: %v\n%s", when, err, &out)
 		}
@@ -75,7 +75,7 @@ func TestLanes_DropPrivileges(t *testing.T) {
 	for _, privileged := range []bool{false, true} {
 		var out strings.Builder
 		r := newReport(&out, plan{run: []tier.Test{one}, privileged: map[tier.Test]bool{one: privileged}})
-		err := lanes{report: r, events: io.Discard, flags: []string{"-count=1"}, asUser: asUser}.run()
+		err := lanes{report: r, events: io.Discard, flags: []string{"-count=1"}, asUser: asUser, loopback: true}.run()
 		if hadPrivileges := err != nil; hadPrivileges != privileged {
 			t.Errorf("privileged %t: %v\n%s", privileged, err, &out)
 		}

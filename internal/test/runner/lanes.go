@@ -29,6 +29,7 @@ type lanes struct {
 	cacheKey string
 	external map[string]bool      // the packages that start other programs
 	asUser   *syscall.SysProcAttr // drops the privileges of go test; nil keeps them
+	loopback bool                 // tests that download nothing get a network with only loopback
 }
 
 // run runs the tests that need a privilege beside the others. The packages that start many instances take turns: the
@@ -39,7 +40,8 @@ func (l lanes) run() error {
 	var group errgroup.Group
 	group.Go(func() error {
 		return errors.Join(
-			l.runPackages(true, func(pkg string) bool { return pkg == e2e }, uncached),
+			// Each scenario makes its own network, unless it downloads. A second go test for those would add minutes.
+			l.runTests(access{privileged: true, internet: true}, l.isScenario, uncached),
 			l.runPackages(true, func(pkg string) bool { return pkg == driver }, uncached),
 			l.runPackages(true, func(pkg string) bool { return pkg != e2e && pkg != driver }, uncached),
 		)
@@ -53,19 +55,39 @@ func (l lanes) run() error {
 	return group.Wait()
 }
 
+// access is what the tests of one go test may use.
+type access struct{ privileged, internet bool }
+
+func (l lanes) isScenario(t tier.Test) bool { return t.Package == e2e && l.report.plan.privileged[t] }
+
 // runPackages runs either the privileged or the other tests of some packages.
 func (l lanes) runPackages(privileged bool, includes func(pkg string) bool, flags []string) error {
 	p := l.report.plan
-	args := p.arguments(l.cacheKey, func(t tier.Test) bool { return p.privileged[t] == privileged && includes(t.Package) })
+	var failures []error
+	for _, internet := range []bool{false, true} {
+		selects := func(t tier.Test) bool {
+			return p.privileged[t] == privileged && p.downloads[t] == internet && includes(t.Package)
+		}
+		failures = append(failures, l.runTests(access{privileged, internet}, selects, flags))
+	}
+	return errors.Join(failures...)
+}
+
+// runTests runs one go test.
+func (l lanes) runTests(a access, selects func(tier.Test) bool, flags []string) error {
+	args := l.report.plan.arguments(l.cacheKey, selects)
 	if args == nil {
 		return nil
 	}
 	always := []string{"test", "-json", "-vet=off", "-timeout=90m", "-parallel=8"}
 	cmd := exec.Command("go", slices.Concat(always, flags, l.flags, args)...)
 	cmd.Env = append(os.Environ(), "PATH="+uniquePath())
-	if !privileged && l.asUser != nil {
+	if !a.privileged && l.asUser != nil {
 		cmd.SysProcAttr = l.asUser
 		cmd.Env = append(cmd.Env, isolate.Variable+"=") // the user's level is lower
+	}
+	if l.loopback && !a.internet {
+		confineToLoopback(cmd)
 	}
 	return l.recordEvents(cmd)
 }

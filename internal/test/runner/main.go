@@ -2,7 +2,8 @@
 //
 // It prints progress, the output of failed tests and a summary. All events go to bin/test/events.json. Package tier
 // says which tests run, and each of them must pass: a test that skips itself counts as failed. As root, it drops its
-// privileges for the tests that claim to need none.
+// privileges for the tests that claim to need none. Where it can create namespaces, tests have no network but loopback,
+// unless they download.
 //
 // Packages that start no other program reuse their results from Go's test cache, unless a flag is -count=1.
 package main
@@ -54,6 +55,11 @@ func runTier(chosen tier.Tier, flags []string) error {
 	if err != nil && chosen > tier.Quick {
 		fmt.Println("test: all tests keep the privileges of root:", err)
 	}
+	loopback := true
+	if err := prepareLoopback(asUser); err != nil {
+		loopback = false
+		fmt.Println("test: the tests use this machine's network:", err)
+	}
 	if chosen == tier.Quick {
 		// Many of its packages mostly wait, and no scenario uses the processors meanwhile.
 		flags = append([]string{fmt.Sprint("-p=", runtime.NumCPU()+2)}, flags...)
@@ -78,9 +84,10 @@ func runTier(chosen tier.Tier, flags []string) error {
 		report:   r,
 		events:   events,
 		flags:    flags,
-		cacheKey: cacheKey(machine, asUser != nil),
+		cacheKey: cacheKey(machine, asUser != nil, loopback),
 		external: external,
 		asUser:   asUser,
+		loopback: loopback,
 	}.run()
 	if !r.summarize() {
 		return errors.New("not all tests passed")

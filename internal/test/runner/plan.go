@@ -47,13 +47,19 @@ func folderOf(importPath string) string {
 type plan struct {
 	all, run   []tier.Test
 	privileged map[tier.Test]bool
+	downloads  map[tier.Test]bool
 	leftOut    map[string]int // the number of skipped tests for each reason
 }
 
 // newPlan leaves out the tests of higher tiers, and those whose needs the machine lacks. Above the quick tier, such a
 // lack is an error.
 func newPlan(tests []tier.Test, chosen tier.Tier, lacks func(need string) bool) (plan, error) {
-	p := plan{all: tests, privileged: map[tier.Test]bool{}, leftOut: map[string]int{}}
+	p := plan{
+		all:        tests,
+		privileged: map[tier.Test]bool{},
+		downloads:  map[tier.Test]bool{},
+		leftOut:    map[string]int{},
+	}
 	unmet := map[string]bool{}
 	table := tier.Rules()
 	for _, t := range tests {
@@ -62,6 +68,7 @@ func newPlan(tests []tier.Test, chosen tier.Tier, lacks func(need string) bool) 
 		if why == "" {
 			p.run = append(p.run, t)
 			p.privileged[t] = rule.NeedsPrivilege()
+			p.downloads[t] = rule.Downloads()
 			continue
 		}
 		p.leftOut[why]++

@@ -59,6 +59,9 @@ func checkTable(t *testing.T, tests []tier.Test) {
 		}
 	}
 	for _, rule := range table {
+		if rule.Tier == tier.Quick && rule.Downloads() {
+			t.Errorf("the rule %q downloads in the quick tier", rule.What)
+		}
 		if !used[rule] {
 			t.Errorf("the rule %q applies to no test", rule.What)
 		}

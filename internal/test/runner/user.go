@@ -15,11 +15,7 @@ func ordinaryUser() (*syscall.SysProcAttr, error) {
 		return nil, nil
 	}
 	const daemon = 1 // some programs need a user with a name
-	attributes := &syscall.SysProcAttr{
-		Cloneflags:  syscall.CLONE_NEWUSER,
-		UidMappings: []syscall.SysProcIDMap{{ContainerID: daemon, HostID: 0, Size: 1}},
-		GidMappings: []syscall.SysProcIDMap{{ContainerID: daemon, HostID: os.Getegid(), Size: 1}},
-	}
+	attributes := userNamespace(daemon, daemon)
 	// Under sudo, the checkout or the cache may belong to another user.
 	probe := exec.Command("sh", "-c", `test -O "$(pwd -P)" && test -O "$(go env GOCACHE)"`)
 	probe.SysProcAttr = attributes
@@ -27,4 +23,13 @@ func ordinaryUser() (*syscall.SysProcAttr, error) {
 		return nil, fmt.Errorf("dropping privileges needs user namespaces, and a checkout that root owns: %w", err)
 	}
 	return attributes, nil
+}
+
+// userNamespace returns the attributes of a new user namespace in which the caller has the given ids.
+func userNamespace(user, group int) *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{
+		Cloneflags:  syscall.CLONE_NEWUSER,
+		UidMappings: []syscall.SysProcIDMap{{ContainerID: user, HostID: os.Geteuid(), Size: 1}},
+		GidMappings: []syscall.SysProcIDMap{{ContainerID: group, HostID: os.Getegid(), Size: 1}},
+	}
 }

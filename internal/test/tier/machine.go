@@ -2,6 +2,7 @@ package tier
 
 import (
 	"errors"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +18,8 @@ const (
 	containerRoot = "root with CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_FOWNER and CAP_SYS_CHROOT"
 	namespaces    = "iproute2, and the right to create namespaces"
 	sharedMemory  = "256 MiB of room in /dev/shm"
+	internet      = "the internet"
+	ipv6          = "IPv6 on loopback"
 )
 
 // Machine is the place where the tests run.
@@ -53,6 +56,10 @@ func (m Machine) Lacks(need string) bool {
 	case sharedMemory:
 		var fs unix.Statfs_t
 		return unix.Statfs("/dev/shm", &fs) != nil || fs.Bavail*uint64(fs.Bsize) < 256<<20
+	case ipv6:
+		return !hasIPv6()
+	case internet:
+		return false // only the download can tell
 	case namespaces:
 		return m.Isolation == isolate.None
 	}
@@ -60,4 +67,12 @@ func (m Machine) Lacks(need string) bool {
 	installed, _ := filepath.Glob(filepath.Join(cache, "muster-build", "*", "bin", need))
 	_, err := exec.LookPath(need)
 	return err != nil && len(installed) == 0
+}
+
+func hasIPv6() bool {
+	listener, err := net.Listen("tcp6", "[::1]:0")
+	if err != nil {
+		return false
+	}
+	return listener.Close() == nil
 }

@@ -72,7 +72,8 @@ func realPartRules() Table {
 		newRule(CI, "backups in S3", `internal/backup/targettest\..*`, "weed"),
 		newRule(CI, "the feed in Debian's NATS", `registration/natstest\..*`, "nats-server"),
 		newRule(CI, "builds of Compose services", `cli/internal/stack\.TestBuild_.*`, root, "buildah"),
-		newRule(All, "Relay and GraphQL Code Generator", `graph/transport/audit\.TestExample_TypeScript`, "node", "npm"),
+		newRule(All, "Relay and GraphQL Code Generator", `graph/transport/audit\.TestExample_TypeScript`,
+			"node", "npm", internet),
 		newRule(All, "our check of schema changes beside another", `graph/transport/audit\.TestAudit_SchemaChanges`, "node"),
 		newRule(CI, "JavaScript clients", `graph/transport/audit\..*`, "node", "openssl"),
 		newRule(CI, "the hosts of the tests", `internal/test/testhost\..*`, root),
@@ -94,7 +95,7 @@ func realPartRules() Table {
 				`.*\.TestDiskReserve_.*|archive\.Test(RoundTrip|UnpacksWhatTarMakes|UnpackLayer)`,
 			root),
 		newRule(CI, "a checkout of another user", `cli/internal/stack\.TestUp_FromASecondCheckout`, containerRoot, "git"),
-		newRule(CI, "the runner without privileges", `internal/test/runner\.TestLanes_DropPrivileges`, root),
+		newRule(CI, "the runner's namespaces", `internal/test/runner\.TestLanes_(DropPrivileges|OnlyLoopback)`, root),
 	}
 }
 
@@ -126,7 +127,9 @@ func inProcessRules() Table {
 			`cli\.TestBackup(Recover|Setup_SendsEachImageOnce)|cli/(internal/stack|sim)\..*`, "git"),
 
 		newRule(Quick, "the configuration of ssh", `cli/internal/remote\.TestTunnel_SharesALogin.*`, "ssh"),
+		newRule(Quick, "connections by IPv6", `.*\.Test.*ByIPv6`, ipv6),
 		newRule(Quick, "git repositories", `cli/internal/projectdir\.Test(Repository|OnceTracked)`, "git"),
+		newRule(Quick, "the Makefile", `internal/build\.TestMakefile_.*`, "make"),
 		newRule(CI, "files of other users",
 			`keyfile\.TestReplace_KeepsTheOwner|local\.Test(Servers_BelieveOnlyWhoLivesAndMay|Home)|`+
 				`agent/internal/volumecopy\.TestUpdate_KeepsEveryKindOfFileThroughEveryChange|internal/volume/volumetar\.TestCopy_AgreesWithGNUTar`, containerRoot),

@@ -75,6 +75,9 @@ func (r *Rule) NeedsPrivilege() bool {
 	return slices.Contains(r.Needs, root) || slices.Contains(r.Needs, containerRoot)
 }
 
+// Downloads reports whether the tests of the rule need a network beyond loopback.
+func (r *Rule) Downloads() bool { return slices.Contains(r.Needs, internet) }
+
 // Table is a list of rules, whose last one matches every test.
 type Table []*Rule
 

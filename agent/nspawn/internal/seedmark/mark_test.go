@@ -36,7 +36,7 @@ func TestClearOutdated_KeepsAChangedVolume(t *testing.T) {
 		"a deletion":               func(v *os.Root) error { return v.Remove("lib/a") },
 		"a deletion on top":        func(v *os.Root) error { return v.Remove("current") },
 		"a new name on top":        func(v *os.Root) error { return v.Rename("current", "former") },
-		"a new mode":               func(v *os.Root) error { return v.Chmod("lib/a", 0o600) },
+		"a new mode":               func(v *os.Root) error { return v.Chmod("lib/a", 0o700) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			mark, v := seeded(t)

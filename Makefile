@@ -5,6 +5,12 @@ SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
 
+ifneq ($(shell uname -s),Linux)
+ifneq ($(filter-out help client clean,$(MAKECMDGOALS)),)
+$(error `make $(MAKECMDGOALS)` needs Linux: run it in a Debian virtual machine, or build the client with `make client`)
+endif
+endif
+
 BIN := bin/muster
 # The newest patch of Go. An older Go downloads and uses it, unless GOTOOLCHAIN forbids that.
 GO_PATCH := 1.26.12
@@ -24,7 +30,7 @@ endif
 export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell GOTOOLCHAIN=local go env GOFLAGS 2>/dev/null)) $(BUILD_FLAGS)
 # Tests and checks are limited by processor time, so they trade memory for fewer garbage collections.
 # The programs that tests start do not inherit this.
-test lint check-source check-client check-generated: export GOGC ?= 400
+test lint vet check-source check-client check-generated: export GOGC ?= 400
 # The commit is in the binary wherever git can tell it.
 VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 # Where goroutines matter; real instances are slow under the race detector and
@@ -35,7 +41,7 @@ RACE := -run=. -skip='^TestProbes_' \
 	./agent/internal/proxy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... ./internal/net/nameserver \
 	./internal/test/simulation ./registration ./registry/... ./server ./server/internal/quorum
 
-.PHONY: help setup run build client install package release man test test-all test-v2 test-upgrade test-packages test-images test-console proof race fuzz soak bench bench-peers bench-growth lint generate check compat clean
+.PHONY: help setup run build client install package release man test test-all test-v2 test-upgrade test-packages test-images test-console proof race fuzz soak bench bench-peers bench-growth lint vet generate check compat clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -146,6 +152,9 @@ bench-growth: ## measure each operation among 100, 1,000 and 10,000 nodes
 lint: ## formatting, vet, staticcheck and the rules of the house
 	@$(MAKE) --no-print-directory check-source
 	go test -count=1 -run=. ./internal/test/deptest
+
+vet: ## run go vet, with the build cache of the tests
+	go vet ./...
 
 check-source:
 	@unformatted=$$(go tool gofumpt -l .); \

@@ -4,14 +4,16 @@
 #
 #   internal/build/toolchain.sh 1.26.12
 #   internal/build/toolchain.sh --warn 1.26.12    only warn if the Go in use is older
+#
+# `make client` runs it on macOS, so it must work with bash 3.2 and without GNU programs.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-patch=${!#}
+patch=${2:-$1}
 
 # is_older tells whether a version such as go1.26.8 is older than the patch. A development build is not.
 is_older() {
 	[[ $1 =~ ^go([0-9.]+) ]] || return 1
-	! printf '%s\n' "$patch" "${BASH_REMATCH[1]}" | sort --version-sort --check=quiet
+	! printf '%s\n' "$patch" "${BASH_REMATCH[1]}" | sort -c -t . -k 1,1n -k 2,2n -k 3,3n 2>/dev/null
 }
 
 if [ "$1" = --warn ]; then
@@ -26,7 +28,10 @@ fi
 setting() { (cd / && go env "$1"); }
 
 command -v go >/dev/null || exit 0
-[[ $(setting GOTOOLCHAIN) = @(auto|local+auto) ]] || exit 0
+case $(setting GOTOOLCHAIN) in
+auto | local+auto) ;;
+*) exit 0 ;;
+esac
 is_older "$(setting GOVERSION)" || exit 0
 
 # An offline machine waits for the download once a day, not for each make.

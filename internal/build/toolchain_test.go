@@ -63,6 +63,7 @@ func TestToolchain_OnePatchEverywhere(t *testing.T) {
 		"cli/internal/daemon/doctor_go.go":  `"go` + patch + `"`,
 		".github/workflows/ci.yml":          "go-version: " + patch + "\n",
 		".github/workflows/govulncheck.yml": "golang:" + patch + "-",
+		".github/workflows/quick.yml":       "go-version: " + patch + "\n",
 		".github/workflows/release.yml":     "golang:" + patch + "-",
 	} {
 		if !strings.Contains(read(t, file), want) {

@@ -6,9 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/muster-cloud/muster/cli/internal/access"
 	"github.com/muster-cloud/muster/cli/internal/inspect"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/projectdir"
+	"github.com/muster-cloud/muster/cli/internal/session"
 )
 
 // inferringCommands returns the commands that take their project from the working directory. None creates, removes,
@@ -32,31 +34,64 @@ func useProjectOfDirectory(cli *kit.CLI, root *cobra.Command) {
 			continue
 		}
 		path := strings.TrimPrefix(c.CommandPath(), "muster ")
-		infers, lookUp := slices.Contains(inferring, path), lookupOf(path, argument)
+		infers, name := slices.Contains(inferring, path), nameOf(path, argument)
 		switch takesProject := strings.HasPrefix(argument, "PROJECT"); {
 		case takesProject && infers:
 			projectdir.InferProject(cli, c)
 		case takesProject:
 			projectdir.SuggestProject(cli, c)
-		case lookUp != nil && infers:
-			projectdir.InferName(cli, c, lookUp)
-		case lookUp != nil:
-			projectdir.SuggestName(cli, c, lookUp)
+		case name.LookUp != nil:
+			name.Infers, name.ReadLine = infers, access.ReadLine
+			name.Attach(cli, c)
 		}
 	}
 }
 
-// lookupOf returns nil if the first argument of a command is nothing within a project.
-func lookupOf(path, argument string) projectdir.Lookup {
+// nameOf returns the zero Name if a command takes nothing within a project.
+func nameOf(path, argument string) projectdir.Name {
 	switch {
 	case path == "why":
-		return inspect.LookUpSubject
+		return projectdir.Name{Locate: locateFirst, LookUp: inspect.LookUpSubject}
+	case path == "logs":
+		return projectdir.Name{Locate: locateUnless("project"), LookUp: projectdir.LookUpTarget}
+	case path == "cp":
+		return projectdir.Name{Locate: session.LocateCopyName, LookUp: projectdir.LookUpTarget}
+	case path == "job create":
+		return projectdir.Name{Locate: locateAppOfJob, LookUp: projectdir.LookUpApp}
+	case argument == "[APP]": // deploy, whose file may name the project
+		return projectdir.Name{Locate: locateUnless("file", "project"), LookUp: projectdir.LookUpApp}
 	case argument == "APP|INSTANCE|SERVICE":
-		return projectdir.LookUpTarget
+		return projectdir.Name{Locate: locateFirst, LookUp: projectdir.LookUpTarget, Suggests: true}
 	case argument == "APP":
-		return projectdir.LookUpApp
+		return projectdir.Name{Locate: locateFirst, LookUp: projectdir.LookUpApp, Suggests: true}
 	case argument == "JOB" && strings.HasPrefix(path, "job "):
-		return projectdir.LookUpJob
+		return projectdir.Name{Locate: locateFirst, LookUp: projectdir.LookUpJob, Suggests: true}
 	}
-	return nil
+	return projectdir.Name{}
+}
+
+func locateFirst(c *cobra.Command, args []string) (string, func(string)) {
+	isCommand := c.ArgsLenAtDash() == 0 && strings.Contains(c.Use, "COMMAND")
+	if len(args) == 0 || isCommand {
+		return "", nil
+	}
+	return args[0], func(name string) { args[0] = name }
+}
+
+// locateUnless is locateFirst for a command with flags that select the project.
+func locateUnless(flags ...string) func(*cobra.Command, []string) (string, func(string)) {
+	return func(c *cobra.Command, args []string) (string, func(string)) {
+		if slices.ContainsFunc(flags, c.Flags().Changed) {
+			return "", nil
+		}
+		return locateFirst(c, args)
+	}
+}
+
+func locateAppOfJob(c *cobra.Command, args []string) (string, func(string)) {
+	if job, _ := locateFirst(c, args); strings.Contains(job, "/") { // the app is one of the job's project
+		return "", nil
+	}
+	app := c.Flags().Lookup("app").Value
+	return app.String(), func(name string) { _ = app.Set(name) } // it accepts any text
 }

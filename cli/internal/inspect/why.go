@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/projectdir"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
@@ -107,13 +108,20 @@ func WhyCommand(cli *kit.CLI) *cobra.Command {
 	return command
 }
 
-// LookUpSubject returns NOT_FOUND if `muster why` knows nothing with a name.
-func LookUpSubject(ctx context.Context, api *client.Client, name string) error {
+// LookUpSubject is the projectdir.Lookup of `muster why`.
+func LookUpSubject(ctx context.Context, api *client.Client, name string) (string, error) {
 	w, err := why(ctx, api, name)
-	if reachOfHost(ctx, api, name, w, err) != nil {
-		return nil
+	switch {
+	case reachOfHost(ctx, api, name, w, err) != nil:
+		return name, nil
+	case err != nil:
+		return "", err
+	case strings.EqualFold(w.Kind, string(model.KindApp)):
+		if path, err := projectdir.LookUpApp(ctx, api, name); err == nil { // it may have been removed
+			return path, nil
+		}
 	}
-	return err
+	return w.ID, nil
 }
 
 // why explains the object with this id or name, or the cluster if id is empty.

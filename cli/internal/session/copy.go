@@ -80,6 +80,16 @@ func CopyCommand(cli *kit.CLI) *cobra.Command {
 	return c
 }
 
+// LocateCopyName returns the NAME in the arguments of `muster cp`, or "", and a function that replaces it there.
+func LocateCopyName(_ *cobra.Command, args []string) (string, func(string)) {
+	for k, location := range args {
+		if name, _ := splitLocation(location); name != "" {
+			return name, func(other string) { args[k] = other + strings.TrimPrefix(location, name) }
+		}
+	}
+	return "", nil
+}
+
 // splitLocation splits NAME:PATH. The name of a local path is empty.
 func splitLocation(text string) (name, file string) {
 	name, file, ok := strings.Cut(text, ":")

@@ -1,6 +1,9 @@
 package stack_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestCommands_InferTheProjectOfTheDirectory(t *testing.T) {
 	c := newCluster(t, 1)
@@ -22,9 +25,43 @@ func TestCommands_InferTheProjectOfTheDirectory(t *testing.T) {
 
 	c.muster(0, "deploy api --stable-for 0s --wait -- serve")
 	c.muster(0, "app show api", "not project: shop")
-	c.muster(0, "why api", "not shop/api")
+	c.muster(0, "why api", "not app shop/api")
 
 	t.Chdir(t.TempDir())
 	c.muster(3, "why web")
 	c.muster(2, "project history", "takes the name of a project")
+}
+
+func TestCommands_NameBothMeaningsOfAName(t *testing.T) {
+	c := newCluster(t, 1)
+	c.enter("shop", `services:
+  web: {image: minimal, command: serve, x-muster: {stable_for: 0s, drain_for: 0s}}
+  shop: {image: minimal, command: serve, x-muster: {stable_for: 0s, drain_for: 0s}}
+`)
+	c.muster(0, "up"+wait)
+	c.muster(0, "deploy main/web --stable-for 0s --drain-for 0s --wait -- serve")
+	const warning = "warning: web means main/web, not shop/web of this directory"
+	for _, line := range []string{
+		"app show web", "app scale web 1", "why web", "logs web", "exec web true", "cp web:/a .", "cp compose.yaml web:/",
+		"deploy web --plan", "job create tidy --app web -- true",
+	} {
+		if _, output := c.try(line); strings.Count(output, warning) != 1 {
+			t.Errorf("%s prints %s", line, output)
+		}
+	}
+	for _, line := range []string{"app show main/web", "app show shop/web", "logs -p shop web", "why shop"} {
+		if _, output := c.try(line); strings.Contains(output, "of this directory") {
+			t.Errorf("%s prints %s", line, output)
+		}
+	}
+	c.onTerminal(0, "job create tidy --app web -- true", "1", "shop/tidy")
+	c.muster(0, "job show tidy", "tidy means main/tidy, not shop/tidy")
+
+	c.onTerminal(2, "rm web", "", "1 shop/web", "2 main/web", "nothing was done")
+	c.onTerminal(0, "app show web", "2", "not project: shop")
+	c.onTerminal(0, "app stop web"+wait, "1")
+	c.muster(0, "app show shop/web", "STOPPED")
+	c.muster(0, "app show main/web", "not STOPPED")
+	c.muster(0, "app stop web"+wait, warning)
+	c.muster(0, "app show main/web", "STOPPED")
 }

@@ -22,11 +22,14 @@ terminal, standard input is passed on, output and errors stay separate, and Ctrl
 the command. In a shell loop that reads lines, use --stdin=false, so that the command
 does not read them.
 
-The command is killed if the connection is lost. The audit log records it with its
-arguments, but without its environment.`
+The command is killed if the connection is lost.
+
+The audit log keeps the command's arguments, such as a new password in psql -c. It keeps
+neither standard input nor environment variables, so pass secrets in one of these.`
 
 const execExamples = `  muster exec web sh
   muster exec shop/db -- psql -U postgres
+  muster exec shop/db -- psql -U postgres <new-password.sql
   muster exec web --replica 2 -u root -- top
   muster exec web --tools sh
   muster exec i-7 -u nobody -w /srv -e DB_PASSWORD -- ./migrate`

@@ -29,6 +29,8 @@ type Ask struct {
 	// HasAddress reports that the instance already has an address on its node, because it is started again.
 	HasAddress bool
 	Mounts     Mounts
+	// NeedsContainer excludes a simulated node, as mounts and images that it lacks do.
+	NeedsContainer bool
 	// DespiteCordon admits a cordoned node, such as the one to which a failed move returns a replica.
 	DespiteCordon bool
 	// Reserved has the capacity, by node, that is kept for others although nothing uses it.
@@ -50,6 +52,8 @@ type Verdict struct {
 	Refusals []model.Refusal
 	// Never reports that no candidate could hold the instance even if it were empty.
 	Never bool
+	// Simulated is the only healthy candidate, if that was refused because it is simulated.
+	Simulated *model.Node
 }
 
 // Total returns the capacity of a node, including over-commitment of CPUs.
@@ -105,18 +109,35 @@ func (o Options) FreeShare(n *model.Node, used model.Capacity) float64 {
 
 func (o Options) explain(ask Ask, candidates iter.Seq[Candidate]) Verdict {
 	v := Verdict{}
-	couldHold, eligible := false, false
+	couldHold, eligible, hasAlternative := false, false, false
 	for c := range candidates {
 		v.Refusals = append(v.Refusals, o.refuse(ask, c))
 		if c.Node.Role != model.Compute || ask.Pinned != "" && ask.Pinned != c.Node.UID {
 			continue
 		}
 		eligible = true
+		if ask.exceedsSimulation(c.Node) {
+			v.Simulated = c.Node
+		} else if c.Node.Status == model.Healthy {
+			hasAlternative = true
+		}
 		total := o.Total(c.Node)
 		couldHold = couldHold || total.CPUPercent >= ask.CPUPercent && total.MemoryMB >= ask.MemoryMB
 	}
 	v.Never = eligible && !couldHold
+	if hasAlternative {
+		v.Simulated = nil
+	}
 	return v
+}
+
+// exceedsSimulation reports whether a node is simulated, and the instance needs a real one.
+func (a Ask) exceedsSimulation(n *model.Node) bool {
+	if n.Labels[model.SimulatedLabel] != "true" {
+		return false
+	}
+	needsDisk := len(a.Mounts.Volumes) > 0 || len(a.Mounts.HostPaths) > 0 || a.Mounts.DiskLimited
+	return a.NeedsContainer || needsDisk || a.Digest != "" || !n.HasImage(a.Image, "")
 }
 
 // Refusals walks the candidates that do not fit, with their reasons.
@@ -169,6 +190,8 @@ func (o Options) unfit(ask Ask, c Candidate) model.Reason {
 		return model.Reason{Text: blocked(n)}
 	case !n.Labels.Matches(ask.Selector):
 		return model.Reason{Text: "it lacks the requested labels"}
+	case ask.exceedsSimulation(n):
+		return model.Reason{Text: "it is simulated: it runs no programs, has no disk, and only the image minimal"}
 	case ask.Digest == "" && !n.HasImage(ask.Image, ""):
 		return model.ReasonAbout(model.BecauseImageMissing, "it lacks the image %q", ask.Image)
 	case !ask.HasAddress && c.FreeAddresses <= 0:

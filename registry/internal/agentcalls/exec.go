@@ -75,6 +75,9 @@ func sessionInstance(v View, id model.InstanceID, request model.ExecRequest) (*m
 		features = append(features, model.FeatureAppSessions)
 	}
 	if n := v.NodeByUID(i.NodeUID); n != nil {
+		if core.IsSimulated(n) {
+			return nil, core.SimulatedNodeError(model.Conflict, n, "run commands, copy files or forward ports")
+		}
 		if reason := core.MissingFeature(n, features); reason != "" {
 			return nil, model.Errorf(model.Conflict, "instance %s is on node %s, and %s", id, n.ID, reason)
 		}

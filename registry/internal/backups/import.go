@@ -59,9 +59,17 @@ func importNode(v View, in model.ImportVolumeInput) (*model.Node, error) {
 		}
 	}
 	if len(nodes) == 0 {
+		for n := range v.EmptiestNodes() {
+			if core.IsSimulated(n) {
+				return nil, core.SimulatedNodeError(model.NoCapacity, n, "store volumes")
+			}
+		}
 		return nil, model.Errorf(model.NoCapacity, "no HEALTHY node can import volumes: upgrade the agents")
 	}
 	n := nodes[0]
+	if core.IsSimulated(n) {
+		return nil, core.SimulatedNodeError(model.Conflict, n, "store volumes")
+	}
 	reason := core.MissingFeature(n, []string{model.FeatureVolumeFiles})
 	if n.Status != model.Healthy {
 		reason = "it is " + string(n.Status)

@@ -59,9 +59,13 @@ func HasDot(name string) bool { return strings.Contains(name, ".") }
 // MissingFeature returns the reason against a node that lacks one of the features, or "".
 func MissingFeature(n *model.Node, features []string) string {
 	for _, feature := range features {
-		if !slices.Contains(n.Features, feature) {
-			return fmt.Sprintf("its agent lacks the feature %s: upgrade muster on the node", feature)
+		if slices.Contains(n.Features, feature) {
+			continue
 		}
+		if IsSimulated(n) {
+			return "it is simulated, and so lacks the feature " + feature
+		}
+		return fmt.Sprintf("its agent lacks the feature %s: upgrade muster on the node", feature)
 	}
 	return ""
 }
@@ -71,6 +75,9 @@ func CheckFeatures(v View, i *model.Instance, s *model.Service) error {
 	n := v.NodeByUID(i.NodeUID)
 	if n == nil {
 		return nil // placement checks the services of a waiting instance
+	}
+	if need := ContainerNeed(s); need != "" && IsSimulated(n) {
+		return SimulatedNodeError(model.Conflict, n, need)
 	}
 	if reason := MissingFeature(n, RequiredFeatures(i, s)); reason != "" {
 		return model.Errorf(model.Conflict, "instance %s is on node %s, and %s", i.ID, n.ID, reason)

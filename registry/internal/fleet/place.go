@@ -66,12 +66,8 @@ func NeedOf(v View, i *model.Instance, services ...*model.Service) scheduler.Ask
 	features, portTaken := core.PlacementFeatures(v, i, services...), v.PortTaken(services)
 	digest, architectures := catalog.PinnedImage(v, i)
 	moving := noteHeldVolumes(v, i, &a.Mounts)
-	needsRealNode := digest != "" || len(a.Mounts.Volumes) > 0 ||
-		slices.ContainsFunc(services, func(s *model.Service) bool { return s != nil })
+	a.NeedsContainer = slices.ContainsFunc(services, func(s *model.Service) bool { return core.ContainerNeed(s) != "" })
 	a.Refuse = func(n *model.Node) string {
-		if needsRealNode && n.Labels[model.SimulatedLabel] == "true" {
-			return "it is simulated, and takes no apps, services, volumes or other images than minimal"
-		}
 		reason := cmp.Or(moving, core.MissingFeature(n, features), catalog.WhyUnfit(n, architectures),
 			volumes.PendingRename(v, n, a.Mounts.Volumes), volumes.MissingOnNode(v, n, a.Mounts.Volumes))
 		if reason != "" || portTaken == nil {
@@ -224,6 +220,8 @@ func NoCapacityError(i *model.Instance, v scheduler.Verdict) *model.Error {
 	switch {
 	case len(v.Refusals) == 0:
 		e.Message = "no node is registered: start an agent, or launch with queue: true to wait for one"
+	case v.Simulated != nil:
+		e = core.SimulatedNodeError(model.NoCapacity, v.Simulated, "run this")
 	case v.Never:
 		e.Message = fmt.Sprintf("no node is large enough for %s: add a larger node, or %s", sized, smaller)
 	}

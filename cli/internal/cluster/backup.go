@@ -29,7 +29,8 @@ func BackupCommand(cli *kit.CLI) *cobra.Command {
 
 const backupCreateLong = `Write a backup of the running server to a file, or to standard output (-): the database,
 the certificate authority, the server's ADMIN key and its encryption key; with --images,
-the archives of images too.
+the archives of images too. It has no data of volumes, and no disks of instances.
+muster backup setup also backs up the volumes.
 
 The server stays available. An existing file is replaced once the new backup is complete
 and verified. Anyone who can read a backup can take over the cluster and read its secrets:
@@ -37,6 +38,8 @@ encrypt it with --encrypt-to or --passphrase-file.`
 
 const backupCreateExamples = `  muster backup create /srv/backup/muster.backup
   muster backup create - | ssh backup.example 'cat >muster.backup'`
+
+const serverOnly = "this backup has no data of volumes, and no disks of instances; muster backup setup backs up volumes"
 
 func backupCreateCommand(cli *kit.CLI) *cobra.Command {
 	var images bool
@@ -65,6 +68,7 @@ func createBackup(ctx context.Context, cli *kit.CLI, to string, images bool, key
 			return err
 		}
 		printManifest(cli.Std.Err, m)
+		cli.Notify(serverOnly)
 		return nil
 	}
 	if place, _ := backup.Split(to); place != "" {
@@ -97,8 +101,9 @@ func createBackup(ctx context.Context, cli *kit.CLI, to string, images bool, key
 		cli.Notify("warning: %s was written (%s), but lacks the uploads of %s",
 			to, output.FormatSize(bytes), output.FormatPaths(m.UploadsLeftOut))
 	} else {
-		cli.Notify("%s is complete: %s", to, output.FormatSize(bytes))
+		cli.Notify("%s has the server's state: %s", to, output.FormatSize(bytes))
 	}
+	cli.Notify(serverOnly)
 	return cli.PrintResult(m, func(w io.Writer) { printManifest(w, m) })
 }
 

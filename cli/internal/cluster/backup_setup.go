@@ -22,10 +22,12 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const backupSetupLong = `Back up the whole cluster to one place from now on: the server with its settings, images
+const backupSetupLong = `Back up the cluster to one place from now on: the server with its settings, images
 and files after each change, and all volumes daily, unless they have their own schedule.
-The command makes a backup of everything, and prints what to keep outside of the cluster.
+The command makes the first backup, and prints what to keep outside of the cluster.
 It can be repeated, also without PLACE, and keeps the key.
+
+Files outside of volumes have no backup: the disks of instances, and absolute bind mounts.
 
 PLACE is a directory of the server, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME. For a
 bucket, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: the server stores them. Each
@@ -40,7 +42,7 @@ const statusPoll = 500 * time.Millisecond
 func backupSetupCommand(cli *kit.CLI) *cobra.Command {
 	var at string
 	c := &cobra.Command{
-		Use: "setup [PLACE]", Short: "Back up the whole cluster from now on",
+		Use: "setup [PLACE]", Short: "Back up the server and all volumes from now on",
 		Long: backupSetupLong, Example: backupSetupExamples,
 		Args:        kit.MaximumArgs(1, "a directory or an s3:// URL"),
 		Annotations: kit.Ignores("no-color"),
@@ -194,6 +196,7 @@ func (r setupResult) print(w io.Writer) {
 		}
 	}
 	t.Print(w)
+	_, _ = fmt.Fprintln(w, "Left out: the disks of instances, and absolute bind mounts.")
 	r.printSchedule(w)
 	if r.Room != nil {
 		_, _ = fmt.Fprintf(w, "The place has %s free.\n", output.FormatSize(*r.Room))
@@ -203,7 +206,7 @@ func (r setupResult) print(w io.Writer) {
 	if !filepath.IsAbs(r.Place) {
 		_, _ = fmt.Fprintln(w, "  and the credentials of the bucket")
 	}
-	_, _ = fmt.Fprintf(w, "\nOn a blank machine with muster and restic, this brings everything back:\n  %s\n",
+	_, _ = fmt.Fprintf(w, "\nOn a blank machine with muster and restic, this restores server, apps and volumes:\n  %s\n",
 		phrase.Words([]string{"muster", "backup", "recover", r.Place}))
 	_, _ = fmt.Fprintf(w, "Or from your own computer, on any blank machine:\n  muster init USER@HOST --recover %s\n",
 		phrase.Words([]string{r.Place}))

@@ -82,8 +82,9 @@ func (r *Area) Status(ctx context.Context) (*model.BackupStatus, error) {
 		out.Warnings = append(out.Warnings,
 			"the backup lacks "+core.JoinFirst(s.receipt.LeftOut, ", ")+", because the server has no intact copy")
 	}
+	out.Warnings = append(out.Warnings, describeLeftOut(v)...)
 	for n := range v.LiveNodes() {
-		if !slices.Contains(n.Features, model.FeatureRestic) {
+		if !slices.Contains(n.Features, model.FeatureRestic) && !core.IsSimulated(n) {
 			out.Warnings = append(out.Warnings,
 				"volumes on "+string(n.ID)+" cannot be backed up without restic: run apt-get install restic there")
 		}

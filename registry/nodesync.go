@@ -36,5 +36,5 @@ func (r *Registry) ReportInstances(ctx context.Context, in model.ReportInstances
 
 // ReportCheck forwards the result of a service's own TTL check to its agent.
 func (r *Registry) ReportCheck(ctx context.Context, in model.ReportCheckInput) (*model.Service, error) {
-	return r.nodesync.ReportCheck(ctx, in)
+	return r.nodesync.DeliverCheck(ctx, in)
 }

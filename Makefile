@@ -53,7 +53,7 @@ setup: ## get this machine ready for the tests of TIER: as root install, else sa
 run: ## build, start a one-machine cluster with examples; stays until Ctrl-C
 	@internal/build/setup.sh run
 	@$(MAKE) --no-print-directory $(BIN)
-	@exec $(BIN) dev --launch --deploy --up examples/counter/compose.yaml --publish-address 127.0.0.1
+	@exec $(BIN) dev --launch --up examples/counter/compose.yaml --publish-address 127.0.0.1
 
 build: ## build bin/muster; with DWARF=1 for a debugger
 	@internal/build/setup.sh run

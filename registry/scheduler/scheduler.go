@@ -191,7 +191,7 @@ func (o Options) unfit(ask Ask, c Candidate) model.Reason {
 	case !n.Labels.Matches(ask.Selector):
 		return model.Reason{Text: "it lacks the requested labels"}
 	case ask.exceedsSimulation(n):
-		return model.Reason{Text: "it is simulated: it runs no programs, has no disk, and only the image minimal"}
+		return model.Reason{Text: "it is simulated, and this needs a real container"}
 	case ask.Digest == "" && !n.HasImage(ask.Image, ""):
 		return model.ReasonAbout(model.BecauseImageMissing, "it lacks the image %q", ask.Image)
 	case !ask.HasAddress && c.FreeAddresses <= 0:

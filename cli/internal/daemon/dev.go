@@ -4,21 +4,18 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/agent"
-	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/cli/internal/buildversion"
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
@@ -159,7 +156,7 @@ type quickstart struct {
 	url       string
 	server    local.Server
 	agentErr  error       // why no agent runs; nil: one runs
-	image     string      // result of building the image minimal
+	imageErr  error       // why the image minimal could not be built
 	cursor    chan string // receives the cursor from before the agent's start
 
 	simulated *launchcheck.Obstacle // why the node is simulated; nil: it is not
@@ -300,18 +297,13 @@ func (t *quickstart) prepare(ctx context.Context) {
 	if t.agentErr = t.checkMachine(ctx); t.agentErr != nil {
 		return
 	}
-	began := time.Now()
 	_, err := imagecmd.OpenStore(t.flags.agent.stateDir).BuildMinimal(ctx, "")
-	switch model.CodeOf(err) {
-	case "":
-		t.image = fmt.Sprintf("%s, made in %s", image.Minimal, took(began))
-	case model.AlreadyExists:
-		t.image = image.Minimal
-	default:
-		t.image = "none: " + output.OneLine(err.Error())
-		if t.flags.launch && !t.hadAgent() {
-			t.agentErr = &launchcheck.Obstacle{Cause: "no image can be built", Remedy: output.OneLine(err.Error())}
-		}
+	if err == nil || model.CodeOf(err) == model.AlreadyExists {
+		return
+	}
+	t.imageErr = err
+	if t.flags.launch && !t.hadAgent() {
+		t.agentErr = &launchcheck.Obstacle{Cause: "no image can be built", Remedy: output.OneLine(err.Error())}
 	}
 }
 

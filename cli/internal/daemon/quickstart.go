@@ -20,6 +20,7 @@ import (
 	"github.com/muster-cloud/muster/internal/net/loopback"
 	"github.com/muster-cloud/muster/internal/text/phrase"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server"
 )
 
 const (
@@ -28,18 +29,19 @@ const (
 	startTimeout = 60 * time.Second
 	// terminateTimeout is the maximum time for ending all instances.
 	terminateTimeout = 60 * time.Second
-	// linkTTL is the lifetime of the link to the console.
+	// linkTTL is the lifetime of the sign-in links.
 	linkTTL = time.Hour
 )
 
 // report prints what was started and what to try next. A failure is printed too, and does not end the command.
 func (t *quickstart) report(ctx context.Context) {
 	t.print("\nmuster %s: a small cloud on this machine\n", buildversion.Current())
-	t.line("console", "%s", t.link(ctx))
+	t.reportLinks(ctx)
 	if tunnel := t.tunnel(); tunnel != "" {
 		t.line("", "for a browser on another machine, first run there: %s", tunnel)
 	}
 	t.line("server", "%s, data in %s", t.url, t.flags.dir)
+	t.reportAPI()
 	if t.agentErr != nil {
 		t.line("agent", "not started, so no instance can be launched: %s", output.OneLine(t.agentErr.Error()))
 	} else if err := t.reportAgent(ctx); err != nil && ctx.Err() == nil {
@@ -60,18 +62,38 @@ func (t *quickstart) report(ctx context.Context) {
 	t.print("\nCtrl-C stops it. %s\n", t.exitNote())
 }
 
-// link returns a link to the console that signs a browser in once.
-func (t *quickstart) link(ctx context.Context) string {
-	plain := t.url + "/"
+// reportLinks prints the links to the playground and the console. If the server requires a key, each signs in once.
+func (t *quickstart) reportLinks(ctx context.Context) {
+	playground, console := t.signIn(ctx), t.signIn(ctx)
+	if playground == nil || console == nil {
+		t.line("playground", "%s/playground/", t.url)
+		t.line("console", "%s/", t.url)
+		return
+	}
+	t.line("playground", "%s%s", t.url, playground.Path)
+	t.line("console", "%s%s", t.url, console.ConsolePath)
+	t.line("", "each link signs in once, within %s; the commands playground and console print new ones",
+		phrase.ShortDuration(linkTTL.String()))
+}
+
+// signIn returns nil if the server needs no sign-in or refuses it. The page then says how to sign in.
+func (t *quickstart) signIn(ctx context.Context) *client.SignIn {
 	if t.devServer.Key == "" {
-		return plain
+		return nil
 	}
 	signIn, err := t.api.CreateSignIn(ctx, linkTTL)
 	if err != nil {
-		return plain
+		return nil
 	}
-	return fmt.Sprintf("%s%s  (works once, within %s)",
-		t.url, signIn.ConsolePath, phrase.ShortDuration(linkTTL.String()))
+	return signIn
+}
+
+func (t *quickstart) reportAPI() {
+	if t.devServer.Key == "" {
+		t.line("GraphQL", "%s/graphql", t.url)
+		return
+	}
+	t.line("GraphQL", "%s/graphql, key in %s", t.url, server.AdminKeyFile(t.flags.server.DataDir))
 }
 
 // tunnel returns the command that makes a link to this machine's loopback address work on another machine.
@@ -106,10 +128,7 @@ func (t *quickstart) commands() []string {
 	if t.agentErr != nil {
 		return []string{"node list", "instance list", "watch"}
 	}
-	if t.simulated != nil {
-		return []string{"instance list", "instance launch --type MICRO --wait", "playground", "watch"}
-	}
-	return []string{"instance list", "instance launch --type MICRO --wait", "service list", "watch"}
+	return []string{"instance list", "instance launch --type MICRO --wait", "watch"}
 }
 
 func (t *quickstart) exitNote() string {
@@ -130,7 +149,9 @@ func (t *quickstart) reportAgent(ctx context.Context) error {
 	if t.simulated != nil {
 		return t.reportSimulatedNode(ctx)
 	}
-	t.line("image", "%s", t.image)
+	if t.imageErr != nil {
+		t.line("image", "none: %s", output.OneLine(t.imageErr.Error()))
+	}
 	node, err := t.awaitNode(ctx)
 	if err != nil {
 		return err

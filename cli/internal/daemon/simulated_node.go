@@ -130,11 +130,11 @@ func (t *quickstart) endSimulation(ctx context.Context) (string, error) {
 // reportSimulatedNode says why no containers run, and launches the first instance.
 func (t *quickstart) reportSimulatedNode(ctx context.Context) error {
 	t.line("containers", "cannot run here, because %s", output.OneLine(t.simulated.Cause))
-	t.line("remedy", "%s", t.simulated.Remedy)
+	t.line("fix", "%s", t.simulated.Remedy)
 	if _, err := t.awaitNode(ctx); err != nil {
 		return err
 	}
-	t.line("node", "%q stands in: its instances run no program, and it takes no apps", simulatedID)
+	t.line("node", "%q stands in: the API works, but instances run no program, and apps don't start", simulatedID)
 	i, err := t.api.LaunchInstance(ctx, model.LaunchInstanceInput{
 		Type: model.Nano, Name: simulatedID + "-" + helloName, NodeSelector: simulatedLabels(),
 	})

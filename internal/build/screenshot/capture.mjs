@@ -1,4 +1,5 @@
-// Signs in with a link, and saves a picture of the console's first page. It speaks the DevTools protocol over a pipe.
+// Signs in with a link, and saves a picture of the console's first page, or of the playground after the README's story.
+// It speaks the DevTools protocol over a pipe.
 //
 //   node capture.mjs LINK FILE
 import { spawn } from 'node:child_process';
@@ -34,11 +35,47 @@ async function waitFor(expression) {
   throw new Error(`this never holds: ${expression}`);
 }
 
+// click uses the mouse on the first element that matches a selector and has a text.
+async function click(selector, text = '') {
+  const element = `[...document.querySelectorAll('${selector}')].find((e) => e.innerText.trim() === '${text}')`;
+  await waitFor(element);
+  const expression = `${element}.getBoundingClientRect().toJSON()`;
+  const { x, y } = (await call('Runtime.evaluate', { expression, returnByValue: true })).result.value;
+  for (const type of ['mousePressed', 'mouseReleased']) {
+    await call('Input.dispatchMouseEvent', { type, x: x + 10, y: y + 10, button: 'left', clickCount: 1 });
+  }
+}
+
+// runTab runs the only operation of a tab, or the named one, and waits for a text on the page.
+async function runTab({ tab, operation, shows }) {
+  await click('.graphiql-tab-button', tab);
+  await click('.graphiql-execute-button');
+  if (operation) await click('[role=menuitem]', operation);
+  await waitFor(`document.body.innerText.includes('${shows}')`);
+}
+
+async function preparePlayground() {
+  await waitFor(`document.querySelector('.graphiql-query-editor .view-line')`);
+  await runTab({ tab: 'Watch', shows: 'listening' });
+  await runTab({ tab: 'Launch', operation: 'Launch', shows: 'RUNNING' });
+  await runTab({ tab: 'Register', shows: 'DEPLOYING' });
+  await runTab({ tab: 'Report', operation: 'Report', shows: 'DEPLOYING → RUNNING' });
+  await runTab({ tab: 'Report', operation: 'ReportCritical', shows: 'alive is CRITICAL' });
+  await click('.graphiql-tab-button', 'Watch');
+  await waitFor(`document.querySelector('.muster-events')`);
+}
+
+async function prepareConsole() {
+  await waitFor(`document.querySelector('.home-load b')`);
+  await call('Runtime.evaluate', { expression: `location.hash = '#/?span=10m'` });
+  await waitFor(`document.querySelector('.home-traffic')`);
+}
+
+const isPlayground = link.includes('/playground/');
+const height = isPlayground ? 700 : 860;
 const { targetId } = await call('Target.createTarget', { url: link });
 ({ sessionId } = await call('Target.attachToTarget', { targetId, flatten: true }));
-await call('Emulation.setDeviceMetricsOverride', { width: 1440, height: 860, deviceScaleFactor: 2, mobile: false });
-await waitFor(`document.querySelector('.home-load b')`);
-await call('Runtime.evaluate', { expression: `location.hash = '#/?span=10m'` });
-await waitFor(`document.querySelector('.home-traffic')`);
+await call('Emulation.setDeviceMetricsOverride', { width: 1440, height, deviceScaleFactor: 2, mobile: false });
+await (isPlayground ? preparePlayground() : prepareConsole());
 writeFileSync(file, (await call('Page.captureScreenshot')).data, 'base64');
 browser.stdio[3].end();

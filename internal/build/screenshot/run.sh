@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Makes the screenshot of the README: starts a cluster in its own network namespace, deploys two projects, sends them
+# Makes a screenshot of the README: starts a cluster in its own network namespace, deploys two projects, sends them
 # requests for ten minutes, and opens the console in Chromium. It needs root, Node.js and
-# chromium-headless-shell.
+# chromium-headless-shell. With PAGE=playground, it runs the tabs of the playground instead, in half a minute.
 #
 #   internal/build/screenshot/run.sh [MUSTER [SECONDS]]
 set -euo pipefail
@@ -10,7 +10,8 @@ set -euo pipefail
 muster=$(realpath "${1:-bin/muster}")
 seconds=${2:-600}
 cd "$(dirname "$0")"
-picture=$(realpath ../../../docs/start/console.png)
+page=${PAGE:-console}
+picture=$(realpath "../../../docs/start/$page.png")
 dir=$(mktemp -d /var/tmp/muster-screenshot.XXXXXX)
 export HOME=$dir MUSTER_RUN_DIR=$dir/run
 
@@ -23,6 +24,11 @@ until "$muster" node list 2>/dev/null | grep -w HEALTHY; do
 	kill -0 $cluster
 	sleep 1
 done
+
+if [ "$page" = playground ]; then
+	node capture.mjs "$("$muster" playground)" "$picture"
+	exit
+fi
 
 # send_requests URL RATE WAVE sends about RATE requests. The number rises and falls within WAVE seconds.
 send_requests() {

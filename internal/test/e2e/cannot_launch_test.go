@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -71,8 +72,7 @@ func (c *checkout) breakNspawn() (repair func()) {
 func TestDev_SimulatesANode(t *testing.T) {
 	readme, err := os.ReadFile("../../../README.md")
 	check(t, err)
-	_, launch, _ := strings.Cut(string(readme), "```graphql\n")
-	launch, _, _ = strings.Cut(launch, "```")
+	story := regexp.MustCompile("(?s)```graphql\n.*?\n## ").Find(readme)
 	for name, user := range map[string]struct{ prefix, cause string }{
 		"an ordinary user":    {asNobody, "muster does not run as root"},
 		"root in a container": {withoutCapabilities, "root lacks capabilities: CAP_NET_ADMIN, CAP_SYS_ADMIN"},
@@ -80,21 +80,44 @@ func TestDev_SimulatesANode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c, muster := openCheckout(t), user.prefix+"bin/muster "
 			told, end := c.startDev(user.prefix, "--deploy")
-			wantLines(t, told, "  containers cannot run here, because "+user.cause, "  remedy ",
+			wantLines(t, told, "  containers cannot run here, because "+user.cause, "  fix ",
 				`  instance   i-1 "simulated-hello" launched: RUNNING`)
 			if strings.Count(told, "http://") != strings.Count(told, "http://127.0.0.1:9000") ||
 				strings.Contains(told, "deploy") || strings.Contains(told, "level=") {
 				t.Errorf("it offers what does not work, or logs:\n%s", told)
 			}
-			c.post(launch)
+			c.runBlocks(string(story))
 			c.awaitText(muster+"instance list | grep 'box .*RUNNING'", "simulated: it runs no program")
 			c.awaitText(muster+"why", user.cause)
 			c.awaitText(muster+"why simulated", "is SIMULATED")
 			c.awaitText(muster+"logs i-2", "it runs no program")
-			c.awaitText(muster+"instance launch --type NANO --volume data:/data", "it is simulated")
+			c.checkRefusalsOfSimulation(muster)
+			c.awaitText(muster+"instance stop play-box --wait", "STOPPED")
+			c.awaitText(muster+"instance start play-box --wait", "RUNNING")
+			c.endStory()
+			c.playground().runTabs((*playground).deployWithoutContainers)
 			c.awaitText(muster+"deploy web --image minimal -- sleep 1d; "+muster+"why web", "it is simulated")
 			check(t, end(os.Interrupt))
 		})
+	}
+}
+
+func (c *checkout) checkRefusalsOfSimulation(muster string) {
+	for _, line := range []string{
+		"instance launch --type NANO --volume data:/data",
+		"instance launch --type NANO --volume /srv:/srv",
+		"instance launch --type NANO --disk 1G",
+		"service deploy own --type NANO -- sleep 1d",
+		"service deploy guest --instance i-1 -- sleep 1d",
+		"service register checked --instance i-1 --port 80 --check kind=tcp",
+		"service register published --instance i-1 --port 80 --publish 8080",
+		"exec i-1 -- true",
+		"cp i-1:/etc/hosts .",
+		"volume import data bin",
+	} {
+		if err := c.tryCommand(pageCommand{muster + line, "muster: a simulated node cannot"}); err != nil {
+			c.t.Error(err)
+		}
 	}
 }
 

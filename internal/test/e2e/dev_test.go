@@ -25,7 +25,7 @@ func TestDev(t *testing.T) {
 	wantLines(t, first,
 		`  console    http://127.0.0.1:9000/#muster_sign-in_`,
 		`             for a browser on another machine, first run there: ssh -L 9000:127.0.0.1:9000 `,
-		`  image      minimal, made in `,
+		`  GraphQL    http://127.0.0.1:9000/graphql, key in `+d.dir,
 		`  agent      dev-test is HEALTHY: `,
 		`  instance   i-1 "hello" launched: RUNNING at 10.213.0.2, NANO 25% of a core, 128 MiB (`,
 		`  service    svc-1 "site" deployed: HEALTHY at http://127.0.0.1:30000/ (`,
@@ -40,7 +40,6 @@ func TestDev(t *testing.T) {
 	}
 	second := d.run(t)
 	wantLines(t, second,
-		`  image      minimal`,
 		`  instance   i-1 "hello" is still here: RUNNING at 10.213.0.2, NANO 25% of a core, 128 MiB (`,
 		`  service    svc-1 "site" is still here: HEALTHY at http://127.0.0.1:30000/ (`,
 	)

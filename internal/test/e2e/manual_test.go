@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,19 +12,33 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
-
-	"github.com/gorilla/websocket"
 
 	"github.com/muster-cloud/muster/internal/image/oci/ocitest"
+	"github.com/muster-cloud/muster/internal/test/ssetest"
 )
 
-// TestManual_README runs the commands and GraphQL operations of the README, and registers a service in its instance.
+const checkoutAPI = "http://127.0.0.1:9000/graphql"
+
+// TestManual_README runs the commands and GraphQL operations of the README, and then the tabs of the playground.
 func TestManual_README(t *testing.T) {
 	c := followPage(t, "README.md")
-	c.runCommand(pageCommand{command: "bin/muster service register own --instance i-6 --port 5432 --stable-for 1s " +
-		"--register cluster=readme,protocol=tcp"})
-	c.awaitText("bin/muster registration query --service own", ":5432")
+	c.endStory()
+	c.playground().runTabs((*playground).deploy)
+}
+
+// endStory checks what the README's story has left, and removes it.
+func (c *checkout) endStory() {
+	p := c.playground()
+	p.awaitFeed("play-api", false)
+	says(c.t, c.post(`{ service(id: "play-api") { node { instances { edges { node {
+		services(first: 2) { edges { node { name instance { name node { status } } } } } } } } } } }`),
+		`{"name":"play-api","instance":{"name":"play-box","node":{"status":"HEALTHY"}}}`)
+	// A program may report before the agent has heard of its service.
+	c.post(`mutation {
+		registerService(input: {instanceId: "play-box", name: "eager", checks: [{name: "a", kind: TTL}]}) { revision }
+		reportCheck(input: {serviceId: "eager", check: "a", status: OK}) { service { id } } }`)
+	p.run("launch", "Terminate")
+	c.events.Await(`"name":"play-box"`, `"status":"TERMINATED"`)
 }
 
 // TestManual_FirstApp runs the commands of the first page, with a local registry for Docker Hub. TestLaptop runs those
@@ -56,6 +71,7 @@ type checkout struct {
 	t         *testing.T
 	dir       string
 	terminals map[string]string // the output files of the commands that keep running
+	events    *ssetest.Stream   // of the page's subscription
 }
 
 func followPage(t *testing.T, page string) *checkout {
@@ -71,7 +87,13 @@ func followPage(t *testing.T, page string) *checkout {
 	for name, value := range map[string]string{"CGROUP_PREFIX": prefix, "ID": "vm", "CPUS": "2"} {
 		t.Setenv("MUSTER_"+name, value)
 	}
-	for _, block := range fencedBlock.FindAllStringSubmatch(string(text), -1) {
+	c.runBlocks(string(text))
+	return c
+}
+
+// runBlocks runs the code blocks of a page. A block of JSON has events that its subscription must deliver.
+func (c *checkout) runBlocks(page string) {
+	for _, block := range fencedBlock.FindAllStringSubmatch(page, -1) {
 		switch language, body := block[1], block[2]; {
 		case language == "sh" || language == "console":
 			for _, e := range commandsOf(language, body) {
@@ -81,11 +103,14 @@ func followPage(t *testing.T, page string) *checkout {
 			c.subscribe(body)
 		case language == "graphql":
 			c.post(body)
+		case language == "json":
+			for event := range strings.Lines(body) {
+				c.events.Await(strings.Split(strings.TrimSpace(event), "…")...)
+			}
 		default:
-			t.Fatalf("the test cannot run this block:\n%s", body)
+			c.t.Fatalf("the test cannot run this block:\n%s", body)
 		}
 	}
-	return c
 }
 
 func (c *checkout) runCommand(e pageCommand) {
@@ -104,7 +129,7 @@ func (c *checkout) runCommand(e pageCommand) {
 	}
 }
 
-var looksAtState = regexp.MustCompile(`^bin/muster (why|logs|ps)`)
+var looksAtState = regexp.MustCompile(`^bin/muster (why|logs|ps)|^curl .*/graphql`)
 
 // tryCommand runs a command. It must print the lines of the page, and fail only if one of them is an error.
 func (c *checkout) tryCommand(e pageCommand) error {
@@ -166,6 +191,7 @@ var (
 // missingLine returns the first line of a page that the output lacks, or "".
 func missingLine(output, page string) string {
 	normalize := func(text string) string {
+		text = strings.ReplaceAll(text, `,"`, `, "`) // a line of JSON would be one word
 		return strings.Join(strings.Fields(varying.ReplaceAllString(text, "")), " ")
 	}
 	output = normalize(output)
@@ -179,32 +205,19 @@ func missingLine(output, page string) string {
 
 func (c *checkout) key() string { return firstKey(c.t, filepath.Join(c.dir, ".muster/server")) }
 
-func (c *checkout) post(document string) {
+func (c *checkout) post(document string) string {
 	process := exec.Command("graphql", document)
 	process.Env = append(os.Environ(), "MUSTER_SERVER=http://127.0.0.1:9000", "MUSTER_KEY="+c.key())
 	out, err := process.CombinedOutput()
 	if err != nil || !bytes.HasPrefix(out, []byte(`200 {"data":`)) || bytes.Contains(out, []byte(`"errors"`)) {
 		c.t.Fatalf("%s: %v: %s", document, err, out)
 	}
+	return string(out)
 }
 
-// subscribe reads a subscription until the instance of the README is RUNNING.
 func (c *checkout) subscribe(document string) {
-	dialer := websocket.Dialer{Subprotocols: []string{"graphql-transport-ws"}}
-	conn, _, err := dialer.Dial("ws://127.0.0.1:9000/graphql", map[string][]string{"Authorization": {"Bearer " + c.key()}})
-	check(c.t, err)
-	defer conn.Close()
-	check(c.t, conn.SetReadDeadline(time.Now().Add(waitLimit)))
-	check(c.t, conn.WriteJSON(map[string]any{"type": "connection_init"}))
-	check(c.t, conn.ReadJSON(new(any)))
-	check(c.t, conn.WriteJSON(map[string]any{"type": "subscribe", "id": "1", "payload": map[string]any{"query": document}}))
-	for {
-		_, message, err := conn.ReadMessage()
-		check(c.t, err)
-		if bytes.Contains(message, []byte(`"name":"box","severity":"OK","status":"RUNNING"`)) {
-			return
-		}
-	}
+	c.events = ssetest.Open(c.t, http.DefaultClient, checkoutAPI, document, "Authorization", "Bearer "+c.key())
+	c.events.Await("SYNCED")
 }
 
 // serveDockerHub runs a registry with this machine's nginx, and makes muster and buildah use it for Docker Hub.

@@ -17,6 +17,9 @@ const (
 
 // whyExcluded returns why a node takes no part in the ingress, or "".
 func whyExcluded(v View, n *model.Node) string {
+	if core.IsSimulated(n) {
+		return "it is simulated"
+	}
 	if _, https := n.IngressPorts(); https == 0 {
 		return "its agent is older, or runs without an ingress"
 	}

@@ -33,14 +33,14 @@ func followHealth(t *testing.T, ctx context.Context, site *site, relay *rebinder
 		}
 	}
 	do(t, ctx, runTab("Launch"), shows(healthList, "PROVISIONING"))
-	do(t, ctx, runTab("Register"), shows(".graphiql-response", `"service": "billing"`))
+	do(t, ctx, openTab("Register"), chromedp.Click(execute), shows(".graphiql-response", `"id": "svc-1"`))
 	screenshot(t, ctx, "4-health")
 
 	relay.point("")
 	do(t, ctx, shows(healthStatus, "Reconnecting"))
 	site.register("", "missed")
 	relay.point(site.addr)
-	listed("missed", "play-box", "rack1-c", "rack1-b")
+	listed("missed", "play-api", "play-box", "rack1-c", "rack1-b")
 
 	other := serve(t, server.Options{Keyless: true})
 	relay.point(other.addr)

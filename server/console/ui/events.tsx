@@ -1,37 +1,7 @@
-import { Fragment, memo, type ReactNode, useLayoutEffect, useState } from 'react';
+import { Fragment, memo, type ReactNode, useLayoutEffect, useSyncExternalStore } from 'react';
 import { useGraphiQL } from '@graphiql/react';
-import type { Client } from 'graphql-ws';
+import { mostEvents, type Received, type Subscriptions } from './subscriptions';
 import './events.css';
-
-const mostEvents = 1000;
-
-type Result = { data?: unknown; errors?: unknown };
-type Received = { number: number; at: Date; result: Result };
-
-// Tap passes what the editor's subscription receives to the list, which sets the listener.
-export type Tap = { listener?: { next: (result: Result) => void; error: () => void } };
-
-// tapped wraps a client. A subscription keeps its first listener, so late events do not reach the next one's list.
-export function tapped(client: Client, tap: Tap): Client {
-  return {
-    ...client,
-    subscribe: (payload, sink) => {
-      let listener: Tap['listener'];
-      return client.subscribe(payload, {
-        ...sink,
-        next: (result) => {
-          listener ??= tap.listener;
-          listener?.next(result);
-          sink.next(result as Parameters<typeof sink.next>[0]);
-        },
-        error: (cause) => {
-          listener?.error();
-          sink.error(cause);
-        },
-      });
-    },
-  };
-}
 
 // Fields shows a value as running text, without the fields that are null or empty.
 function Fields({ of, bare }: { of: unknown; bare?: boolean }): ReactNode {
@@ -64,28 +34,33 @@ const Row = memo(function Row({ event: { at, result } }: { event: Received }): R
   );
 });
 
-function List({ tap }: { tap: Tap }): ReactNode {
-  const [events, setEvents] = useState<Received[]>([]);
-  const [failed, setFailed] = useState(false);
-  const running = useGraphiQL((state) => !!state.subscription);
+// EventList shows the subscription of the open tab in place of the result.
+export function EventList({ subscriptions }: { subscriptions: Subscriptions }): ReactNode {
+  const tabs = useGraphiQL((state) => state.tabs);
+  const tab = useGraphiQL((state) => state.tabs[state.activeTabIndex]);
+  const id = tab?.id ?? '';
   useLayoutEffect(() => {
-    let count = 0;
-    tap.listener = {
-      next: (result) => {
-        const event = { number: ++count, at: new Date(), result };
-        setEvents((older) => [...older.slice(1 - mostEvents), event]);
-      },
-      error: () => setFailed(true),
-    };
-  }, [tap]);
-  const count = events.at(-1)?.number;
-  if (!count) return null;
+    const open = tabs.map((each) => each.id);
+    subscriptions.setTabs(id, open);
+  }, [subscriptions, id, tabs]);
+  const subscription = useSyncExternalStore(subscriptions.onChange, () => subscriptions.of(id));
+  if (!subscription) return null;
+  const { events, listening, errors } = subscription;
+  const count = events.at(-1)?.number ?? 0;
   return (
-    <section className="muster-events" aria-label="Events" data-failed={failed}>
+    <section key={id} className="muster-events" aria-label="Events" data-alone={!tab?.response}>
       <header>
-        {count > mostEvents && `The newest ${mostEvents} of `}
-        {count} {count === 1 ? 'event' : 'events'} · {running ? 'listening' : 'ended'}
+        <span>
+          {count > mostEvents && `The newest ${mostEvents} of `}
+          {count} {count === 1 ? 'event' : 'events'} · {listening ? 'listening' : 'ended'}
+        </span>
+        {listening && (
+          <button type="button" onClick={() => subscriptions.stop(id)}>
+            Stop
+          </button>
+        )}
       </header>
+      {errors !== undefined && <pre role="alert">{JSON.stringify({ errors }, null, 2)}</pre>}
       <div role="log" aria-live="off" aria-label="Events, oldest first" tabIndex={0}>
         <ol>
           {events.map((event) => (
@@ -95,11 +70,4 @@ function List({ tap }: { tap: Tap }): ReactNode {
       </div>
     </section>
   );
-}
-
-// EventList takes the place of the result, where GraphiQL shows only the last event of a subscription. It begins anew
-// with each run and each change of the tab.
-export function EventList({ tap }: { tap: Tap }): ReactNode {
-  const run = useGraphiQL((state) => `${state.queryId} ${state.tabs[state.activeTabIndex]?.id}`);
-  return <List key={run} tap={tap} />;
 }

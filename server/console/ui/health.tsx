@@ -24,6 +24,7 @@ const Row = memo(function Row({ change }: { change: HealthChange }): ReactNode {
   const { at, kind, objectId, previousStatus, status, reason, name, severity } = change;
   const transition = previousStatus && previousStatus !== status ? `${previousStatus} → ${status}` : status;
   const showsId = ['INSTANCE', 'SERVICE', 'APP'].includes(kind) && name !== objectId;
+  const subject = showsId ? `${kind.toLowerCase()} ${objectId}` : kind.toLowerCase();
   return (
     <li>
       <div className="muster-health-object">
@@ -35,8 +36,7 @@ const Row = memo(function Row({ change }: { change: HealthChange }): ReactNode {
         {transition !== severity && <code>{transition}</code>}
       </div>
       <div>
-        {kind.toLowerCase()}
-        {showsId && ` ${objectId}`}
+        {change.problem ? 'problem' : subject}
         {reason && ` · ${reason}`}
       </div>
     </li>

@@ -1,19 +1,22 @@
 import { api, headersOf, reasonOf, type Session, socketOf } from './session';
 import { Fragment, type ReactNode, useEffect, useMemo, useSyncExternalStore } from 'react';
 import { createRoot } from 'react-dom/client';
-import { GraphiQL } from 'graphiql';
+import { GraphiQL, HISTORY_PLUGIN } from 'graphiql';
+import { explorerPlugin } from '@graphiql/plugin-explorer';
 import { createGraphiQLFetcher, type Fetcher } from '@graphiql/toolkit';
 import { type Client, createClient } from 'graphql-ws';
 import './main.css';
 import { dark, EditorOptions } from './editor_options';
-import { EventList, type Tap, tapped } from './events';
+import { EventList } from './events';
 import { type Entry, Gate } from './gate';
 import { HealthList } from './health';
 import { forbidden } from './health_stream';
+import { Subscriptions } from './subscriptions';
 import look from './tabs/look.graphql';
 import launch from './tabs/launch.graphql';
-import launchVariables from './tabs/launch.json';
 import register from './tabs/register.graphql';
+import report from './tabs/report.graphql';
+import find from './tabs/find.graphql';
 import deploy from './tabs/deploy.graphql';
 import deployVariables from './tabs/deploy.json';
 import watch from './tabs/watch.graphql';
@@ -49,9 +52,14 @@ function explained(client: Client): Client {
   };
 }
 
+interface Connection {
+  fetcher: Fetcher;
+  subscriptions: Subscriptions;
+  close: () => void;
+}
+
 // connect makes the API's client for a session; ended is told when it is over, and why.
-function connect(session: Session, ended: Entry['onEnd']): { fetcher: Fetcher; tap: Tap; close: () => void } {
-  const tap: Tap = {};
+function connect(session: Session, ended: Entry['onEnd']): Connection {
   const headers = headersOf(session.key);
   const wsClient = createClient({
     url: () => socketOf('graphql', session.key),
@@ -64,27 +72,36 @@ function connect(session: Session, ended: Entry['onEnd']): { fetcher: Fetcher; t
       },
     },
   });
-  const fetcher = createGraphiQLFetcher({
+  const subscriptions = new Subscriptions(explained(wsClient));
+  const send = createGraphiQLFetcher({
     url: api.href,
     headers,
-    wsClient: tapped(explained(wsClient), tap),
+    wsClient: subscriptions.editorClient(),
     fetch: async (url, init) => {
       const response = await fetch(url, { ...init, credentials: 'omit', redirect: 'error' });
       if (response.status === 401) ended(session, await reasonOf(response.clone()));
       return response;
     },
   });
-  return { fetcher, tap, close: () => void wsClient.dispose() };
+  const fetcher: Fetcher = (request, options) => {
+    if (request.operationName !== 'IntrospectionQuery') subscriptions.discard(); // the result replaces the list
+    return send(request, options);
+  };
+  return { fetcher, subscriptions, close: () => void wsClient.dispose() };
 }
 
 const tabs = [
   { query: look },
-  { query: launch, variables: JSON.stringify(launchVariables, null, 2) },
-  { query: register },
-  { query: deploy, variables: JSON.stringify(deployVariables, null, 2) },
   { query: watch },
+  { query: launch },
+  { query: register },
+  { query: report },
+  { query: find },
+  { query: deploy, variables: JSON.stringify(deployVariables, null, 2) },
   { query: history },
 ];
+
+const plugins = [explorerPlugin(), HISTORY_PLUGIN];
 
 // The console shows this page in a frame, and may hand it an operation.
 const framed = parent !== window;
@@ -146,6 +163,7 @@ function Editor(entry: Entry): ReactNode {
       defaultQuery={look}
       initialQuery={handed.query}
       initialVariables={handed.variables}
+      plugins={plugins}
       forcedTheme={theme}
       defaultEditorToolsVisibility="variables"
       isHeadersEditorEnabled={false}
@@ -157,7 +175,7 @@ function Editor(entry: Entry): ReactNode {
         {!framed && <span className="muster-logo">muster</span>}
       </GraphiQL.Logo>
       <GraphiQL.Footer>
-        <EventList tap={connection.tap} />
+        <EventList subscriptions={connection.subscriptions} />
       </GraphiQL.Footer>
       <EditorOptions />
     </GraphiQL>

@@ -174,7 +174,7 @@ function SetUpDialog({ place, text }: { place: string; text: string }): ReactNod
     <KeyDialog text={text}>
       <p>
         Keep this command too{place.startsWith('s3://') && ', and the credentials of the bucket'}. On a blank machine
-        with muster and restic, it brings everything back.
+        with muster and restic, it restores the server, apps and volumes. Files outside of volumes have no backup.
       </p>
       <Code text={`muster backup recover ${quoted(place)}`} />
       <BackupReport />

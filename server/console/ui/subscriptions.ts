@@ -1,0 +1,102 @@
+import type { Client, SubscribePayload } from 'graphql-ws';
+
+export const mostEvents = 1000;
+
+export interface Received {
+  number: number;
+  at: Date;
+  result: { data?: unknown; errors?: unknown };
+}
+
+export interface Subscription {
+  events: Received[];
+  listening: boolean;
+  errors?: unknown; // what has ended it
+}
+
+interface Run {
+  state: Subscription;
+  cancel?: () => void;
+}
+
+function errorsOf(cause: unknown): unknown {
+  if (cause instanceof CloseEvent) return [{ message: `The connection was closed: ${cause.reason || cause.code}` }];
+  return cause instanceof Error ? [{ message: cause.message }] : cause;
+}
+
+// Subscriptions runs at most one subscription for each tab. GraphiQL would end it when another tab is opened.
+export class Subscriptions {
+  private activeTab = '';
+  private readonly byTab = new Map<string, Run>();
+  private readonly listeners = new Set<() => void>();
+
+  constructor(private readonly client: Client) {}
+
+  readonly onChange = (listener: () => void): (() => void) => {
+    this.listeners.add(listener);
+    return () => this.listeners.delete(listener);
+  };
+
+  of(tab: string): Subscription | undefined {
+    return this.byTab.get(tab)?.state;
+  }
+
+  // editorClient returns the client for GraphiQL, to which each subscription seems to end at once.
+  editorClient(): Client {
+    return {
+      ...this.client,
+      subscribe: (payload, sink) => {
+        this.start(payload);
+        sink.complete();
+        return () => undefined;
+      },
+    };
+  }
+
+  // setTabs names the tab of the next run, and ends the subscriptions of closed tabs.
+  setTabs(active: string, open: string[]): void {
+    this.activeTab = active;
+    for (const tab of this.byTab.keys()) {
+      if (!open.includes(tab)) this.discard(tab);
+    }
+  }
+
+  // stop ends a subscription, and keeps its events.
+  stop(tab: string): void {
+    const run = this.byTab.get(tab);
+    if (!run) return;
+    run.cancel?.();
+    run.state = { ...run.state, listening: false };
+    this.notify();
+  }
+
+  discard(tab = this.activeTab): void {
+    this.byTab.get(tab)?.cancel?.();
+    this.byTab.delete(tab);
+    this.notify();
+  }
+
+  private start(payload: SubscribePayload): void {
+    this.discard();
+    const run: Run = { state: { events: [], listening: true } };
+    const update = (change: Partial<Subscription>): void => {
+      run.state = { ...run.state, ...change };
+      this.notify();
+    };
+    let count = 0;
+    run.cancel = this.client.subscribe(payload, {
+      next: (result) => {
+        const event = { number: ++count, at: new Date(), result };
+        update({ events: [...run.state.events.slice(1 - mostEvents), event] });
+      },
+      error: (cause) => update({ listening: false, errors: errorsOf(cause) }),
+      complete: () => update({ listening: false }),
+    });
+    this.byTab.set(this.activeTab, run);
+    this.notify();
+  }
+
+  private notify(): void {
+    for (const listener of this.listeners) listener();
+  }
+}

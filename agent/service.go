@@ -45,7 +45,7 @@ func (a *Agent) wantServices(machines []driver.Status) {
 	for _, w := range desired.Instances {
 		in := deploy.Machine{
 			Name: w.Machine, Addr: w.Addr, Running: running[w.Machine] && w.Desired == model.WantRunning,
-			Services: w.Services, Told: fetched,
+			Services: w.Services, Told: fetched, Restarted: w.Generation > 1,
 		}
 		if m, _ := all[diskOf(w.Machine)].drained(k, fetched); m != nil {
 			in.Name, in.Running = m.Spec.Machine, true

@@ -46,18 +46,13 @@ func (u *unit) deploy(ctx context.Context, w wanted) (done bool, err error) {
 		return true, nil
 	}
 	u.look() // settle must not wait for the download
-	reason := "fetching " + w.service.DeployURL
-	if u.m.o.Fetch.Keeps(u.artifact()) {
-		reason = "unpacking its files from the node's cache"
-	}
-	u.tell(w, model.ServiceReportInput{Status: model.ServiceDeploying, Health: u.unsettled(), Reason: reason})
 	work, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stop := u.whenever(work, w, cancel)
 	defer stop()
 	retry := delay.Backoff{First: firstFetchPause, Max: longestFetchPause}
 	for try := 1; ; try++ {
-		err = u.install(work, w)
+		err = u.ensureFiles(work, w, try)
 		if work.Err() != nil {
 			return false, nil
 		}
@@ -69,6 +64,54 @@ func (u *unit) deploy(ctx context.Context, w wanted) (done bool, err error) {
 			return false, nil
 		}
 	}
+}
+
+// ensureFiles installs the artifact unless the instance has it. Its directory is the default working directory, so
+// installing it again would delete what the service has written there.
+func (u *unit) ensureFiles(ctx context.Context, w wanted, try int) error {
+	checksum := u.artifact()
+	switch installed, err := u.isInstalled(ctx, w, checksum); {
+	case err != nil:
+		return unavailableIfStopped(err)
+	case installed:
+		u.madeOf(checksum)
+		return nil
+	}
+	if try == 1 { // later, the report keeps the last failure
+		reason := "fetching " + w.service.DeployURL
+		if u.m.o.Fetch.Keeps(u.artifact()) {
+			reason = "unpacking its files from the node's cache"
+		}
+		u.tell(w, model.ServiceReportInput{Status: model.ServiceDeploying, Health: u.unsettled(), Reason: reason})
+	}
+	return u.install(ctx, w)
+}
+
+// isInstalled reports whether the instance has the service's artifact with a checksum; false if that is empty.
+func (u *unit) isInstalled(ctx context.Context, w wanted, checksum string) (bool, error) {
+	finder, ok := u.m.o.Driver.(driver.ArtifactFinder)
+	if !ok || checksum == "" {
+		return false, nil
+	}
+	recorded, found, err := finder.FindArtifact(ctx, w.machine, string(u.id))
+	if err != nil || !found {
+		return false, err
+	}
+	if recorded != "" {
+		return recorded == checksum, nil
+	}
+	// Older agents recorded nothing, but the server never changes the artifact of a service. Before the first start,
+	// the directory can only be another service's, from the image or a volume.
+	isFirstStart := w.service.Generation == 1 && u.m.isFirstMachine(w.machine)
+	return !isFirstStart, nil
+}
+
+// unavailableIfStopped returns UNAVAILABLE, which is retried, for a driver's error about a machine that does not run.
+func unavailableIfStopped(err error) error {
+	if errors.Is(err, driver.ErrNotFound) || model.CodeOf(err) == model.Conflict {
+		return model.Errorf(model.Unavailable, "its instance does not run: %w", err)
+	}
+	return err
 }
 
 // retryFetch reports whether to retry after an attempt has ended with err, and adds the next step to a final
@@ -193,19 +236,27 @@ func (u *unit) bring(ctx context.Context, w wanted, installer driver.Artifacts) 
 		return err
 	}
 	defer func() { _ = fetched.Close() }()
-	installed, err := installer.Install(ctx, driver.Artifact{Machine: w.machine, Name: string(u.id), File: fetched.File, FileName: fileName(w.service.DeployURL)})
-	switch {
-	case errors.Is(err, driver.ErrNotFound) || model.CodeOf(err) == model.Conflict:
-		return model.Errorf(model.Unavailable, "its instance does not run: %w", err)
-	case err != nil:
-		return err
-	case installed.Executable == "" && len(w.service.Command) == 0:
+	installed, err := installer.Install(ctx, driver.Artifact{
+		Machine:  w.machine,
+		Name:     string(u.id),
+		File:     fetched.File,
+		FileName: fileName(w.service.DeployURL),
+		SHA256:   fetched.SHA256,
+	})
+	if err != nil {
+		return unavailableIfStopped(err)
+	}
+	if installed.Executable == "" && len(w.service.Command) == 0 {
+		if err := u.uninstall(ctx, w); err != nil { // a restart would take it for usable
+			return err
+		}
 		return model.InvalidField("command",
 			"%s is an archive: set the command that runs one of its files", w.service.DeployURL)
 	}
 	u.madeOf(fetched.SHA256)
 	if err := u.m.o.Fetch.Keep(fetched, u.m.used()); err != nil {
-		u.m.o.Logger.Warn("the files of a service were not cached; they are downloaded again when its instance restarts", "service", u.id, "err", err)
+		u.m.o.Logger.Warn("the files of a service were not cached; the next service downloads them again",
+			"service", u.id, "err", err)
 	}
 	return nil
 }

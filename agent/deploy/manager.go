@@ -25,6 +25,8 @@ type Machine struct {
 	Running  bool
 	Services []*model.ServiceAssignment
 	Told     time.Time // when the services were received: their Drain begins then
+	// Restarted reports that the instance may have run on the same disk before, as another machine.
+	Restarted bool
 }
 
 // Port is a port of the node that is forwarded to a service.
@@ -93,6 +95,8 @@ type Manager struct {
 	settled chan struct{} // closed after the units of the first Want have been examined
 	first   bool          // Want has been called
 	told    chan []*unit  // the units of the first Want
+
+	restarted map[string]bool // Machine.Restarted by name; under mu
 }
 
 // New returns a Manager. Run starts its work.
@@ -145,7 +149,9 @@ func (m *Manager) Want(machines []Machine) {
 	defer m.mu.Unlock()
 	var added []*unit
 	named := map[model.ServiceID]bool{}
+	m.restarted = make(map[string]bool, len(machines))
 	for _, machine := range machines {
+		m.restarted[machine.Name] = machine.Restarted
 		for _, s := range machine.Services {
 			named[s.ID] = true
 			u := m.units[s.ID]
@@ -226,6 +232,14 @@ func (m *Manager) used() map[string]bool {
 		}
 	}
 	return used
+}
+
+// isFirstMachine reports whether a machine is known to be the first on its disk.
+func (m *Manager) isFirstMachine(name string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	restarted, known := m.restarted[name]
+	return known && !restarted
 }
 
 // lookAtAll wakes every unit.

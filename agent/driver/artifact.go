@@ -19,6 +19,15 @@ type Artifacts interface {
 	Uninstall(ctx context.Context, machine, name string) error
 }
 
+// ArtifactFinder is the optional ability to recognise an installed artifact. Without it, each start of a service
+// installs its artifact again, which deletes what the service has written to that directory.
+type ArtifactFinder interface {
+	// FindArtifact reports whether a running machine has an artifact of that name, and returns the SHA256 with which it
+	// was installed. That is empty if it was not recorded, and root in the machine can change it.
+	// ErrNotFound, CONFLICT: as in StartProcess.
+	FindArtifact(ctx context.Context, machine, name string) (sha256 string, found bool, err error)
+}
+
 // ArtifactsDir is the directory of artifacts in a machine; each one is at ArtifactsDir/NAME.
 const ArtifactsDir = "/opt/muster"
 
@@ -30,6 +39,7 @@ type Artifact struct {
 	FileName string   // name for a single executable; default "app"
 	Unpacked int64    // limit of the unpacked size in bytes; default 4 GiB
 	Entries  int      // limit of files, directories and links; default 100,000
+	SHA256   string   // checksum of File, to record for ArtifactFinder; default: none
 }
 
 // Validate returns an INVALID error that names the field, if no driver could install the artifact.

@@ -30,6 +30,7 @@ func (d *Driver) Install(ctx context.Context, a driver.Artifact) (driver.Install
 		return driver.Installed{}, err
 	}
 	o := supervisor.InstallOrder{Name: a.Name, FileName: a.FileName, Unpacked: a.Unpacked, Entries: a.Entries}
+	o.SHA256 = a.SHA256
 	if model.CheckName("fileName", o.FileName) != nil {
 		o.FileName = "app"
 	}
@@ -39,7 +40,19 @@ func (d *Driver) Install(ctx context.Context, a driver.Artifact) (driver.Install
 	if o.Entries <= 0 {
 		o.Entries = artifactEntries
 	}
-	return d.installing(ctx, a.Machine, o, a.File)
+	news, err := d.installing(ctx, a.Machine, o, a.File)
+	return news.Installed, err
+}
+
+var _ driver.ArtifactFinder = (*Driver)(nil)
+
+// FindArtifact implements driver.ArtifactFinder. It works inside the machine too.
+func (d *Driver) FindArtifact(ctx context.Context, machine, name string) (sha256 string, found bool, err error) {
+	if err := model.CheckName("name", name); err != nil {
+		return "", false, err
+	}
+	news, err := d.installing(ctx, machine, supervisor.InstallOrder{Name: name, Find: true}, nil)
+	return news.SHA256, news.Found, err
 }
 
 // Uninstall implements driver.Artifacts. It works inside the machine too.
@@ -54,36 +67,36 @@ func (d *Driver) Uninstall(ctx context.Context, machine, name string) error {
 // installing carries out an order in a running machine. Orders for the same artifact run one after the other.
 func (d *Driver) installing(
 	ctx context.Context, name string, o supervisor.InstallOrder, from *os.File,
-) (driver.Installed, error) {
+) (supervisor.InstallNews, error) {
 	unlock, err := d.keys.lock(ctx, name+".install."+o.Name) // no process has this name: it would have one dot
 	if err != nil {
-		return driver.Installed{}, err
+		return supervisor.InstallNews{}, err
 	}
 	defer unlock()
 	r, p, err := d.runningMachine(ctx, name)
 	if err != nil {
-		return driver.Installed{}, err
+		return supervisor.InstallNews{}, err
 	}
 	o.Leader, o.Group = p.Leader, r.Group.Below("install-"+rand.Text())
 	o.ReadOnly = machine.OrZero(r.Spec.Runtime.ReadOnly)
 	news, err := d.install(ctx, o, from)
 	switch {
 	case ctx.Err() != nil:
-		return driver.Installed{}, ctx.Err()
+		return supervisor.InstallNews{}, ctx.Err()
 	case err != nil:
-		return driver.Installed{}, fmt.Errorf("unpack %s in %s: %w", o.Name, name, err)
+		return supervisor.InstallNews{}, fmt.Errorf("unpack %s in %s: %w", o.Name, name, err)
 	case news.Refused != "":
-		return driver.Installed{}, model.Errorf(model.Invalid, "%s", news.Refused)
+		return supervisor.InstallNews{}, model.Errorf(model.Invalid, "%s", news.Refused)
 	case news.Full:
-		return driver.Installed{}, &model.Error{
+		return supervisor.InstallNews{}, &model.Error{
 			Code: model.Limit, Err: unix.ENOSPC,
 			Message: fmt.Sprintf("unpack %s in %s: %s: free some space on the instance's disk, "+
 				"or use an instance with a larger disk", o.Name, name, news.Failed),
 		}
 	case news.Failed != "":
-		return driver.Installed{}, fmt.Errorf("unpack %s in %s: %s", o.Name, name, news.Failed)
+		return supervisor.InstallNews{}, fmt.Errorf("unpack %s in %s: %s", o.Name, name, news.Failed)
 	}
-	return news.Installed, nil
+	return news, nil
 }
 
 // install runs the process that unpacks, and stops it when ctx ends.

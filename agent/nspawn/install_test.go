@@ -77,7 +77,15 @@ func install(t *testing.T, d *nspawn.Driver, machine string, data []byte) (drive
 		t.Fatal(err)
 	}
 	defer f.Close()
-	return d.Install(t.Context(), driver.Artifact{Machine: machine, Name: "svc-1", File: f, FileName: "tool", Unpacked: 80 << 20, Entries: 100})
+	return d.Install(t.Context(), driver.Artifact{
+		Machine:  machine,
+		Name:     "svc-1",
+		File:     f,
+		FileName: "tool",
+		Unpacked: 80 << 20,
+		Entries:  100,
+		SHA256:   "c0ffee",
+	})
 }
 
 // within runs a shell script as root in a machine and returns what it prints.
@@ -115,6 +123,35 @@ func TestInstall_IsUndone(t *testing.T) {
 	if err := d.Uninstall(t.Context(), "absent", "svc-1"); !errors.Is(err, driver.ErrNotFound) {
 		t.Errorf("no machine: %v", err)
 	}
+	remove(t, d)
+}
+
+func TestInstall_IsFoundAgain(t *testing.T) {
+	h := newHost(t)
+	d := h.open()
+	m := run(t, d, h.spec("a", "sleep 600")).Spec.Machine
+	if _, err := install(t, d, m, []byte("#!/bin/sh\n")); err != nil {
+		t.Fatal(err)
+	}
+	outside := t.TempDir()
+	within(t, d, m, "cd /opt/muster && touch svc-1/rows file && mkdir older && ln -s "+outside+" link")
+	type result struct {
+		checksum string
+		found    bool
+	}
+	for name, want := range map[string]result{
+		"svc-1":  {"c0ffee", true},
+		"older":  {"", true},
+		"absent": {},
+		"file":   {},
+		"link":   {},
+	} {
+		checksum, found, err := d.FindArtifact(t.Context(), m, name)
+		if got := (result{checksum, found}); err != nil || got != want {
+			t.Errorf("%s: %+v, %v; want %+v", name, got, err, want)
+		}
+	}
+	within(t, d, m, "test -e /opt/muster/svc-1/rows")
 	remove(t, d)
 }
 

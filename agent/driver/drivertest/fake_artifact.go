@@ -32,7 +32,28 @@ func (f *Fake) Install(_ context.Context, a driver.Artifact) (driver.Installed, 
 		done.Executable = path.Join(done.Dir, a.FileName)
 	}
 	m.process.Disk.Write(done.Dir, string(content))
+	m.process.Disk.Write(done.Dir+checksumSuffix, a.SHA256)
 	return done, nil
+}
+
+// checksumSuffix ends the name of the file that has the checksum of an artifact.
+const checksumSuffix = ".sha256"
+
+// FindArtifact returns the checksum that Install has recorded.
+func (f *Fake) FindArtifact(_ context.Context, machine, name string) (sha256 string, found bool, err error) {
+	h := f.host
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	m, err := h.runningLocked(machine)
+	if err != nil {
+		return "", false, err
+	}
+	dir := path.Join(driver.ArtifactsDir, name)
+	if content, _ := m.process.Disk.Read(dir); content == "" {
+		return "", false, nil
+	}
+	sha256, _ = m.process.Disk.Read(dir + checksumSuffix)
+	return sha256, true, nil
 }
 
 // Uninstall replaces the artifact by an empty file.

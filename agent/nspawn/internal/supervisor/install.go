@@ -24,7 +24,7 @@ import (
 	"github.com/muster-cloud/muster/internal/volume/upload"
 )
 
-// InstallOrder is an artifact to unpack in a machine, or to delete there.
+// InstallOrder is an artifact to unpack in a machine, or to find or delete there.
 type InstallOrder struct {
 	ReadOnly bool `json:"readOnly,omitempty"` // the machine has a read-only root
 
@@ -35,6 +35,8 @@ type InstallOrder struct {
 	Unpacked int64           `json:"unpacked"`
 	Entries  int             `json:"entries"`
 	Gone     bool            `json:"gone"` // delete it
+	Find     bool            `json:"find"` // only look for it
+	SHA256   string          `json:"sha256"`
 }
 
 // InstallNews is the result of an InstallOrder.
@@ -43,12 +45,14 @@ type InstallNews struct {
 	Refused   string           `json:"refused"` // problem of the artifact
 	Failed    string           `json:"failed"`  // any other problem
 	Full      bool             `json:"full"`    // Failed is due to a full disk
+	Found     bool             `json:"found"`   // the answer to Find
+	SHA256    string           `json:"sha256"`  // of what was found; empty: not recorded
 }
 
 // VerbInstall unpacks its standard input in a machine.
 const VerbInstall = "install"
 
-// unpackInside is the process that installs or deletes an artifact in a machine.
+// unpackInside is the process that installs, finds or deletes an artifact in a machine.
 func unpackInside() error {
 	given := os.NewFile(orderFD, "order")
 	tells := os.NewFile(controlFD, "news")
@@ -64,6 +68,10 @@ func unpackInside() error {
 	defer stop()
 	var news InstallNews
 	err := o.enter(func() (err error) {
+		if o.Find {
+			news.SHA256, news.Found, err = findArtifact(o.place())
+			return err
+		}
 		if o.Gone {
 			return errors.Join(os.RemoveAll(o.place()), os.RemoveAll(o.aside()))
 		}
@@ -121,6 +129,12 @@ func (o *InstallOrder) install(ctx context.Context, from io.Reader) (done driver
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(made)) }()
 	if done, err = o.unpack(ctx, made, whileWanted(ctx, from)); err != nil {
+		return done, err
+	}
+	if err := recordChecksum(made, o.SHA256); err != nil {
+		return done, err
+	}
+	if err := syncArtifact(made, done.Entries); err != nil {
 		return done, err
 	}
 	done.Dir = place

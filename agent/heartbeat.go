@@ -82,11 +82,11 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 		return model.Errorf(model.Internal, "the server registered the node without returning it: see its log")
 	}
 	a.remember(answer.Node.UID, answer.Server.ClusterUID, answer.Server.Epoch)
-	report.UID, report.Incarnation = answer.Node.UID, is.Incarnation
 	a.mu.Lock()
 	a.state.registered = input.Port == a.state.port // if the agent has moved meanwhile, it registers again
 	a.state.otherCluster = false
-	a.state.accepted, a.state.taken = report, 0
+	// A registration is no report: it lacks the results of volume tasks, and admits no replica.
+	a.state.accepted, a.state.taken = nil, 0
 	a.setIntervalLocked(answer.Server.HeartbeatInterval)
 	a.mu.Unlock()
 	a.o.Logger.Info("the node is registered", "node", a.o.ID, "uid", answer.Node.UID, "incarnation", is.Incarnation)

@@ -76,6 +76,20 @@ func TestAgent_ReportsAgainWhenTheRegistryHasAnotherReport(t *testing.T) {
 	})
 }
 
+func TestAgent_ReportsAfterRegisteringAgain(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		w.start()
+		w.cloud.launch()
+		pass(30 * time.Second)
+		_, before := w.cloud.report()
+		w.cloud.with(func() { w.cloud.known = false })
+		pass(time.Minute)
+		if _, now := w.cloud.report(); now != before+1 {
+			t.Errorf("%d reports followed the registration, want one", now-before)
+		}
+	})
+}
+
 func TestAgent_FitsItsReportsIntoWhatARegistryTakes(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.host.Program("shout", func(p *drivertest.Process) int {

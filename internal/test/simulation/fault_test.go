@@ -3,6 +3,8 @@ package simulation_test
 import (
 	"slices"
 	"time"
+
+	"github.com/muster-cloud/muster/registry"
 )
 
 // faults are what happens to a cluster from outside.
@@ -12,6 +14,8 @@ func faults() []operation {
 		{name: "stop-server", weight: 1, run: (*world).stopServer, variants: "0s 5s"},
 		{name: "kill-agent", weight: 4, run: (*world).killAgent, variants: machineVariants},
 		{name: "lose-result", weight: 5, run: (*world).loseResult, variants: "home home home next"},
+		{name: "register", weight: 3, run: (*world).registerNow, variants: machineVariants},
+		{name: "register-later", weight: 3, run: (*world).registerLater, variants: machineVariants},
 		{name: "stop-agent", weight: 1, run: onHost((*weather).crash), variants: machineVariants},
 		{name: "reboot", weight: 3, run: onHost((*weather).reboot), variants: machineVariants},
 		{name: "lose", weight: 8, run: (*world).loseMachine, variants: "home home home next"},
@@ -83,6 +87,22 @@ func (w *world) endServer(end func(), downtime string) {
 // killAgent lets the next agent start at once, which must disturb no program.
 func (w *world) killAgent(p *project, variant string) {
 	w.chooseHost(p, variant).crash(true, time.Second)
+}
+
+// registerNow makes a running agent register again, as after a change of its port. That must disturb no program.
+func (w *world) registerNow(p *project, variant string) {
+	n := w.chooseHost(p, variant).node
+	_, incarnation, err := n.identity()
+	if err != nil {
+		return // no agent runs
+	}
+	n.isUnknown.Store(true)
+	_, _ = n.post(registry.Nudge{Instance: "i-0", DesiredRevision: -1, Incarnation: incarnation}) // it may have ended
+}
+
+// registerLater makes an agent register again in place of its next call, which often has news for the server.
+func (w *world) registerLater(p *project, variant string) {
+	w.chooseHost(p, variant).isUnknown.Store(true)
 }
 
 // loseResult makes an agent do its next volume task twice.

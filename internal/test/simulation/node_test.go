@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,21 +26,22 @@ import (
 
 // node is a host with an agent that is started again whenever it ends.
 type node struct {
-	c      *cluster
-	name   string
-	host   *drivertest.Host
-	link   *link
-	dice   *dice
-	driver *dice // of what the driver does
-	jitter *dice // of the agent's pauses
-	cpus   int
-	memory int
-	zone   string
-	joins  time.Duration // after the cluster began
-	clumsy atomic.Bool   // the driver fails now and then
-	off    atomic.Bool   // no agent starts
-	wakes  chan struct{} // ends the downtime of its agent
-	ports  *ports
+	c         *cluster
+	name      string
+	host      *drivertest.Host
+	link      *link
+	dice      *dice
+	driver    *dice // of what the driver does
+	jitter    *dice // of the agent's pauses
+	cpus      int
+	memory    int
+	zone      string
+	joins     time.Duration // after the cluster began
+	clumsy    atomic.Bool   // the driver fails now and then
+	off       atomic.Bool   // no agent starts
+	isUnknown atomic.Bool   // the next call of its agent is answered with UNKNOWN_NODE
+	wakes     chan struct{} // ends the downtime of its agent
+	ports     *ports
 	// equip changes the options of each new agent; nil: none.
 	equip func(*agent.Options)
 
@@ -298,6 +300,10 @@ func overWire[T any](ctx context.Context, a *caller, kind string, do func(contex
 	if a.p.dead.Load() {
 		var none T
 		return none, errDead
+	}
+	if slices.Contains([]string{"beat", "fetch", "report"}, kind) && a.n.isUnknown.Swap(false) {
+		var none T
+		return none, model.Errorf(model.UnknownNode, "register again")
 	}
 	as := model.Principal{Name: a.n.name, Role: model.NodeAgent}
 	return call(ctx, a.n.link, kind, func(ctx context.Context, l *life) (T, error) { return do(model.WithPrincipal(ctx, as), l) })

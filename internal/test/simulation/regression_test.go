@@ -28,6 +28,9 @@ func TestScripts(t *testing.T) {
 			5666, "+0s up shop bad-db; +0s check shop; +0s up shop bad-db; +0s check shop; +3s undo shop default; " +
 				"@undo:SWITCHING lose shop home",
 		},
+		"an agent registers again instead of reporting a backup": {
+			5666, "+0s up shop good; +30s stop shop; +30s backup shop project; +1s register-later shop home",
+		},
 		"a test restore loses its room": {
 			5666, "+0s up shop good; +30s backup shop project; +30s cordon shop next; +0s verify shop; " +
 				"@verify:WAITING wait shop; +1s cordon shop home",

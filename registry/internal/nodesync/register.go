@@ -89,6 +89,7 @@ func (r *Area) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*R
 		}
 		w.Reported(state.ReportMark{UID: after.UID, Incarnation: in.Incarnation})
 		out.Remove = r.applyReport(v, w, after, wholeNode(v, after, &report), agentRestarted(before, &in))
+		requestReport(w, after.UID, &in)
 		return nil
 	})
 	if err != nil {
@@ -98,6 +99,17 @@ func (r *Area) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*R
 	r.heartbeats.Beats.MarkReported(out.Node.UID)
 	r.volumes.RecordSizes(out.Node.UID, in.VolumeDirectories)
 	return out, nil
+}
+
+// requestReport raises the desired revision of a node whose agent registers with the present one. Older agents take
+// their registration for a report, and send none until something changes, while rollouts and volume jobs wait for one.
+func requestReport(w *Writes, uid model.NodeUID, in *model.RegisterNodeInput) {
+	w.Then(func(v View, w *Writes) error {
+		if in.AppliedRevision > 0 && in.AppliedRevision == v.Allocation(uid).DesiredRevision {
+			w.AssignNode(v.NodeByUID(uid).Clone(), "its agent is asked for a report")
+		}
+		return nil
+	})
 }
 
 // agentRestarted reports whether a registration is the first since the agent restarted. It returns false for agents

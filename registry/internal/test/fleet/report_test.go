@@ -125,6 +125,38 @@ func TestHeartbeat_TellsWhichReportWasApplied(t *testing.T) {
 	}
 }
 
+func TestRegisterNode_GivesAnOlderAgentSomethingToReport(t *testing.T) {
+	t.Parallel()
+	w := Open(t, Setup{})
+	n := w.Join(t, "n1", 2, 1024)
+	w.Launch(t, Launch(model.Nano))
+	beat := func() *model.Beat {
+		beat, err := w.Heartbeat(Ctx, model.HeartbeatInput{UID: n.UID, Incarnation: 1})
+		WantCode(t, err, "")
+		return beat
+	}
+	again := NodeInput("n1", 2, 1024)
+	again.UID, again.Epoch, again.AppliedRevision = &n.UID, beat().Epoch, beat().DesiredRevision
+	i := w.View().AnyInstance("i-1")
+	again.Instances = []model.InstanceReportInput{{
+		Machine:    i.Machine,
+		Epoch:      again.Epoch,
+		ID:         i.ID,
+		Generation: i.Generation,
+		Status:     model.Provisioning,
+		CPULimit:   i.CPULimit,
+		MemLimitMB: i.MemLimitMB,
+		BaseImage:  i.BaseImage,
+	}}
+	_, err := w.RegisterNode(Ctx, again)
+	WantCode(t, err, "")
+	raised := beat().DesiredRevision
+	Same(t, "a newer revision", true, raised > again.AppliedRevision)
+	_, err = w.RegisterNode(Ctx, again)
+	WantCode(t, err, "")
+	Same(t, "the revision after a repetition", raised, beat().DesiredRevision)
+}
+
 func TestReportInstances_ImpossibleIsCountedNotRefused(t *testing.T) {
 	t.Parallel()
 	w := Open(t, Setup{})

@@ -10,7 +10,8 @@
 // Guarantees: entries that a Keeper should publish are in the stream, or will be as soon as the server can be reached.
 // Entries that it should no longer publish are removed at once, and a late retry cannot bring them back. A Mirror
 // reports every entry that is in the stream and every entry that has left it, even after the stream was deleted or the
-// server restarted. Messages of other publishers are always validated.
+// server restarted. An entry that the stream keeps beyond its time to live counts as gone (expiry.go). Messages of
+// other publishers are always validated.
 //
 // No guarantees: there is no order between subjects, and a Mirror may miss intermediate versions of an entry, because
 // the stream retains only the last one. The package does not know services or their health, and does not check

@@ -76,6 +76,7 @@ type reader struct {
 	fetch    jetstream.MessageBatch // nil: no fetch is active
 	stop     context.CancelFunc     // cancels the fetch
 	created  time.Time              // creation time of the stream, which identifies it
+	opened   time.Time              // when the reader was opened, by the stream's clock; zero: unknown
 	settled  bool                   // at some moment, every message had been read
 	last     bool                   // according to the last message, none follows it
 	seq      uint64                 // of the last message read
@@ -104,7 +105,7 @@ func (s *Stream) openReader(ctx context.Context, name string) (*reader, error) {
 	}
 	return &reader{
 		stream: s, name: name, consumer: consumer, stop: func() {}, ahead: readAhead,
-		created: info.Created, last: consumer.CachedInfo().NumPending == 0,
+		created: info.Created, opened: info.TimeStamp, last: consumer.CachedInfo().NumPending == 0,
 	}, nil
 }
 
@@ -185,7 +186,7 @@ func (r *reader) accept(msg jetstream.Msg) (*Message, error) {
 // ask reports whether the stream has no message after the last one read. Every message that exists at that moment has
 // then been read.
 func (r *reader) ask(ctx context.Context) (bool, error) {
-	behind, err := r.stream.has(ctx, r.seq+1)
+	behind, err := r.stream.has(ctx, Prefix+".>", r.seq+1)
 	r.settled = err == nil && !behind
 	return r.settled, err
 }
@@ -217,13 +218,13 @@ func (s *Stream) info(ctx context.Context, opts ...jetstream.StreamInfoOpt) (*je
 	return info, nil
 }
 
-// has reports whether the stream has a message with at least that sequence. It asks the leader, because replicas may
-// not have the newest messages yet. The direct reads of [jetstream.Stream] may ask a replica.
-func (s *Stream) has(ctx context.Context, seq uint64) (bool, error) {
+// has reports whether the stream has a message on these subjects with at least that sequence. It asks the leader,
+// because replicas may not have the newest messages yet. The direct reads of [jetstream.Stream] may ask a replica.
+func (s *Stream) has(ctx context.Context, subjects string, seq uint64) (bool, error) {
 	ctx, done := s.conn.request(ctx, "")
 	defer done()
 	// With the setting strict, NATS 2.11 refuses unknown fields such as no_hdr.
-	body, err := json.Marshal(map[string]any{"seq": seq, "next_by_subj": Prefix + ".>"})
+	body, err := json.Marshal(map[string]any{"seq": seq, "next_by_subj": subjects})
 	if err != nil {
 		return false, err
 	}

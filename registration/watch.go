@@ -86,6 +86,7 @@ type sight struct {
 	entry   bool  // reported by Put
 	bad     bool  // invalid
 	ours    bool  // an entry with the keeper's origin
+	hasTTL  bool  // expires comes from its own header
 	expires int64 // when the server deletes it, in microseconds since 1970; 0: never
 }
 
@@ -160,7 +161,7 @@ func (m *Mirror) session(ctx context.Context) (synced bool, err error) {
 			return synced, err
 		}
 		if msg != nil {
-			m.take(*msg)
+			m.take(*msg, r.opened)
 		}
 		if synced && time.Since(checked) >= m.opts.CheckEvery {
 			if err := m.check(ctx, r); err != nil {
@@ -198,6 +199,9 @@ func (m *Mirror) finish(ctx context.Context, r *reader) (bool, error) {
 			break
 		}
 	}
+	if err := m.expireOverdue(ctx, r.opened); err != nil {
+		return false, err
+	}
 	m.follow.Synced()
 	m.compare()
 	return true, nil
@@ -228,8 +232,8 @@ func (m *Mirror) gone(before sight, d Departure) {
 	}
 }
 
-// take processes one message.
-func (m *Mirror) take(msg Message) {
+// take processes one message. opened is the stream's time at the beginning of the session.
+func (m *Mirror) take(msg Message, opened time.Time) {
 	before, was := m.known[msg.Subject]
 	if was && before.seq == msg.Sequence {
 		before.round = m.round
@@ -247,11 +251,19 @@ func (m *Mirror) take(msg Message) {
 		m.log.Warn("a message in the discovery feed is not as it should be",
 			"subject", fmt.Sprintf("%.200q", msg.Subject), "sequence", msg.Sequence, "err", msg.Err)
 	}
-	m.known[msg.Subject] = sight{
-		seq: msg.Sequence, round: m.round, entry: msg.Entry != nil, bad: msg.Err != nil, expires: m.expiry(msg),
+	seen := sight{
+		seq: msg.Sequence, round: m.round, entry: msg.Entry != nil, bad: msg.Err != nil,
 		ours: m.keeper != nil && msg.Gone == "" && msg.Origin == m.keeper.opts.Origin,
 	}
+	seen.expires, seen.hasTTL = m.expiry(msg)
+	isOverdue := seen.isOverdue(opened)
+	if isOverdue {
+		seen.entry = false
+	}
+	m.known[msg.Subject] = seen
 	switch {
+	case isOverdue:
+		m.gone(before, Departure{Subject: msg.Subject, Reason: Expired, At: time.Now()})
 	case msg.Entry == nil:
 		// A marker or an invalid message has replaced the entry.
 		m.gone(before,
@@ -262,19 +274,6 @@ func (m *Mirror) take(msg Message) {
 		}
 		m.follow.Put(msg)
 	}
-}
-
-// expiry returns when the server deletes a message if it is not replaced, or zero for never.
-func (m *Mirror) expiry(msg Message) int64 {
-	age := m.stream.MaxAge()
-	var ttl wireTTL
-	if msg.TTL != "" && ttl.parse(msg.TTL) == nil && ttl.Duration != nil {
-		age = *ttl.Duration
-	}
-	if age < 0 {
-		return 0
-	}
-	return msg.At.Add(age).UnixMicro()
 }
 
 func (m *Mirror) beyond(msg Message) {
@@ -295,6 +294,11 @@ func (m *Mirror) check(ctx context.Context, r *reader) error {
 		return err
 	case !info.Created.Equal(m.created) || info.State.LastSeq < r.seq:
 		return errAnother
+	}
+	if err := m.expireOverdue(ctx, info.TimeStamp); err != nil {
+		return err
+	}
+	switch {
 	case info.State.Msgs == uint64(len(m.known)) || len(m.known) >= m.opts.MaxEntries:
 		return nil
 	case info.State.Msgs > uint64(len(m.known)) && info.State.LastSeq > r.seq:

@@ -14,12 +14,6 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const (
-	// A disk has no inodes left when less than a fiftieth of them is free, and less than this number.
-	leastInodes = 10_000
-	inodePart   = 50
-)
-
 // diskSpace remembers which disks are full, so that a disk close to the threshold does not alternate between states.
 type diskSpace struct {
 	mu   sync.Mutex
@@ -46,7 +40,7 @@ func (s *diskSpace) findLack(dir string, fs *unix.Statfs_t) model.Reason {
 	if least := uint64(diskreserve.Margin(int64(size))); s.below("bytes "+dir, fs.Bavail*uint64(fs.Bsize), least) {
 		return model.Reasonf(model.BecauseNoSpace, "is full: less than %s of %s are free", inUnits(least), inUnits(size))
 	}
-	least := min((fs.Files+inodePart-1)/inodePart, leastInodes)
+	least := diskreserve.InodeMargin(fs.Files)
 	if s.below("inodes "+dir, fs.Ffree, least) {
 		return model.Reasonf(model.BecauseNoInodes,
 			"has no room for more files: less than %d of %d inodes are free", least, fs.Files)

@@ -203,7 +203,9 @@ func (s *Session) Restore(ctx context.Context, volume, id, target string) (size 
 	if s.run(ctx, help) == nil && bytes.Contains(out.Bytes(), []byte("--sparse")) { // since restic 0.15
 		args = append(args, "--sparse")
 	}
-	if err := s.run(ctx, run{volume: volume, args: args}); err != nil {
+	// The number of files in the statistics would refuse backups that fit, because it counts each hard link.
+	restore := func(ctx context.Context) error { return s.run(ctx, run{volume: volume, args: args}) }
+	if err := diskreserve.WhileInodesLast(ctx, target, restore); err != nil {
 		return stats.Size, fmt.Errorf("backup %s of %s cannot be restored: %w", id, volume, err)
 	}
 	return stats.Size, fscall.SyncfsAt(target)

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 )
 
 // spareBytes is the room that a copy leaves on its disk.
@@ -106,7 +108,7 @@ func (p *pass) updateNames(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := p.checkRoom(dataBytes(p.wanted) - dataBytes(present)); err != nil {
+	if err := p.checkRoom(present); err != nil {
 		return err
 	}
 	p.kept = usableEntries(present, p.wanted)
@@ -154,7 +156,18 @@ func dataBytes(entries []*entry) (n int64) {
 	return n
 }
 
-func (p *pass) checkRoom(needed int64) error {
+func countInodes(entries []*entry) (n int64) {
+	for _, e := range entries {
+		if e.LinkTo == "" {
+			n++
+		}
+	}
+	return n
+}
+
+// checkRoom returns an error if the wanted files do not fit in the place of the present ones.
+func (p *pass) checkRoom(present []*entry) error {
+	needed := dataBytes(p.wanted) - dataBytes(present)
 	var disk unix.Statfs_t
 	if err := unix.Fstatfs(int(p.root), &disk); err != nil {
 		return err
@@ -163,7 +176,7 @@ func (p *pass) checkRoom(needed int64) error {
 		return fmt.Errorf("the disk has %d MiB free, and the copy needs %d MiB with a reserve: make room",
 			free>>20, (needed+spareBytes)>>20+1)
 	}
-	return nil
+	return diskreserve.CheckInodes(&disk, countInodes(p.wanted)-countInodes(present))
 }
 
 func (e *entry) remove(dir int, name string) error {

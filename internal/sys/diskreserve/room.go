@@ -1,10 +1,14 @@
 package diskreserve
 
 import (
+	"context"
 	"fmt"
+	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -35,4 +39,42 @@ func CheckRoom(dir string, bytes int64) error {
 	const mib = 1 << 20
 	return model.Errorf(model.Limit, "%w: the disk of %s has %d MiB free, %d MiB are needed, and %d MiB have to stay "+
 		"free: make room there, or enlarge it", unix.ENOSPC, dir, free/mib, (bytes+mib-1)/mib, (margin+mib-1)/mib)
+}
+
+// InodeMargin returns the number of free inodes below which a disk counts as full: a fiftieth, and at most 10,000.
+func InodeMargin(total uint64) uint64 { return min((total+49)/50, 10_000) }
+
+// CheckInodes returns LIMIT, which is also ENOSPC, if further files would leave a disk less than its InodeMargin. A
+// file system without a fixed number of inodes, such as Btrfs, passes.
+func CheckInodes(disk *unix.Statfs_t, files int64) error {
+	margin := InodeMargin(disk.Files)
+	if disk.Files == 0 || files <= 0 || disk.Ffree >= uint64(files)+margin {
+		return nil
+	}
+	return model.Errorf(model.Limit, "%w: the disk has %d inodes free, and needs at least %d with its reserve: "+
+		"make room there, or enlarge it", unix.ENOSPC, disk.Ffree, uint64(files)+margin)
+}
+
+// WhileInodesLast calls write, and cancels it with the error of CheckInodes once the disk of dir is down to its margin.
+func WhileInodesLast(ctx context.Context, dir string, write func(context.Context) error) error {
+	const interval = 20 * time.Millisecond
+	ctx, cancel := context.WithCancel(ctx)
+	var lack error
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		defer cancel()
+		for lack == nil && delay.Sleep(ctx, interval) {
+			var disk unix.Statfs_t
+			if unix.Statfs(dir, &disk) == nil {
+				lack = CheckInodes(&disk, 1)
+			}
+		}
+	})
+	err := write(ctx)
+	cancel()
+	watching.Wait()
+	if err != nil && lack != nil {
+		return lack
+	}
+	return err
 }

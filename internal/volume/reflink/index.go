@@ -80,22 +80,39 @@ func (c *Copy) CountUnchanged() (count int) {
 	return count
 }
 
-// Scan returns the index of a directory without copying it, and the bytes that a plain copy would take after an earlier
+// Size is what a copy takes of its disk.
+type Size struct {
+	Bytes  int64
+	Inodes int64 // also of directories, symbolic links and stand-ins
+}
+
+// Plus returns the sum of two sizes.
+func (s Size) Plus(other Size) Size { return Size{s.Bytes + other.Bytes, s.Inodes + other.Inodes} }
+
+// Scan returns the index of a directory without copying it, and the size that a plain copy would have after an earlier
 // index. settled is as for NoteSettled. It skips what it cannot read.
-func Scan(dir string, earlier Index, settled time.Time) (index Index, needed int64) {
+func Scan(dir string, earlier Index, settled time.Time) (index Index, needed Size) {
 	const sectorSize = 512
 	index = Index{}
 	counted := map[inode]bool{}
 	_ = filepath.WalkDir(dir, func(name string, found fs.DirEntry, err error) error {
 		o := &original{}
-		if err != nil || !found.Type().IsRegular() || unix.Lstat(name, &o.stat) != nil {
+		if err != nil || unix.Lstat(name, &o.stat) != nil {
+			return nil
+		}
+		size := Size{Bytes: o.stat.Blocks * sectorSize, Inodes: 1}
+		if !found.Type().IsRegular() {
+			needed = needed.Plus(size)
 			return nil
 		}
 		o.version = settledVersion(&o.stat, settled)
 		path, e, id := strings.TrimPrefix(name, dir+"/"), entryOf(o), versionOf(&o.stat).inode
 		index[hashOf(path, e.size, e.modified)] = hashOf(e.version)
-		if !earlier.mayStandIn(path, e) && !counted[id] {
-			needed += o.stat.Blocks * sectorSize
+		if earlier.mayStandIn(path, e) {
+			size.Bytes = 0
+		}
+		if !counted[id] {
+			needed = needed.Plus(size)
 		}
 		if !e.single {
 			counted[id] = true

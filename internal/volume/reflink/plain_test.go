@@ -95,8 +95,11 @@ func TestPlain_OnlyUnchangedFilesGetStandIns(t *testing.T) {
 	other := bytes.Repeat([]byte("y"), len(text))
 	check(t, os.WriteFile(from+"/hidden", other, 0o600), os.Chtimes(from+"/hidden", old, old))
 	check(t, os.Rename(from+"/dir", from+"/renamed"))
-	if _, needed := reflink.Scan(from, earlier, settledNow(t)); needed == 0 || needed != whole/2 {
-		t.Errorf("two of four files with %d bytes need %d", whole, needed)
+	var still unix.Stat_t
+	check(t, unix.Stat(from+"/still", &still))
+	size := reflink.Size{Bytes: whole.Bytes - 2*still.Blocks*512, Inodes: 6}
+	if _, needed := reflink.Scan(from, earlier, settledNow(t)); needed == whole || needed != size {
+		t.Errorf("with two stand-ins, a copy of %+v needs %+v, want %+v", whole, needed, size)
 	}
 
 	c := reflink.NewPlain(from, to, earlier)

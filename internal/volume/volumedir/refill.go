@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/internal/sys/fscall"
 	"github.com/muster-cloud/muster/internal/sys/replace"
 )
@@ -41,6 +42,7 @@ func (r Refill) Stage() string { return filepath.Join(r.Path, StagePrefix+r.Job)
 // Prepare deletes the stages of earlier attempts. It returns an error if the present files could not be kept.
 func (r Refill) Prepare() error {
 	var needed int64
+	inodes := map[uint64]bool{}
 	err := filepath.WalkDir(r.Path, func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil || path == r.Path:
@@ -54,6 +56,9 @@ func (r Refill) Prepare() error {
 			return fmt.Errorf("another file system is mounted at %s: unmount it first", path)
 		}
 		info, err := entry.Info()
+		if err == nil {
+			inodes[info.Sys().(*syscall.Stat_t).Ino] = true
+		}
 		if err == nil && !entry.IsDir() {
 			needed += info.Sys().(*syscall.Stat_t).Blocks * 512
 		}
@@ -66,6 +71,9 @@ func (r Refill) Prepare() error {
 	if free := int64(disk.Bavail) * int64(disk.Bsize); needed > 0 && free < needed+spareRoom {
 		return fmt.Errorf("keeping the present files of %s needs %d MiB in %s, which has %d MiB free: make room, or "+
 			"move these files away", r.Path, (needed+spareRoom)>>20+1, filepath.Dir(r.Kept), free>>20)
+	}
+	if err := diskreserve.CheckInodes(&disk, int64(len(inodes))); err != nil {
+		return fmt.Errorf("keep the present files of %s in %s: %w", r.Path, filepath.Dir(r.Kept), err)
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/internal/sys/fscall"
 	"github.com/muster-cloud/muster/internal/volume/filemeta"
 )
@@ -70,8 +71,24 @@ func (padding) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// entriesPerCheck is the number of entries between two looks at the free inodes.
+const entriesPerCheck = 32
+
+func (u *unpacker) checkInodes() error {
+	var disk unix.Statfs_t
+	if err := unix.Statfs(u.root.Name(), &disk); err != nil {
+		return err
+	}
+	return diskreserve.CheckInodes(&disk, entriesPerCheck)
+}
+
 func (u *unpacker) createEntries(ctx context.Context) error {
 	for count := 0; ctx.Err() == nil; count++ {
+		if count%entriesPerCheck == 0 {
+			if err := u.checkInodes(); err != nil {
+				return err
+			}
+		}
 		h, err := u.from.Next()
 		switch {
 		case errors.Is(err, io.EOF) && count == 0: // GNU tar writes this for a source that it cannot find

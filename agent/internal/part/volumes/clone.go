@@ -16,6 +16,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/internal/restic"
 	"github.com/muster-cloud/muster/internal/sys/delay"
+	"github.com/muster-cloud/muster/internal/sys/diskreserve"
 	"github.com/muster-cloud/muster/internal/sys/replace"
 	"github.com/muster-cloud/muster/internal/volume/reflink"
 )
@@ -104,7 +105,7 @@ type localCopy struct {
 
 // planCopies returns copies that do not exist yet. It returns errNoCopy if they would not fit.
 func (p *Part) planCopies(t *volumeTask, copies []*volumeCopy, method copyMethod) (all []localCopy, err error) {
-	var needed int64
+	var needed reflink.Size
 	mayHold := hasRoomToHold(t, copies)
 	for _, c := range copies {
 		clone := localCopy{of: c, isHeld: mayHold && t.expectsRestore(c.name)}
@@ -115,12 +116,14 @@ func (p *Part) planCopies(t *volumeTask, copies []*volumeCopy, method copyMethod
 		switch {
 		case method == clonedFiles:
 			clone.Copy = reflink.New(from, to)
+			_, size := reflink.Scan(from, nil, time.Now())
+			needed.Inodes += size.Inodes
 		case clone.isHeld:
 			clone.Copy = reflink.NewPlain(from, to, nil)
 		default:
 			clone.Copy = reflink.NewPlain(from, to, clone.earlier)
 			_, size := reflink.Scan(from, clone.earlier, time.Now())
-			needed += size
+			needed = needed.Plus(size)
 		}
 		all = append(all, clone)
 	}
@@ -151,18 +154,24 @@ func updateClones(ctx context.Context, clones []localCopy) error {
 	return nil
 }
 
-// checkCopyRoom returns errNoCopy if a disk would be too full with some further bytes. Plain copies leave a tenth free.
-func checkCopyRoom(dir string, needed int64, method copyMethod) error {
+// checkCopyRoom returns errNoCopy if a disk would be too full with a further copy. Plain copies leave a tenth of its
+// bytes and of its inodes free.
+func checkCopyRoom(dir string, needed reflink.Size, method copyMethod) error {
 	var disk unix.Statfs_t
 	if unix.Statfs(dir, &disk) != nil {
 		return nil // the copy reports that
 	}
-	spare := int64(cloneRoom)
+	spare, spareInodes := int64(cloneRoom), diskreserve.InodeMargin(disk.Files)
 	if method != clonedFiles {
 		spare = int64(disk.Blocks) * disk.Bsize / 10
+		spareInodes = disk.Files / 10
 	}
-	if int64(disk.Bavail)*disk.Bsize-needed < spare {
+	if int64(disk.Bavail)*disk.Bsize-needed.Bytes < spare {
 		return fmt.Errorf("%w: their disk would have less than %d MiB free", errNoCopy, spare>>20)
+	}
+	countsInodes := disk.Files > 0 // Btrfs does not
+	if countsInodes && disk.Ffree < uint64(needed.Inodes)+spareInodes {
+		return fmt.Errorf("%w: their disk would have less than %d inodes free", errNoCopy, spareInodes)
 	}
 	return nil
 }
@@ -170,7 +179,7 @@ func checkCopyRoom(dir string, needed int64, method copyMethod) error {
 // awaitLowRoom returns errNoCopy as soon as a disk is too full for copies, or nil when ctx ends.
 func awaitLowRoom(ctx context.Context, dir string, method copyMethod) error {
 	for delay.Sleep(ctx, roomInterval) {
-		if err := checkCopyRoom(dir, 0, method); err != nil {
+		if err := checkCopyRoom(dir, reflink.Size{}, method); err != nil {
 			return err
 		}
 	}

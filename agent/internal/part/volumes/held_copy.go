@@ -42,12 +42,12 @@ func hasRoomToHold(t *volumeTask, copies []*volumeCopy) bool {
 	if !slices.ContainsFunc(copies, func(c *volumeCopy) bool { return t.expectsRestore(c.name) }) {
 		return false
 	}
-	var total int64
+	var total reflink.Size
 	for _, c := range copies {
 		_, size := reflink.Scan(filepath.Join(t.dir, c.name), nil, time.Now())
-		total += size
+		total = total.Plus(size)
 	}
-	return checkCopyRoom(t.dir, 2*total, allFiles) == nil
+	return checkCopyRoom(t.dir, total.Plus(total), allFiles) == nil
 }
 
 // holdCopy takes the local copy of a finished backup out of clonesDir. It must have no stand-ins.
@@ -73,7 +73,7 @@ func (p *Part) expireHeldCopies(ctx context.Context, t *volumeTask) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, holdTime)
 	defer cancel()
-	for slices.ContainsFunc(t.held, isHeld) && checkCopyRoom(t.dir, 0, allFiles) == nil {
+	for slices.ContainsFunc(t.held, isHeld) && checkCopyRoom(t.dir, reflink.Size{}, allFiles) == nil {
 		if !delay.Sleep(ctx, roomInterval) {
 			break
 		}

@@ -89,7 +89,8 @@ func unsuitable(c, want jetstream.StreamConfig) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("the stream %s cannot hold the discovery feed: %s; set registration-stream to another name, or remove the stream", c.Name, why)
+	return fmt.Errorf("the stream %s cannot hold the discovery feed: %s; set registration-stream to another name, "+
+		"or remove the stream with all its messages", c.Name, why)
 }
 
 // apply creates or updates the stream by call, and compares what the server returns with the request. An error

@@ -126,7 +126,8 @@ func (p *liveProject) noteKeptPaths(ctx context.Context) {
 	for _, b := range cmp.Or(applied, &model.AppliedProject{}).Binds {
 		if b.Volume != "" {
 			p.Notify("note: the next up continues with the live data of %s, even if you delete it here; to start "+
-				"afresh, run muster volume remove %s", output.OneLine(b.Source), b.Volume)
+				"afresh, delete that data with muster volume remove %s",
+				output.OneLine(b.Source), b.Volume)
 		}
 	}
 }

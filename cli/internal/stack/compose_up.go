@@ -131,7 +131,7 @@ func composeUpCommand(cc *composeCLI) *cobra.Command {
 	f.BoolVar(&u.recreate, "force-recreate", false, "replace the replicas, even if nothing has changed")
 	f.BoolVar(&u.recreateDeps, "always-recreate-deps", false, "replace those of the dependencies too")
 	f.BoolVar(&u.noRecreate, "no-recreate", false, "only start the services that exist, with their present settings")
-	f.BoolVarP(&u.renew, "renew-anon-volumes", "V", false, "start with new anonymous volumes")
+	f.BoolVarP(&u.renew, "renew-anon-volumes", "V", false, "start with new anonymous volumes; the old ones are kept")
 	f.StringArrayVar(&u.scales, "scale", nil, "run `SERVICE=NUMBER` replicas; may be repeated")
 	refuseFlags(f, "no-start", missingCommands()["create"])
 	refuseFlags(f, "watch,w", missingCommands()["watch"])

@@ -25,15 +25,15 @@ func (u *up) warnOfReplacedPaths(plan *model.ProjectPlan) {
 			continue
 		}
 		w := model.Warning{Code: model.WarnDirectoryReplaced, Acknowledge: "do nothing"}
+		w.Avoid = "run muster up --replace-data " + b.Source + ", which sets that data aside"
 		switch {
 		case fill.LacksData():
 			w.Message = fmt.Sprintf("%s is missing or empty here, but the services continue with the data in the "+
 				"volume %s", b.Source, b.Volume)
-			w.Avoid = "run muster compose down and muster volume remove " + b.Volume
+			w.Avoid = "create it if it is missing, and " + w.Avoid
 		case fill.WasReplaced(u.rememberedPath(b)):
 			w.Message = fmt.Sprintf("%s was replaced since the last muster up, but the services continue with what "+
 				"they have written to the volume %s", b.Source, b.Volume)
-			w.Avoid = "run muster up --replace-data " + b.Source
 		default:
 			continue
 		}

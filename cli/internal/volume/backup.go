@@ -162,7 +162,7 @@ func PrintRecords(w io.Writer, records []*model.VolumeRecord) {
 				o.Name)
 		}
 		if len(o.Kept) > 0 {
-			_, _ = fmt.Fprintf(w, "%s: a restore or a move has kept the former data as %s\n", o.Name, keptText(o))
+			_, _ = fmt.Fprintf(w, "%s: its previous data is kept as %s\n", o.Name, keptText(o))
 		}
 	}
 }

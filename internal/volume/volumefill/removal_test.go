@@ -66,6 +66,15 @@ func TestPlan_LacksData(t *testing.T) {
 	}
 }
 
+func TestFill_StartsAfreshFromAnEmptyDirectory(t *testing.T) {
+	s := newSite(t, tree)
+	s.up()
+	s.sh("echo x >node/rows; rm -r src; mkdir src")
+	s.options = volumefill.Options{ReplaceData: true}
+	kept := s.up().KeptAs
+	s.expect(s.sh("ls -A node/; cat "+kept+"/rows"), "x")
+}
+
 func (s *site) snapshot() *volumefill.Snapshot {
 	snapshot, err := volumefill.TakeSnapshot(s.t.Context(), s, "v")
 	s.check(err)

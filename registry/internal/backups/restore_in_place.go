@@ -25,7 +25,7 @@ func (r *Area) restoreInPlace(v View, w *Writes, j *model.VolumeJob) error {
 		}
 		if i := plainUser(v, o.As); i != nil {
 			return model.Errorf(model.Conflict, "the volume %s is used by instance %s, which is no replica of an "+
-				"app: wait for its end, or terminate it", o.As, i.ID)
+				"app: wait for its end, or terminate it, which deletes its own disk", o.As, i.ID)
 		}
 	}
 	return r.restore(v, w, j)

@@ -377,5 +377,5 @@ func refused(i *model.Instance, verb string) *model.Error {
 			"instance %s is UNKNOWN and cannot be %s: run muster instance adopt %s first", i.ID, verb, i.ID)
 	}
 	return model.Errorf(model.Conflict,
-		"instance %s is %s and cannot be %s: wait until its status changes, or terminate it", i.ID, i.Status, verb)
+		"instance %s is %s and cannot be %s: wait until its status changes", i.ID, i.Status, verb)
 }

@@ -198,7 +198,7 @@ func checkOtherUsers(v View, m *state.Move) error {
 		for i := range volumes.UsersOf(v, v.LiveNode(string(o.From)).UID, o.Name) {
 			if core.ReplicaIn(v, i) == nil && i.Desired != model.WantTerminated && !core.EndsWithService(v, i.ID) {
 				return model.Errorf(model.Conflict, "instance %s, which is no replica, uses the volume %s: wait for "+
-					"its end, or run muster instance terminate %[1]s", i.ID, o.Name)
+					"its end, or run muster instance terminate %[1]s, which deletes its own disk", i.ID, o.Name)
 			}
 		}
 	}

@@ -129,6 +129,6 @@ func (l Leftovers) Describe(project string) string {
 	add(l.Volumes, "volumes or backups", "volume list, muster volume list-backups")
 	add(l.Silences, "silences", "alert list")
 	add(l.Allowances, "allowed connections", "project list")
-	add(l.Settings, "settings", "down -p "+project+" --volumes")
+	add(l.Settings, "settings", "down -p "+project+" --volumes, which also deletes its volumes")
 	return strings.Join(parts, ", ")
 }

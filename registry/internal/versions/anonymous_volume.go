@@ -3,11 +3,13 @@ package versions
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/backups"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -37,15 +39,27 @@ func (c *change) warnOfAnonymousVolumes(v View, m *member, before *model.App, re
 		}
 	}
 	a := &model.App{Project: c.Name, Name: m.App.Name} // its first replica stands for all
-	for _, mount := range c.anonymousMounts(v, a, release) {
+	mounts := c.anonymousMounts(v, a, release)
+	remedy := "start with new anonymous volumes: muster compose up --renew-anon-volumes " + a.Name
+	// The flag renews all of them, and an image declares a VOLUME for its data.
+	if slices.ContainsFunc(mounts, func(m model.VolumeMount) bool { return isImageVolume(release, m.Path) }) {
+		remedy = "build the image with the files that an update must replace outside of that path"
+	}
+	for _, mount := range mounts {
 		c.plan.Warnings = append(c.plan.Warnings, model.Warning{
 			Code: model.WarnAnonymousVolume,
 			Message: fmt.Sprintf("%s keeps its anonymous volume at %s, which gets the files of a new image only if "+
 				"its node knows that nothing has written to it", a.Name, mount.Path),
-			Avoid:       "delete all its anonymous volumes with muster compose up --renew-anon-volumes " + a.Name,
+			Avoid:       remedy,
 			Acknowledge: "do nothing",
 		})
 	}
+}
+
+// isImageVolume reports whether the image of a release declares a VOLUME at a path.
+func isImageVolume(release *model.Release, at string) bool {
+	isAt := func(declared string) bool { return path.Join("/", declared) == at }
+	return release.OCI != nil && slices.ContainsFunc(release.OCI.Config.Volumes, isAt)
 }
 
 // renewedVolumes returns the volumes of an app that it or another member wants renewed.
@@ -60,7 +74,7 @@ func (c *change) renewedVolumes(v View, of *model.App) (names []string) {
 	return slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(own, name) })
 }
 
-// renewVolumes ends the replicas of a member that mounts a renewed volume, and holds it until that is deleted. A
+// renewVolumes ends the replicas of a member that mounts a renewed volume, and holds it until that is gone. A
 // change without renewal cancels an earlier one.
 func (c *change) renewVolumes(v View, w *Writes, m *member, out *model.PlannedApp) error {
 	a := c.app(v, m).Clone()
@@ -73,9 +87,13 @@ func (c *change) renewVolumes(v View, w *Writes, m *member, out *model.PlannedAp
 			return err
 		}
 		out.Plan.Volumes[k].Use = model.UseNew
+		fate := "the data of " + planned.Volume + " stays in a volume named *.kept-* until you remove that"
+		if state.CopyNamed(v, c.Name) != nil {
+			fate = "the data of " + planned.Volume + " is deleted"
+		}
 		c.plan.Warnings = append(c.plan.Warnings, model.Warning{
 			Code:        model.WarnVolumeRenewed,
-			Message:     fmt.Sprintf("the data of %s at %s is deleted with the volume %s", a.Name, planned.Path, planned.Volume),
+			Message:     fmt.Sprintf("%s starts with a new volume at %s; %s", a.Name, planned.Path, fate),
 			Avoid:       "omit --renew-anon-volumes",
 			Acknowledge: "do nothing",
 		})
@@ -92,8 +110,13 @@ func (c *change) renewVolumes(v View, w *Writes, m *member, out *model.PlannedAp
 	return nil
 }
 
-// checkRenewable refuses a volume with a user that the change does not stop.
+// checkRenewable refuses a volume with a user that the change does not stop, or whose node cannot set it aside.
 func (c *change) checkRenewable(v View, name string) error {
+	for _, n := range volumes.HoldingNodes(v, name) {
+		if reason := core.MissingFeature(n, []string{model.FeatureVolumeTasks}); reason != "" {
+			return model.Errorf(model.Conflict, "the volume %s cannot be renewed on node %s: %s", name, n.ID, reason)
+		}
+	}
 	stays := func(u state.User) bool {
 		switch u.Kind {
 		case state.AppUser:
@@ -112,24 +135,22 @@ func (c *change) checkRenewable(v View, name string) error {
 	return nil
 }
 
-// deleteRenewedVolumes orders the deletions for which the apps of a project wait, and reports whether none waits.
-func (r *Area) deleteRenewedVolumes(ctx context.Context, project string) (done bool) {
+// continueRenewals frees the names of the volumes for which the apps of a project wait, and reports whether none waits.
+func (r *Area) continueRenewals(ctx context.Context, project string) (done bool) {
 	names := projects.PendingRenewals(r.core.View(), project)
 	if len(names) == 0 {
 		return true
 	}
-	gone := true
-	ctx = model.WithPrincipal(ctx, model.Principal{Name: core.SystemActor.Name})
-	for _, name := range names {
-		_, _, err := r.uses.Volumes.RemoveVolume(ctx, model.RemoveVolumeInput{Name: name, Force: true})
-		gone = gone && model.CodeOf(err) == model.NotFound
-	}
-	if !gone {
+	isCopy := state.CopyNamed(r.core.View(), project) != nil // its data must not outlast it
+	if isCopy && !r.deleteRenewedVolumes(ctx, names) {
 		return false
 	}
-	// All apps continue in one commit, so that none writes to a volume that is still to be deleted for another.
+	// All apps continue in one commit, so that none writes to a volume that is still to be renewed for another.
 	r.core.CommitStep(ctx, "renew the volumes of "+project, func(v View, w *Writes) error {
 		if !slices.Equal(names, projects.PendingRenewals(v, project)) {
+			return nil
+		}
+		if !isCopy && !backups.RenewVolumes(r.uses.Backups, v, w, names) {
 			return nil
 		}
 		for _, a := range projects.MembersOf(v, project) {
@@ -137,10 +158,21 @@ func (r *Area) deleteRenewedVolumes(ctx context.Context, project string) (done b
 				a = a.Clone()
 				a.EditMember().Renews = nil
 				a.Baseline = 0
-				r.uses.Apps.WriteChangedApp(w, a, "its anonymous volumes were deleted")
+				r.uses.Apps.WriteChangedApp(w, a, "its anonymous volumes were renewed")
 			}
 		}
 		return nil
 	})
 	return false
+}
+
+// deleteRenewedVolumes orders the deletion of volumes, and reports whether all are gone.
+func (r *Area) deleteRenewedVolumes(ctx context.Context, names []string) bool {
+	gone := true
+	ctx = model.WithPrincipal(ctx, model.Principal{Name: core.SystemActor.Name})
+	for _, name := range names {
+		_, _, err := r.uses.Volumes.RemoveVolume(ctx, model.RemoveVolumeInput{Name: name, Force: true})
+		gone = gone && model.CodeOf(err) == model.NotFound
+	}
+	return gone
 }

@@ -61,7 +61,7 @@ func (r *Area) reconcileProject(ctx context.Context, name string) (settled bool)
 	if copies.IsEnding(v, name) { // package copies completes its removal
 		return true
 	}
-	renewed := claims.PendingUndoPoint(v, name) == nil && r.deleteRenewedVolumes(ctx, name)
+	renewed := claims.PendingUndoPoint(v, name) == nil && r.continueRenewals(ctx, name)
 	emptied := p.Applied.Status == model.ProjectRemoving && len(projects.MembersOf(v, name)) == 0
 	awaited := ""
 	if emptied {

@@ -145,7 +145,8 @@ func checkRemovable(v View, n *model.Node, in *model.RemoveVolumeInput) error {
 				in.Name, strings.Join(apps, ", "), listed(users))
 		}
 		return model.Errorf(model.Conflict,
-			"volume %s is used by %s: terminate these instances first; stopping them is not enough",
+			"volume %s is used by %s: terminate these instances first, which deletes their disks; "+
+				"stopping them is not enough",
 			in.Name, listed(users))
 	}
 	if j := claims.JobUsing(v, n.UID, in.Name); j != nil {

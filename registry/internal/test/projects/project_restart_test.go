@@ -148,7 +148,42 @@ func TestApplyProject_RenewsOnlyAnonymousVolumes(t *testing.T) {
 		if content, exists := disk[anonymous.Name]; !exists || content == "written" || disk["data"] != "written" {
 			t.Errorf("the node has %v", disk)
 		}
+		disk[anonymous.Name] = "written again"
+		s.Up(in)
+		var kept []string
+		for _, o := range s.View().VolumeRecord(anonymous.Name).Kept {
+			kept = append(kept, disk[o.Name])
+		}
+		Same(t, "the kept data", "written, written again", strings.Join(kept, ", "))
 	})
+}
+
+func TestApplyProject_AdvisesNoRenewalOfAnImagesVolume(t *testing.T) {
+	t.Parallel()
+	anonymous := func(path string) model.VolumeMount {
+		return model.VolumeMount{Name: model.ProjectVolumeName("shop", "web"+path), Path: path}
+	}
+	for name, c := range map[string]struct {
+		mounts  []model.VolumeMount
+		advises bool
+	}{
+		"only the image declares it":   {nil, false},
+		"the file repeats it":          {[]model.VolumeMount{anonymous("/data")}, false},
+		"beside another anonymous one": {[]model.VolumeMount{anonymous("/lib")}, false},
+		"the data has a name":          {[]model.VolumeMount{anonymous("/lib"), {Name: "rows", Path: "/data"}}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			InShop(t, []int{4096}, func(t *testing.T, s *Shop) {
+				s.PutOCI(t, "app", "a", s.Machines[0].Architecture())
+				in := ShopFile("web")
+				in.Apps[0].App.Image, in.Apps[0].App.Volumes = new("app"), c.mounts
+				s.Up(in)
+				s.PutOCI(t, "app", "b", s.Machines[0].Architecture())
+				advises := func(w model.Warning) bool { return strings.Contains(w.Avoid, "--renew-anon-volumes") }
+				Same(t, "the advice", c.advises, slices.ContainsFunc(s.Apply(in).Warnings, advises))
+			})
+		})
+	}
 }
 
 func TestStartProject_LeavesALostNode(t *testing.T) {

@@ -3,6 +3,7 @@
 services:
   page:
     image: minimal
+    user: root # it reads ./www also in a checkout that only its owner may read
     command: httpd -f -vv -p 8080 -h /www
     environment:
       TITLE: ${TITLE:-Welcome}

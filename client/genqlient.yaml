@@ -88,6 +88,11 @@ bindings:
   LaunchInstanceInput:
     type: github.com/muster-cloud/muster/model.LaunchInstanceInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalLaunchInstanceInput
+  UpdateInstanceInput:
+    type: github.com/muster-cloud/muster/model.UpdateInstanceInput
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalUpdateInstanceInput
+  RestartWhen:
+    type: github.com/muster-cloud/muster/model.RestartWhen
   DrainNodeInput:
     type: github.com/muster-cloud/muster/model.DrainNodeInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalDrainNodeInput

@@ -113,3 +113,16 @@ func (c *Client) LabelInstance(ctx context.Context, input model.LabelInput) (*In
 	pick := func(r *operations.LabelInstanceResponse) *Instance { return orZero(r.LabelInstance).Instance }
 	return once(ctx, c, newCall(operations.LabelInstance, input, pick))
 }
+
+// UpdateInstance changes settings of an instance. A new size applies at its next start. NO_CAPACITY: that size does not
+// fit on its node; CONFLICT: the instance belongs to an app or a job.
+func (c *Client) UpdateInstance(ctx context.Context, input model.UpdateInstanceInput) (*Instance, error) {
+	pick := func(r *operations.UpdateInstanceResponse) *Instance { return orZero(r.UpdateInstance).Instance }
+	return once(ctx, c, newCall(operations.UpdateInstance, input, pick))
+}
+
+// RescueInstance restarts an instance once without its init, command and services, so that its disk can be repaired.
+func (c *Client) RescueInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
+	pick := func(r *operations.RescueInstanceResponse) *Instance { return orZero(r.RestartInstance).Instance }
+	return once(ctx, c, newCall(operations.RescueInstance, string(id), pick))
+}

@@ -57,7 +57,11 @@ func (r *mutationResolver) StopInstance(ctx context.Context, input generated.Sto
 }
 
 func (r *mutationResolver) RestartInstance(ctx context.Context, input generated.RestartInstanceInput) (*generated.RestartInstancePayload, error) {
-	i, revision, err := r.registry.RestartInstance(ctx, model.InstanceID(input.ID))
+	restart := r.registry.RestartInstance
+	if value(input.Rescue) {
+		restart = r.registry.RescueInstance
+	}
+	i, revision, err := restart(ctx, model.InstanceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -78,6 +82,16 @@ func (r *mutationResolver) LabelInstance(ctx context.Context, input model.LabelI
 		return nil, err
 	}
 	return &generated.LabelInstancePayload{Instance: i, Revision: revision}, nil
+}
+
+func (r *mutationResolver) UpdateInstance(
+	ctx context.Context, input model.UpdateInstanceInput,
+) (*generated.UpdateInstancePayload, error) {
+	i, revision, err := r.registry.UpdateInstance(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.UpdateInstancePayload{Instance: i, Revision: revision}, nil
 }
 
 func (r *mutationResolver) TerminateInstance(ctx context.Context, input generated.TerminateInstanceInput) (*generated.TerminateInstancePayload, error) {

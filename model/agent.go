@@ -138,6 +138,10 @@ type Assignment struct {
 	App     string
 	// Runtime is that of the service for which the instance was launched.
 	Runtime Runtime
+	// FirstBoot applies if the instance gets a new disk. It may be nil.
+	FirstBoot *FirstBoot
+	// Rescue reports that neither the command or init of the instance, nor its services must run.
+	Rescue bool
 }
 
 // MaxMachineUsages is the maximum number of machines in a UsageInput.

@@ -85,6 +85,8 @@ type Facets struct {
 	Health ServiceHealth `json:"health,omitempty"`
 	// App is the path of the app that had a host.
 	App string `json:"app,omitempty"`
+	// Paused reports that a service waited for an instance that was stopped or restarted on request.
+	Paused bool `json:"paused,omitempty"`
 }
 
 // TableName returns the name of the database table.

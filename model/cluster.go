@@ -213,6 +213,8 @@ const (
 	// ServicesRestricted: services and commands in instances inherit a restriction of the agent's systemd unit that
 	// makes some of them crash.
 	ServicesRestricted = "SERVICES_RESTRICTED"
+	// SlowBoot: systemd inside an instance has been booting for more than two minutes.
+	SlowBoot = "SLOW_BOOT"
 	// UnitsFailed: systemd inside an instance has failed units.
 	UnitsFailed = "UNITS_FAILED"
 	// DirectoryNotApplied: the node cannot bring names, addresses of apps or the filter up to date.

@@ -30,6 +30,10 @@ const (
 	FeatureNames = "names"
 	// FeatureFilter is advertised by agents that protect the instances of closed projects.
 	FeatureFilter = "filter"
+	// FeatureFirstBoot is advertised by agents that apply Assignment.FirstBoot.
+	FeatureFirstBoot = "first-boot"
+	// FeatureRescue is advertised by agents that apply Assignment.Rescue.
+	FeatureRescue = "rescue"
 )
 
 // MaxFeatures is the maximum number of features of a node.
@@ -41,7 +45,7 @@ func Features() []string {
 		architectureFeature+runtime.GOARCH, FeatureAppSessions, FeatureCheckHost, FeatureIsolation,
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
 		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts, FeatureMountOptions, FeatureHostRules,
-		FeatureHostDelivery,
+		FeatureHostDelivery, FeatureFirstBoot, FeatureRescue,
 	)
 	slices.Sort(features)
 	return features

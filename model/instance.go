@@ -94,6 +94,23 @@ type Instance struct {
 	Output string `gorm:"column:output" json:"-"`
 	// StoredCode is read with ReasonCode.
 	StoredCode *StoredCode `gorm:"column:stored_code;serializer:json" json:"storedCode,omitempty"`
+	// RestartWhen is read with Restart.
+	RestartWhen RestartWhen `gorm:"column:restart_when" json:"restartWhen,omitempty"`
+	// RestartAt is the time at which an instance that ended by itself starts again; nil: it does not. Until then, it
+	// keeps its reservation.
+	RestartAt *time.Time `gorm:"column:restart_at" json:"restartAt,omitempty"`
+	// Restarts counts the automatic starts since the instance last ran for a minute or was started on request.
+	Restarts int `gorm:"column:restarts" json:"restarts,omitempty"`
+	// StopGrace is the time between the request to stop and the kill; nil: the default of its node.
+	StopGrace *time.Duration `gorm:"column:stop_grace;serializer:json" json:"stopGrace,omitempty"`
+	// Protected reports that the instance cannot be terminated.
+	Protected bool `gorm:"column:protected" json:"protected,omitempty"`
+	// Rescue reports that this generation runs neither the instance's command or init, nor its services.
+	Rescue bool `gorm:"column:rescue" json:"rescue,omitempty"`
+	// NextSize replaces the limits at the next start; nil: they stay. It is shared between clones.
+	NextSize *InstanceTypeInfo `gorm:"column:next_size;serializer:json" json:"nextSize,omitempty"`
+	// FirstBoot is nil for an instance without ssh keys and user data. It is shared between clones.
+	FirstBoot *FirstBoot `gorm:"column:first_boot;serializer:json" json:"firstBoot,omitempty"`
 }
 
 // LeaseExpired is the reason of an instance that was stopped because its lease was not renewed.
@@ -281,6 +298,12 @@ type LaunchInstanceInput struct {
 	MemLimitMB   int            `json:"memLimitMb,omitempty"`   // 0: that of Type
 	Entrypoint   []string       `json:"entrypoint,omitempty"`   // see ImageConfig.Run
 	Capabilities []string       `json:"capabilities,omitempty"` // to add
+
+	Restart   RestartWhen    `json:"restart,omitempty"`   // empty: RestartNever
+	StopGrace *time.Duration `json:"stopGrace,omitempty"` // nil: the default of the node
+	Protected bool           `json:"protected,omitempty"`
+	SSHKeys   []string       `json:"sshKeys,omitempty"`  // lines of authorized_keys, for the first boot
+	UserData  string         `json:"userData,omitempty"` // a script or a file for cloud-init, for the first boot
 }
 
 // Validate refuses invalid settings.
@@ -310,6 +333,8 @@ func (in *LaunchInstanceInput) Validate() error {
 		CheckVolumeMounts("volumes", in.Volumes),
 		CheckDiskLimit("diskLimitMb", in.DiskLimitMB),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
+		checkLifeCycle(in.Restart, in.StopGrace),
+		checkFirstBoot(in.SSHKeys, in.UserData),
 	)
 }
 

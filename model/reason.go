@@ -25,6 +25,18 @@ const (
 	BecauseNoInodes         ReasonCode = "NO_INODES" // subject: the directory
 )
 
+// The codes of the life cycle of instances, and of the services that wait for them.
+const (
+	// BecauseBooting: systemd runs in the instance, and has not completed the boot.
+	BecauseBooting ReasonCode = "BOOTING"
+	// BecauseRebooted: the system in the instance has shut down for a reboot.
+	BecauseRebooted ReasonCode = "REBOOTED"
+	// BecauseInstanceBusy: the instance of the service is starting or shutting down.
+	BecauseInstanceBusy ReasonCode = "INSTANCE_BUSY"
+	// BecauseInstanceIdle: the instance of the service was stopped on request, or is in rescue mode.
+	BecauseInstanceIdle ReasonCode = "INSTANCE_IDLE"
+)
+
 // The codes of apps, of refusals by nodes, and of instances that stay in a drain.
 const (
 	BecauseNoRoom           ReasonCode = "NO_ROOM"       // subject: a node that only its cordon excludes, if any

@@ -19,6 +19,9 @@ type Reservation struct {
 
 // Reservation returns what the instance reserves while it is Reserved.
 func (i *Instance) Reservation() Reservation {
+	if next := i.NextSize; next != nil {
+		return Reservation{max(i.CPULimit, next.CPULimit), max(i.MemLimitMB, next.MemLimitMB)}
+	}
 	return Reservation{cmp.Or(i.CPUReservation, i.CPULimit), cmp.Or(i.MemReservationMB, i.MemLimitMB)}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/discovery"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
 )
 
 // This file forwards to package fleet, which documents details and errors.
@@ -57,6 +58,17 @@ func (r *Registry) AdoptInstance(ctx context.Context, id model.InstanceID) (*mod
 // LabelNode edits a node's labels.
 func (r *Registry) LabelNode(ctx context.Context, in model.LabelInput) (*model.Node, int64, error) {
 	return r.fleet.LabelNode(ctx, in)
+}
+
+// UpdateInstance changes settings of an instance. A new size applies at its next start. NO_CAPACITY: that size does not
+// fit on its node; CONFLICT: the instance belongs to an app or a job.
+func (r *Registry) UpdateInstance(ctx context.Context, in model.UpdateInstanceInput) (*model.Instance, int64, error) {
+	return fleet.UpdateInstance(ctx, r.fleet, in)
+}
+
+// RescueInstance restarts an instance once without its init, command and services.
+func (r *Registry) RescueInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+	return fleet.RescueInstance(ctx, r.fleet, id)
 }
 
 // LabelInstance edits an instance's labels.

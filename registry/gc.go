@@ -7,6 +7,7 @@ import (
 	"github.com/muster-cloud/muster/internal/sys/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -24,6 +25,7 @@ func (r *Registry) collectGarbage(ctx context.Context) error {
 		case <-sweep:
 			sweep = delay.Tick(r.core.Opts.SweepInterval)
 			r.expireObjects(ctx)
+			fleet.RestartDueInstances(ctx, r.fleet)
 			r.fleet.PlaceOnFreedMemory(ctx)
 		case <-flush.C:
 			r.flushAndCompact(ctx)

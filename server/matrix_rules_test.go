@@ -228,6 +228,7 @@ func mutations() map[string]rule {
 		"startInstance":         instances(`startInstance(input: {id: %q}) { revision }`),
 		"stopInstance":          instances(`stopInstance(input: {id: %q}) { revision }`),
 		"restartInstance":       instances(`restartInstance(input: {id: %q}) { revision }`),
+		"updateInstance":        instances(`updateInstance(input: {id: %q, restart: NEVER}) { revision }`),
 		"labelInstance":         instances(`labelInstance(input: {id: %q, set: {a: "b"}}) { revision }`),
 		"adoptInstance":         instances(`adoptInstance(input: {id: %q}) { revision }`),
 		"terminateInstance":     instances(`terminateInstance(input: {id: %q}) { revision }`),

@@ -65,6 +65,7 @@ func namedCalls() map[string]namedCall {
 			"filter: {kinds: "+strings.ToUpper(kind)+", "+kind+"Id: %q}", "objectId")
 	}
 	const host, inInstance = "service { instanceId }", "filter: {instanceId: %q}"
+	add("updateInstance.input.id", "instance", "mutation", `input: {id: %q, restart: NEVER}`, "instance { id }")
 	add("labelInstance.input.id", "instance", "mutation", `input: {id: %q, set: {a: "b"}}`, "instance { id }")
 	add("deployService.input.instanceId", "instance", "mutation",
 		`input: {instanceId: %q, name: "x", command: "x"}`, host)

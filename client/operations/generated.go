@@ -3507,6 +3507,24 @@ type Instance struct {
 	Revision int64 `json:"revision"`
 	// The code of `statusReason`.
 	ReasonCode model.ReasonCode `json:"reasonCode"`
+	// When the instance is started again after it has ended by itself. A reboot from inside always starts it again.
+	Restart model.RestartWhen `json:"restart"`
+	// The time at which the STOPPED or FAILED instance starts again by itself; null if it does not.
+	RestartAt *time.Time `json:"restartAt"`
+	// The number of automatic starts since the instance last ran for a minute or was started on request.
+	Restarts int `json:"restarts"`
+	// The time between the request to stop and the kill; null for the default. See `LaunchInstanceInput.stopGrace`.
+	StopGrace *time.Duration `json:"-"`
+	// Whether `terminateInstance` refuses the instance.
+	Protected bool `json:"protected"`
+	// Whether this generation was started in rescue mode. See `RestartInstanceInput.rescue`.
+	Rescue bool `json:"rescue"`
+	// The size that the instance gets at its next start; null if it keeps its size.
+	NextSize *InstanceSize `json:"nextSize"`
+	// The public ssh keys that the instance was launched with.
+	SSHKeys []string `json:"sshKeys"`
+	// Whether the instance was launched with user data. No query returns the data.
+	HasUserData bool `json:"hasUserData"`
 }
 
 // GetID returns Instance.ID, and is useful for accessing the field via an interface.
@@ -3614,6 +3632,227 @@ func (v *Instance) GetRevision() int64 { return v.Revision }
 // GetReasonCode returns Instance.ReasonCode, and is useful for accessing the field via an interface.
 func (v *Instance) GetReasonCode() model.ReasonCode { return v.ReasonCode }
 
+// GetRestart returns Instance.Restart, and is useful for accessing the field via an interface.
+func (v *Instance) GetRestart() model.RestartWhen { return v.Restart }
+
+// GetRestartAt returns Instance.RestartAt, and is useful for accessing the field via an interface.
+func (v *Instance) GetRestartAt() *time.Time { return v.RestartAt }
+
+// GetRestarts returns Instance.Restarts, and is useful for accessing the field via an interface.
+func (v *Instance) GetRestarts() int { return v.Restarts }
+
+// GetStopGrace returns Instance.StopGrace, and is useful for accessing the field via an interface.
+func (v *Instance) GetStopGrace() *time.Duration { return v.StopGrace }
+
+// GetProtected returns Instance.Protected, and is useful for accessing the field via an interface.
+func (v *Instance) GetProtected() bool { return v.Protected }
+
+// GetRescue returns Instance.Rescue, and is useful for accessing the field via an interface.
+func (v *Instance) GetRescue() bool { return v.Rescue }
+
+// GetNextSize returns Instance.NextSize, and is useful for accessing the field via an interface.
+func (v *Instance) GetNextSize() *InstanceSize { return v.NextSize }
+
+// GetSSHKeys returns Instance.SSHKeys, and is useful for accessing the field via an interface.
+func (v *Instance) GetSSHKeys() []string { return v.SSHKeys }
+
+// GetHasUserData returns Instance.HasUserData, and is useful for accessing the field via an interface.
+func (v *Instance) GetHasUserData() bool { return v.HasUserData }
+
+func (v *Instance) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*Instance
+		StopGrace json.RawMessage `json:"stopGrace"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.Instance = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.StopGrace
+		src := firstPass.StopGrace
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(time.Duration)
+			err = UnmarshalDuration(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal Instance.StopGrace: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalInstance struct {
+	ID model.InstanceID `json:"id"`
+
+	Name string `json:"name"`
+
+	Node *NodeRef `json:"node"`
+
+	Type model.InstanceType `json:"type"`
+
+	CPULimit int `json:"cpuLimit"`
+
+	MemLimitMB int `json:"memLimitMb"`
+
+	Reservation model.Reservation `json:"reservation"`
+
+	BaseImage string `json:"baseImage"`
+
+	ImageDigest string `json:"imageDigest"`
+
+	Entrypoint []string `json:"entrypoint"`
+
+	Capabilities []string `json:"capabilities"`
+
+	Command []string `json:"command"`
+
+	EnvNames []string `json:"envNames"`
+
+	Labels model.Map `json:"labels"`
+
+	NodeSelector model.Map `json:"nodeSelector"`
+
+	Volumes []model.VolumeMount `json:"volumes"`
+
+	DiskLimitMB int `json:"diskLimitMb"`
+
+	Status model.InstanceStatus `json:"status"`
+
+	StatusReason string `json:"statusReason"`
+
+	UnhealthyBecause *Evidence `json:"unhealthyBecause"`
+
+	Desired model.DesiredStatus `json:"desired"`
+
+	Generation int64 `json:"generation"`
+
+	Machine string `json:"machine"`
+
+	Addr string `json:"addr"`
+
+	PID *int `json:"pid"`
+
+	ExitCode *int `json:"exitCode"`
+
+	Output string `json:"output"`
+
+	CreatedAt time.Time `json:"createdAt"`
+
+	StartedAt *time.Time `json:"startedAt"`
+
+	EndedAt *time.Time `json:"endedAt"`
+
+	TerminatedAt *time.Time `json:"terminatedAt"`
+
+	QueueDeadline *time.Time `json:"queueDeadline"`
+
+	DrainUntil *time.Time `json:"drainUntil"`
+
+	Revision int64 `json:"revision"`
+
+	ReasonCode model.ReasonCode `json:"reasonCode"`
+
+	Restart model.RestartWhen `json:"restart"`
+
+	RestartAt *time.Time `json:"restartAt"`
+
+	Restarts int `json:"restarts"`
+
+	StopGrace json.RawMessage `json:"stopGrace"`
+
+	Protected bool `json:"protected"`
+
+	Rescue bool `json:"rescue"`
+
+	NextSize *InstanceSize `json:"nextSize"`
+
+	SSHKeys []string `json:"sshKeys"`
+
+	HasUserData bool `json:"hasUserData"`
+}
+
+func (v *Instance) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *Instance) __premarshalJSON() (*__premarshalInstance, error) {
+	var retval __premarshalInstance
+
+	retval.ID = v.ID
+	retval.Name = v.Name
+	retval.Node = v.Node
+	retval.Type = v.Type
+	retval.CPULimit = v.CPULimit
+	retval.MemLimitMB = v.MemLimitMB
+	retval.Reservation = v.Reservation
+	retval.BaseImage = v.BaseImage
+	retval.ImageDigest = v.ImageDigest
+	retval.Entrypoint = v.Entrypoint
+	retval.Capabilities = v.Capabilities
+	retval.Command = v.Command
+	retval.EnvNames = v.EnvNames
+	retval.Labels = v.Labels
+	retval.NodeSelector = v.NodeSelector
+	retval.Volumes = v.Volumes
+	retval.DiskLimitMB = v.DiskLimitMB
+	retval.Status = v.Status
+	retval.StatusReason = v.StatusReason
+	retval.UnhealthyBecause = v.UnhealthyBecause
+	retval.Desired = v.Desired
+	retval.Generation = v.Generation
+	retval.Machine = v.Machine
+	retval.Addr = v.Addr
+	retval.PID = v.PID
+	retval.ExitCode = v.ExitCode
+	retval.Output = v.Output
+	retval.CreatedAt = v.CreatedAt
+	retval.StartedAt = v.StartedAt
+	retval.EndedAt = v.EndedAt
+	retval.TerminatedAt = v.TerminatedAt
+	retval.QueueDeadline = v.QueueDeadline
+	retval.DrainUntil = v.DrainUntil
+	retval.Revision = v.Revision
+	retval.ReasonCode = v.ReasonCode
+	retval.Restart = v.Restart
+	retval.RestartAt = v.RestartAt
+	retval.Restarts = v.Restarts
+	{
+
+		dst := &retval.StopGrace
+		src := v.StopGrace
+		if src != nil {
+			var err error
+			*dst, err = MarshalDuration(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal Instance.StopGrace: %w", err)
+			}
+		}
+	}
+	retval.Protected = v.Protected
+	retval.Rescue = v.Rescue
+	retval.NextSize = v.NextSize
+	retval.SSHKeys = v.SSHKeys
+	retval.HasUserData = v.HasUserData
+	return &retval, nil
+}
+
 // InstanceByIDResponse is returned by InstanceByID on success.
 type InstanceByIDResponse struct {
 	// Returns an instance, or null if it does not exist.
@@ -3693,6 +3932,28 @@ func (v *InstanceName) GetName() string { return v.Name }
 
 // GetStatus returns InstanceName.Status, and is useful for accessing the field via an interface.
 func (v *InstanceName) GetStatus() model.InstanceStatus { return v.Status }
+
+// InstanceSize includes the requested fields of the GraphQL type InstanceTypeInfo.
+// The GraphQL type's documentation follows.
+//
+// The resources of an instance type.
+type InstanceSize struct {
+	// The instance type.
+	Type model.InstanceType `json:"type"`
+	// The CPU limit in percent of one core.
+	CPULimit int `json:"cpuLimit"`
+	// The memory limit in MiB.
+	MemLimitMB int `json:"memLimitMb"`
+}
+
+// GetType returns InstanceSize.Type, and is useful for accessing the field via an interface.
+func (v *InstanceSize) GetType() model.InstanceType { return v.Type }
+
+// GetCPULimit returns InstanceSize.CPULimit, and is useful for accessing the field via an interface.
+func (v *InstanceSize) GetCPULimit() int { return v.CPULimit }
+
+// GetMemLimitMB returns InstanceSize.MemLimitMB, and is useful for accessing the field via an interface.
+func (v *InstanceSize) GetMemLimitMB() int { return v.MemLimitMB }
 
 // InstanceTypeInfo includes the GraphQL fields of InstanceTypeInfo requested by the fragment InstanceTypeInfo.
 // The GraphQL type's documentation follows.
@@ -7793,6 +8054,31 @@ func (v *ReportPathsResponse) GetReportPaths() *ReportPathsReportPathsReportPath
 	return v.ReportPaths
 }
 
+// RescueInstanceResponse is returned by RescueInstance on success.
+type RescueInstanceResponse struct {
+	// Stops an instance as `stopInstance` does, and starts it with a new generation.
+	RestartInstance *RescueInstanceRestartInstanceRestartInstancePayload `json:"restartInstance"`
+}
+
+// GetRestartInstance returns RescueInstanceResponse.RestartInstance, and is useful for accessing the field via an interface.
+func (v *RescueInstanceResponse) GetRestartInstance() *RescueInstanceRestartInstanceRestartInstancePayload {
+	return v.RestartInstance
+}
+
+// RescueInstanceRestartInstanceRestartInstancePayload includes the requested fields of the GraphQL type RestartInstancePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `restartInstance`.
+type RescueInstanceRestartInstanceRestartInstancePayload struct {
+	// The instance.
+	Instance *Instance `json:"instance"`
+}
+
+// GetInstance returns RescueInstanceRestartInstanceRestartInstancePayload.Instance, and is useful for accessing the field via an interface.
+func (v *RescueInstanceRestartInstanceRestartInstancePayload) GetInstance() *Instance {
+	return v.Instance
+}
+
 // RestartAppResponse is returned by RestartApp on success.
 type RestartAppResponse struct {
 	// Replaces all replicas, by the rollout of a copy of their release.
@@ -10112,7 +10398,7 @@ func (v *StoredLayersResponse) GetStoredLayers() []string { return v.StoredLayer
 // TerminateInstanceResponse is returned by TerminateInstance on success.
 type TerminateInstanceResponse struct {
 	// Terminates an instance and deletes its disk; its id is never reused. Its services are withdrawn from the discovery
-	// feed immediately and continue to run for their `drainFor`.
+	// feed immediately and continue to run for their `drainFor`. CONFLICT: it is protected.
 	TerminateInstance *TerminateInstanceTerminateInstanceTerminateInstancePayload `json:"terminateInstance"`
 }
 
@@ -10231,6 +10517,33 @@ type UnfollowProjectUnfollowProjectUnfollowProjectPayload struct {
 // GetFollowing returns UnfollowProjectUnfollowProjectUnfollowProjectPayload.Following, and is useful for accessing the field via an interface.
 func (v *UnfollowProjectUnfollowProjectUnfollowProjectPayload) GetFollowing() *model.ProjectFollowing {
 	return v.Following
+}
+
+// UpdateInstanceResponse is returned by UpdateInstance on success.
+type UpdateInstanceResponse struct {
+	// Changes the size, labels, restart policy, stop grace or protection of an instance. It restarts nothing: a running
+	// instance reserves its new size at once, and gets it at its next start. NO_CAPACITY: the size does not fit on its node.
+	// CONFLICT: the instance belongs to an app or a job.
+	UpdateInstance *UpdateInstanceUpdateInstanceUpdateInstancePayload `json:"updateInstance"`
+}
+
+// GetUpdateInstance returns UpdateInstanceResponse.UpdateInstance, and is useful for accessing the field via an interface.
+func (v *UpdateInstanceResponse) GetUpdateInstance() *UpdateInstanceUpdateInstanceUpdateInstancePayload {
+	return v.UpdateInstance
+}
+
+// UpdateInstanceUpdateInstanceUpdateInstancePayload includes the requested fields of the GraphQL type UpdateInstancePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `updateInstance`.
+type UpdateInstanceUpdateInstanceUpdateInstancePayload struct {
+	// The instance.
+	Instance *Instance `json:"instance"`
+}
+
+// GetInstance returns UpdateInstanceUpdateInstanceUpdateInstancePayload.Instance, and is useful for accessing the field via an interface.
+func (v *UpdateInstanceUpdateInstanceUpdateInstancePayload) GetInstance() *Instance {
+	return v.Instance
 }
 
 // VerifyFeedResponse is returned by VerifyFeed on success.
@@ -14508,6 +14821,14 @@ type __ReportPathsInput struct {
 // GetInput returns __ReportPathsInput.Input, and is useful for accessing the field via an interface.
 func (v *__ReportPathsInput) GetInput() model.ReportPathsInput { return v.Input }
 
+// __RescueInstanceInput is used internally by genqlient
+type __RescueInstanceInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __RescueInstanceInput.Id, and is useful for accessing the field via an interface.
+func (v *__RescueInstanceInput) GetId() string { return v.Id }
+
 // __RestartAppInput is used internally by genqlient
 type __RestartAppInput struct {
 	Input model.RestartAppInput `json:"input"`
@@ -15345,6 +15666,76 @@ type __UnfollowProjectInput struct {
 // GetInput returns __UnfollowProjectInput.Input, and is useful for accessing the field via an interface.
 func (v *__UnfollowProjectInput) GetInput() model.UnfollowProjectInput { return v.Input }
 
+// __UpdateInstanceInput is used internally by genqlient
+type __UpdateInstanceInput struct {
+	Input model.UpdateInstanceInput `json:"-"`
+}
+
+// GetInput returns __UpdateInstanceInput.Input, and is useful for accessing the field via an interface.
+func (v *__UpdateInstanceInput) GetInput() model.UpdateInstanceInput { return v.Input }
+
+func (v *__UpdateInstanceInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__UpdateInstanceInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__UpdateInstanceInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __UpdateInstanceInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__UpdateInstanceInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__UpdateInstanceInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__UpdateInstanceInput) __premarshalJSON() (*__premarshal__UpdateInstanceInput, error) {
+	var retval __premarshal__UpdateInstanceInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalUpdateInstanceInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __UpdateInstanceInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
 // __VerifyFeedInput is used internally by genqlient
 type __VerifyFeedInput struct {
 	Repair *bool `json:"repair"`
@@ -15716,6 +16107,19 @@ fragment Instance on Instance {
 	drainUntil
 	revision
 	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
 }
 fragment Evidence on Evidence {
 	reason
@@ -20033,6 +20437,19 @@ fragment Instance on Instance {
 	drainUntil
 	revision
 	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
 }
 fragment Evidence on Evidence {
 	reason
@@ -20589,6 +21006,19 @@ fragment Instance on Instance {
 	drainUntil
 	revision
 	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
 }
 fragment Evidence on Evidence {
 	reason
@@ -20791,6 +21221,19 @@ fragment Instance on Instance {
 	drainUntil
 	revision
 	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
 }
 fragment Evidence on Evidence {
 	reason
@@ -22311,6 +22754,19 @@ fragment Instance on Instance {
 	drainUntil
 	revision
 	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -22429,6 +22885,19 @@ fragment Instance on Instance {
 	drainUntil
 	revision
 	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -26033,6 +26502,11 @@ fragment AssignmentsFields on Assignments {
 		ended
 		lease
 		startsOffline
+		firstBoot {
+			sshKeys
+			userDataId
+		}
+		rescue
 		project
 		app
 		name
@@ -26296,6 +26770,11 @@ fragment AssignmentsFields on Assignments {
 		ended
 		lease
 		startsOffline
+		firstBoot {
+			sshKeys
+			userDataId
+		}
+		rescue
 		project
 		app
 		name
@@ -29215,6 +29694,117 @@ func ReportPaths(
 	return data_, err_
 }
 
+// The mutation executed by RescueInstance.
+const RescueInstance_Operation = `
+mutation RescueInstance ($id: ID!) {
+	restartInstance(input: {id:$id,rescue:true}) {
+		instance {
+			... Instance
+		}
+	}
+}
+fragment Instance on Instance {
+	id
+	name
+	node {
+		id
+		uid
+	}
+	type
+	cpuLimit
+	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
+	baseImage
+	imageDigest
+	entrypoint
+	capabilities
+	command
+	envNames
+	labels
+	nodeSelector
+	volumes {
+		name
+		hostPath
+		path
+		readOnly
+		subpath
+		noCopy
+		createHostPath
+		tmpfs
+	}
+	diskLimitMb
+	status
+	statusReason
+	unhealthyBecause {
+		... Evidence
+	}
+	desired
+	generation
+	machine
+	addr
+	pid
+	exitCode
+	output
+	createdAt
+	startedAt
+	endedAt
+	terminatedAt
+	queueDeadline
+	drainUntil
+	revision
+	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
+}
+fragment Evidence on Evidence {
+	reason
+	lastBeat
+	silence
+	missedBeats
+	clockSkew
+	exitCode
+}
+`
+
+func RescueInstance(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *RescueInstanceResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RescueInstance",
+		Query:  RescueInstance_Operation,
+		Variables: &__RescueInstanceInput{
+			Id: id,
+		},
+	}
+
+	data_ = &RescueInstanceResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by RestartApp.
 const RestartApp_Operation = `
 mutation RestartApp ($input: RestartAppInput!) {
@@ -29528,6 +30118,19 @@ fragment Instance on Instance {
 	drainUntil
 	revision
 	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
 }
 fragment Evidence on Evidence {
 	reason
@@ -32054,6 +32657,19 @@ fragment Instance on Instance {
 	drainUntil
 	revision
 	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
 }
 fragment Evidence on Evidence {
 	reason
@@ -32551,6 +33167,19 @@ fragment Instance on Instance {
 	drainUntil
 	revision
 	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
 }
 fragment Evidence on Evidence {
 	reason
@@ -32946,6 +33575,19 @@ fragment Instance on Instance {
 	drainUntil
 	revision
 	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
 }
 fragment Evidence on Evidence {
 	reason
@@ -33176,6 +33818,117 @@ func UnfollowProject(
 	}
 
 	data_ = &UnfollowProjectResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by UpdateInstance.
+const UpdateInstance_Operation = `
+mutation UpdateInstance ($input: UpdateInstanceInput!) {
+	updateInstance(input: $input) {
+		instance {
+			... Instance
+		}
+	}
+}
+fragment Instance on Instance {
+	id
+	name
+	node {
+		id
+		uid
+	}
+	type
+	cpuLimit
+	memLimitMb
+	reservation {
+		cpuPercent
+		memoryMb
+	}
+	baseImage
+	imageDigest
+	entrypoint
+	capabilities
+	command
+	envNames
+	labels
+	nodeSelector
+	volumes {
+		name
+		hostPath
+		path
+		readOnly
+		subpath
+		noCopy
+		createHostPath
+		tmpfs
+	}
+	diskLimitMb
+	status
+	statusReason
+	unhealthyBecause {
+		... Evidence
+	}
+	desired
+	generation
+	machine
+	addr
+	pid
+	exitCode
+	output
+	createdAt
+	startedAt
+	endedAt
+	terminatedAt
+	queueDeadline
+	drainUntil
+	revision
+	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
+}
+fragment Evidence on Evidence {
+	reason
+	lastBeat
+	silence
+	missedBeats
+	clockSkew
+	exitCode
+}
+`
+
+func UpdateInstance(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input model.UpdateInstanceInput,
+) (data_ *UpdateInstanceResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "UpdateInstance",
+		Query:  UpdateInstance_Operation,
+		Variables: &__UpdateInstanceInput{
+			Input: input,
+		},
+	}
+
+	data_ = &UpdateInstanceResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -33579,6 +34332,19 @@ fragment Instance on Instance {
 	drainUntil
 	revision
 	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
 }
 fragment Service on Service {
 	id
@@ -34111,6 +34877,19 @@ fragment Instance on Instance {
 	drainUntil
 	revision
 	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
 }
 fragment Service on Service {
 	id
@@ -34467,6 +35246,19 @@ fragment Instance on Instance {
 	drainUntil
 	revision
 	reasonCode
+	restart
+	restartAt
+	restarts
+	stopGrace
+	protected
+	rescue
+	nextSize {
+		type
+		cpuLimit
+		memLimitMb
+	}
+	sshKeys
+	hasUserData
 }
 fragment Evidence on Evidence {
 	reason

@@ -33,9 +33,26 @@ func MarshalLaunchInstanceInput(in *model.LaunchInstanceInput) ([]byte, error) {
 		*plain
 		Image        string `json:"image,omitempty"`
 		QueueTimeout string `json:"queueTimeout,omitempty"`
+		StopGrace    string `json:"stopGrace,omitempty"`
 	}{plain: (*plain)(in), Image: in.Image}
+	if in.StopGrace != nil {
+		out.StopGrace = in.StopGrace.String()
+	}
 	if in.QueueTimeout != nil {
 		out.QueueTimeout = in.QueueTimeout.String()
+	}
+	return json.Marshal(out)
+}
+
+// MarshalUpdateInstanceInput writes the stop grace as text.
+func MarshalUpdateInstanceInput(in *model.UpdateInstanceInput) ([]byte, error) {
+	type plain model.UpdateInstanceInput
+	out := struct {
+		*plain
+		StopGrace string `json:"stopGrace,omitempty"`
+	}{plain: (*plain)(in)}
+	if in.StopGrace != nil {
+		out.StopGrace = in.StopGrace.String()
 	}
 	return json.Marshal(out)
 }

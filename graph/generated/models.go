@@ -857,6 +857,9 @@ type RestartInstanceInput struct {
 	ID string `json:"id"`
 	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect.
 	RequestID *string `json:"requestId,omitempty"`
+	// Whether to start in rescue mode, once: with its disk and volumes, but without its init, command and services. Use
+	// `muster exec` and `muster cp` to repair it, and restart it again. Replicas are refused.
+	Rescue *bool `json:"rescue,omitempty"`
 }
 
 // The result of `restartInstance`.
@@ -1299,6 +1302,14 @@ type UncordonNodePayload struct {
 type UnfollowProjectPayload struct {
 	// The state after the change.
 	Following *model.ProjectFollowing `json:"following,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `updateInstance`.
+type UpdateInstancePayload struct {
+	// The instance.
+	Instance *model.Instance `json:"instance,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }

@@ -82,7 +82,8 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"agent/nspawn/internal/seedmark", []string{"internal/sys/replace"}, "it knows a directory, and no instance"},
 	{"agent/nspawn/internal/systemdconn", []string{"model", "internal/sys/distro"}, "it knows systemd, and no instance"},
 	{"agent/nspawn/internal/machine", []string{"model", "agent/driver", "agent/failpoint", "agent/network", "agent/nspawn/cgroup", "agent/nspawn/internal/systemdconn", "agent/internal/pid1", "agent/internal/shim", "internal/sys/thread", "agent/internal/rawfile", "agent/internal/shim/program", "internal/sys/replace"}, "driver and supervisor share it, and it knows neither"},
-	{"agent/nspawn/internal/supervisor", []string{"model", "agent/driver", "agent/failpoint", "agent/network", "agent/nspawn/cgroup", "agent/nspawn/internal/systemdconn", "agent/internal/pid1", "agent/internal/shim", "internal/sys/thread", "agent/nspawn/internal/machine", "agent/internal/cgroupfs", "agent/internal/pid1/program", "agent/internal/smallheap", "archive", "internal/applog", "internal/sys/distro", "internal/volume/upload"}, "a supervisor knows the driver only by its records"},
+	{"agent/nspawn/internal/firstboot", []string{"agent/driver", "agent/nspawn/internal/machine"}, "it writes files, and runs nothing"},
+	{"agent/nspawn/internal/supervisor", []string{"model", "agent/nspawn/internal/firstboot", "internal/sys/replace", "agent/driver", "agent/failpoint", "agent/network", "agent/nspawn/cgroup", "agent/nspawn/internal/systemdconn", "agent/internal/pid1", "agent/internal/shim", "internal/sys/thread", "agent/nspawn/internal/machine", "agent/internal/cgroupfs", "agent/internal/pid1/program", "agent/internal/smallheap", "archive", "internal/applog", "internal/sys/distro", "internal/volume/upload"}, "a supervisor knows the driver only by its records"},
 	{"agent/nspawn/cgroup", []string{"model", "agent/internal/cgroupfs", "agent/internal/rawfile", "internal/sys/thread"}, "it knows groups, and no instance"},
 	{"agent/internal/shim", []string{"agent/internal/pid1", "agent/internal/cgroupfs", "agent/internal/rawfile", "agent/internal/smallheap", "internal/applog/logfile"}, "it runs beside every instance, and its binaries must not change with the API"},
 	{"agent/internal/shim/supervisor", []string{"agent/internal/shim", "internal/sys/thread"}, "it is only the main function of muster-shim"},
@@ -136,6 +137,7 @@ var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{"internal/text/units", nil, "package model imports it"},
 	{"internal/text/textfile", nil, "it decodes text and knows no format"},
 	{"cli/internal/buildversion", nil, "it reads what the linker recorded"},
+	{"internal/text/sshkeys", nil, "a file format knows no command"},
 	{"internal/text/envfile", []string{"internal/text/textfile"}, "a file format knows no command"},
 	{"cli/internal/filecopy", nil, "it knows tar streams, and not where they go"},
 	{"cli/internal/yamlfile", []string{"internal/text/units"}, "callers describe their formats to it"},
@@ -170,7 +172,7 @@ func areaLayers() (rows []layer) {
 		"internal/notify", "internal/net/hostcert", "internal/backup/inventory", "internal/protocol/mailbox", "internal/net/routing", "internal/text/redact",
 		"registry/watch", "registry/scheduler", "registry/liveness", "internal/text/schedule", "internal/text/phrase", "registry/auth",
 		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
-		"registry/internal/comparison",
+		"registry/internal/comparison", "internal/text/sshkeys", "internal/text/textfile",
 	}
 	for area := range strings.FieldsSeq(`controller confine core claims network volumes heartbeats access catalog agentcalls
 		hosts fleet discovery projects traffic swap apps moves backups disaster jobs links undo copies versions
@@ -186,7 +188,7 @@ func commandLayers() (rows []layer) {
 	below := []string{
 		"model", "archive", "keyfile", "local", "client", "client/operations", "registry/auth", "registration", "agent/...",
 		"cli/render", "cli/sim", "cli/doctor", "cli/internal/remote", "internal/feed/scrapelist", "internal/protocol/serviceenv", "cli/internal/launchcheck",
-		"cli/internal/buildversion", "internal/text/envfile", "cli/internal/filecopy", "cli/internal/yamlfile",
+		"cli/internal/buildversion", "internal/text/envfile", "cli/internal/filecopy", "cli/internal/yamlfile", "internal/text/sshkeys",
 		"internal/backup", "internal/text/naming", "internal/text/phrase", "internal/text/textfile", "internal/text/units", "internal/volume/upload",
 		"internal/image/imageref", "internal/sys/distro", "internal/net/mesh", "internal/protocol/agentport", "internal/applog",
 		"internal/text/schedule", "internal/compose", "internal/compose/composefile", "internal/net/routing", "internal/volume/volumefill",

@@ -63,7 +63,7 @@ func sessionInstance(v View, id model.InstanceID, request model.ExecRequest) (*m
 	case i.Status == model.Stopped, i.Status == model.Failed:
 		return nil, model.Errorf(model.Conflict, "instance %s is %s: start it first, with muster instance start %s", id,
 			i.Status, id)
-	case i.Status != model.Running:
+	case i.Status != model.Running && !i.IsBooting():
 		return nil, model.Errorf(model.Conflict, "instance %s is %s: commands can only run in a RUNNING instance", id,
 			i.Status)
 	}

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,7 +105,7 @@ func noImage(v View, name string) string {
 // the instance and of its service follow from it. service may be nil.
 func (r *Area) ApplyImage(v View, i *model.Instance, in *model.LaunchInstanceInput, service *model.Service) error {
 	image := r.FindImage(v, in.Image)
-	if err := CheckEnvNames(i.EnvNames, image); err != nil {
+	if err := cmp.Or(CheckEnvNames(i.EnvNames, image), checkBoots(i, in, image)); err != nil {
 		return err
 	}
 	if image == nil || image.OCI == nil {

@@ -53,7 +53,7 @@ func SealSecrets(v View, w *Writes, app *model.App, mounts []model.SecretMount) 
 	return mounts, nil
 }
 
-// AssignedSecret returns the value of a secret. NOT_FOUND: no service on the calling node mounts it.
+// AssignedSecret returns the value of a secret, or user data. NOT_FOUND: nothing on the calling node needs it.
 func (r *Area) AssignedSecret(ctx context.Context, uid model.NodeUID, incarnation int64, id string) ([]byte, error) {
 	if err := core.RequireNodeKey(ctx, "secrets"); err != nil {
 		return nil, err
@@ -63,6 +63,9 @@ func (r *Area) AssignedSecret(ctx context.Context, uid model.NodeUID, incarnatio
 		return nil, err
 	}
 	isOnNode := func(u state.User) bool {
+		if u.Kind == state.InstanceUser {
+			return u.Instance.NodeUID == uid
+		}
 		return u.Kind == state.ServiceUser && state.NodeOf(v.AnyInstance(u.Service.InstanceID)) == uid
 	}
 	if value, found := core.LoadSecret(v, id); found && state.HasUser(v, state.SecretValue, id, isOnNode) {

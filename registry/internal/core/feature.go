@@ -22,6 +22,12 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 	if slices.ContainsFunc(i.Volumes, model.VolumeMount.NeedsMountOptions) {
 		features = append(features, model.FeatureMountOptions)
 	}
+	if i.FirstBoot != nil {
+		features = append(features, model.FeatureFirstBoot)
+	}
+	if i.StopGrace != nil {
+		features = append(features, model.Runtime{StopGrace: i.StopGrace}.RequiredFeatures()...)
+	}
 	if i.Lease > 0 {
 		features = append(features, model.FeatureLeases)
 	}

@@ -16,7 +16,7 @@ func HideOutput(v View, text string, instances ...*model.Instance) string {
 		if i == nil {
 			continue
 		}
-		values = append(values, i.Env)
+		values = append(values, i.Env, userDataToHide(v, i))
 		for _, s := range v.ServicesOf(i.ID) {
 			env, secrets := ProcessEnv(v, s), secretsToHide(v, s)
 			values = append(values, remainsOf(secrets, env), variablesToHide(v, s), env, secrets)

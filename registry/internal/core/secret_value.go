@@ -47,6 +47,15 @@ func secretsToHide(v View, s *model.Service) (values model.Map) {
 	return values
 }
 
+// userDataToHide is secretsToHide for the user data of an instance.
+func userDataToHide(v View, i *model.Instance) model.Map {
+	if !i.HasUserData() {
+		return nil
+	}
+	value, _ := LoadSecret(v, i.FirstBoot.UserDataID)
+	return model.Map{"user-data": string(value[:min(len(value), hiddenSecretBytes)])}
+}
+
 // RequireNodeKey returns FORBIDDEN for the key of a person, which may otherwise act as any node.
 func RequireNodeKey(ctx context.Context, what string) error {
 	if p := model.PrincipalOf(ctx); p.Key != "" && p.Role != model.NodeAgent {

@@ -14,7 +14,7 @@ func ChangeSeverity(c *model.Change) model.Severity {
 	case model.KindNode:
 		return nodeSeverity(c.Node)
 	case model.KindInstance:
-		return instanceSeverity(c.Instance)
+		return state.InstanceSeverity(c.Instance)
 	case model.KindService:
 		return serviceSeverity(c.Service)
 	case model.KindApp:
@@ -73,7 +73,7 @@ func subjectStatusSeverity(v state.View, p *model.Problem) model.Severity {
 		}
 	case model.KindInstance:
 		if i := v.Instance(model.InstanceID(p.SubjectID)); i != nil {
-			return withNode(v, instanceSeverity(i), i)
+			return withNode(v, state.InstanceSeverity(i), i)
 		}
 	case model.KindService:
 		if s := v.Service(model.ServiceID(p.SubjectID)); s != nil {
@@ -103,16 +103,21 @@ func raiseSeverity(own, other model.Severity) model.Severity {
 
 // withNode raises the severity of an instance, or of a service in it, if its node is silent.
 func withNode(v state.View, own model.Severity, i *model.Instance) model.Severity {
-	if own != model.SeverityIdle && isSilent(v.NodeByUID(state.NodeOf(i))) {
-		return model.SeverityCritical
+	switch {
+	case own == model.SeverityIdle, !isSilent(v.NodeByUID(state.NodeOf(i))):
+		return own
+	case i.Status == model.Stopping, i.Status == model.Terminating:
+		return raiseSeverity(own, model.SeverityWarning)
 	}
-	return own
+	return model.SeverityCritical
 }
 
 func nodeSeverity(n *model.Node) model.Severity {
 	switch {
 	case n.Status == model.Healthy:
 		return model.SeverityOK
+	case n.Status == model.Unhealthy && n.Drain != nil && n.Drain.Done != nil: // nothing should run there
+		return model.SeverityWarning
 	case n.Status == model.Unhealthy:
 		return model.SeverityCritical
 	case n.Status == model.Pruned && !n.Forgotten:
@@ -121,27 +126,19 @@ func nodeSeverity(n *model.Node) model.Severity {
 	return model.SeverityIdle
 }
 
-func instanceSeverity(i *model.Instance) model.Severity {
-	switch i.Status {
-	case model.Running:
-		return model.SeverityOK
-	case model.Stopped, model.Terminated:
-		return model.SeverityIdle
-	case model.Provisioning, model.Stopping, model.Terminating:
-		return model.SeverityBusy
-	case model.Failed, model.Lost:
-		return model.SeverityCritical
-	}
-	return model.SeverityWarning
-}
-
 func serviceSeverity(s *model.Service) model.Severity {
 	switch {
+	case s.Gone():
+		return model.SeverityIdle
+	case state.IsPaused(s) && s.ReasonCode() == model.BecauseInstanceIdle:
+		return model.SeverityIdle
+	case state.IsPaused(s):
+		return model.SeverityBusy
 	case s.Health == model.HealthBad:
 		return model.SeverityCritical
 	case s.Health == model.HealthWarning, s.Status == model.ServiceUnknown:
 		return model.SeverityWarning
-	case s.Gone(), s.Status == model.ServiceStopped:
+	case s.Status == model.ServiceStopped:
 		return model.SeverityIdle
 	case s.Health == model.HealthOK:
 		return model.SeverityOK

@@ -69,7 +69,12 @@ func (w answer) instance(i *model.Instance, n *model.Node) {
 		w.waits(i)
 	case model.Running:
 		w.blameNode(n, ofNode)
+		w.explainRescue(i)
 	case model.Provisioning:
+		if i.IsBooting() && !isSilent(n) {
+			w.explainBoot(i)
+			return
+		}
 		w.because("its node is preparing it: %s", i.StatusReason)
 		w.blameNode(n, ofNode)
 		w.follow("--instance", string(i.ID))
@@ -132,6 +137,9 @@ func (w answer) adopt(id model.InstanceID, text string) {
 }
 
 func (w answer) terminate(i *model.Instance, text string) {
+	if i.Protected {
+		return
+	}
 	w.advise(model.Remedy{
 		Title: "Terminate " + i.Name, Text: text,
 		Command: "muster instance terminate " + string(i.ID), Mutation: Mutation("terminateInstance", "id", i.ID),
@@ -212,6 +220,12 @@ func (w answer) ended(i *model.Instance) {
 		w.because("its last output:\n%s", last)
 		w.noteOutputs(last)
 	}
+	if i.RestartAt != nil {
+		w.because("it starts again at %s", i.RestartAt.Format(time.RFC3339))
+	}
+	if i.ReasonCode() == model.BecauseKilledAfterGrace && i.AppPath == "" {
+		w.adviseLongerGrace(i)
+	}
 	start := model.Remedy{
 		Title: "Start " + i.Name, Text: "start it: %s",
 		Command: "muster instance start " + string(i.ID), Mutation: Mutation("startInstance", "id", i.ID),
@@ -223,6 +237,9 @@ func (w answer) ended(i *model.Instance) {
 	w.output("read all of its output: %s", string(i.ID))
 	start.Text = "start it again: %s"
 	w.advise(start)
+	if i.Restarts > 0 {
+		w.adviseRescue(i)
+	}
 	if i.Status == model.Failed && w.Kind == model.KindInstance {
 		w.terminate(i, "or delete it with its disk: %s")
 	}
@@ -234,7 +251,7 @@ func (w answer) output(text, id string) {
 
 // itsServices adds the unhealthy services of a running instance.
 func (w answer) itsServices(i *model.Instance, n *model.Node) {
-	if i.Status != model.Running || isSilent(n) { // its reason also applies to the services
+	if i.Status != model.Running || i.Rescue || isSilent(n) { // its reason also applies to the services
 		return
 	}
 	for _, s := range w.View.ServicesOf(i.ID) {

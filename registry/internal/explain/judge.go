@@ -212,7 +212,8 @@ func (e Explainer) judgeInstance(i *model.Instance) (found []*Finding, unsettled
 		awaitsEntries := v.Severity == model.SeverityOK && len(s.RegisterWhenStable) > 0 && !e.View.HasEntries(s.ID)
 		unsettled = unsettled || awaitsEntries || v.Severity == model.SeverityBusy
 		own := v.State == stuck || s.Replica == nil && !v.Stale
-		if own && v.Severity.IsProblem() && i.Status == model.Running && !i.Isolated {
+		instanceIsWell := i.Status == model.Running || hasLostItsInstance(s, i)
+		if own && v.Severity.IsProblem() && instanceIsWell && !i.Isolated {
 			found = append(found, e.serviceFinding(s, i, v.Severity))
 		}
 	}

@@ -41,7 +41,7 @@ func (e Explainer) Service(s *model.Service) *model.Why {
 			w.ends(n, "")
 		}
 		return w.Why
-	case i.Status == model.Running && isSilent(n):
+	case i.Status == model.Running && isSilent(n), i.Status == model.Running && i.Rescue:
 		w.instance(i, n)
 	case i.Status != model.Running && s.Desired == model.WantRunning && s.Status != model.ServiceUnknown:
 		w.because("its instance %s is %s", i.ID, i.Status)

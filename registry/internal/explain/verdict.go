@@ -36,10 +36,8 @@ func is[S ~string](state S, severity model.Severity) model.Verdict {
 func (e Explainer) NodeVerdict(n *model.Node) model.Verdict {
 	own := func(c model.NodeCondition) bool { return !c.Notice && isOfNode(c) }
 	switch {
-	case n.Status == model.Unhealthy:
-		return model.Verdict{State: string(n.Status), Severity: model.SeverityCritical, Stale: true}
-	case n.Status == model.Pruned && !n.Forgotten:
-		return model.Verdict{State: string(n.Status), Severity: model.SeverityWarning, Stale: true}
+	case nodeSeverity(n).IsProblem():
+		return model.Verdict{State: string(n.Status), Severity: nodeSeverity(n), Stale: true}
 	case !n.Live():
 		return is(n.Status, model.SeverityIdle)
 	case slices.ContainsFunc(n.Conditions, own):
@@ -106,12 +104,8 @@ func withService(v, service model.Verdict) model.Verdict {
 func (e Explainer) machineVerdict(i *model.Instance, n *model.Node) (v model.Verdict) {
 	defer func() { v.Stale = isSilent(n) || i.Status == model.Lost }()
 	switch i.Status {
-	case model.Failed, model.Lost:
-		return is(i.Status, model.SeverityCritical)
-	case model.Pending, model.Unknown:
-		return is(i.Status, model.SeverityWarning)
-	case model.Stopped, model.Terminated:
-		return is(i.Status, model.SeverityIdle)
+	case model.Failed, model.Lost, model.Pending, model.Unknown, model.Stopped, model.Terminated:
+		return is(i.Status, state.InstanceSeverity(i))
 	case model.Stopping, model.Terminating:
 		if isSilent(n) || e.isStuck(string(i.ID), i.Revision, i.DrainUntil) {
 			return is(stuck, model.SeverityWarning)
@@ -119,8 +113,12 @@ func (e Explainer) machineVerdict(i *model.Instance, n *model.Node) (v model.Ver
 		return is(i.Status, model.SeverityBusy)
 	}
 	switch {
+	case i.Status == model.Running && i.Rescue:
+		return is("RESCUE", state.InstanceSeverity(i))
 	case isSilent(n):
 		return is(unreachable, model.SeverityCritical)
+	case i.IsBooting() && troubles(n, string(i.ID)):
+		return is(degraded, model.SeverityWarning)
 	case i.Status == model.Provisioning && e.isStuck(string(i.ID), i.Revision, nil):
 		return is(stuck, model.SeverityWarning)
 	case i.Status == model.Provisioning:
@@ -143,10 +141,8 @@ func (e Explainer) ServiceVerdict(s *model.Service) model.Verdict {
 func (e Explainer) serviceVerdict(s *model.Service, i *model.Instance, n *model.Node) (v model.Verdict) {
 	defer func() { v.Stale = isSilent(n) || i.Status == model.Lost }()
 	switch {
-	case s.Gone(), s.Status == model.ServiceStopped:
-		return is(s.Status, model.SeverityIdle)
-	case s.Status == model.ServiceUnknown:
-		return is(s.Status, model.SeverityWarning)
+	case s.Gone(), s.Status == model.ServiceStopped, s.Status == model.ServiceUnknown:
+		return is(s.Status, serviceSeverity(s))
 	case s.Status == model.ServiceStopping, s.Status == model.ServiceRemoving:
 		if isSilent(n) || e.isStuck(string(s.ID), s.Revision, s.DrainUntil) {
 			return is(stuck, model.SeverityWarning)
@@ -154,7 +150,9 @@ func (e Explainer) serviceVerdict(s *model.Service, i *model.Instance, n *model.
 		return is(s.Status, model.SeverityBusy)
 	case s.Status == model.ServiceFailed, s.Status == model.ServiceLost:
 		return is(s.Status, model.SeverityCritical)
-	case i.Status != model.Running || isSilent(n):
+	case hasLostItsInstance(s, i):
+		return is(i.Status, serviceSeverity(s))
+	case i.Status != model.Running || i.Rescue || isSilent(n):
 		return e.machineVerdict(i, n)
 	case s.Status == model.ServiceRestarting:
 		return is(s.Status, model.SeverityCritical)
@@ -164,6 +162,11 @@ func (e Explainer) serviceVerdict(s *model.Service, i *model.Instance, n *model.
 		return is(starting, model.SeverityBusy)
 	}
 	return e.runningVerdict(s, n)
+}
+
+// hasLostItsInstance reports whether a service should run in an instance that has ended by itself without an error.
+func hasLostItsInstance(s *model.Service, i *model.Instance) bool {
+	return i.Status == model.Stopped && i.Desired == model.WantRunning && serviceSeverity(s).IsProblem()
 }
 
 // runningVerdict judges a service whose process runs on a node that is heard.

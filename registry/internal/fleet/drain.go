@@ -165,7 +165,7 @@ func (r *Area) drainStep(v View, w *Writes, d drainStep, now time.Time) {
 	drain.Stopping = true
 	w.Node(after, fmt.Sprintf("the drain's deadline has passed: stopping the remaining instances (%d)", len(d.busy)))
 	for _, i := range d.busy {
-		if i.Status != model.Running && i.Status != model.Provisioning {
+		if i.Status != model.Running && i.Status != model.Provisioning && i.RestartAt == nil {
 			continue // it is ending already
 		}
 		r.stop(v, w, i, "its node is drained")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/muster-cloud/muster/internal/text/naming"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -125,6 +126,9 @@ func (r *Area) LaunchInstance(ctx context.Context, in model.LaunchInstanceInput)
 		if out, err = r.launch(v, &in, nil); err != nil {
 			return err
 		}
+		if err := catalog.SealFirstBoot(w, out, &in); err != nil {
+			return err
+		}
 		if out.Status == model.Pending {
 			w.Instance(out, out.StatusReason)
 		} else {
@@ -188,6 +192,10 @@ func (r *Area) NewInstance(v View, in *model.LaunchInstanceInput) *model.Instanc
 		Desired: model.WantRunning, CreatedAt: now,
 	}
 	i.Entrypoint = slices.Clone(in.Entrypoint)
+	i.RestartWhen, i.StopGrace, i.Protected = in.Restart, in.StopGrace, in.Protected
+	if len(in.SSHKeys) > 0 || in.UserData != "" {
+		i.FirstBoot = &model.FirstBoot{} // placement needs to know; catalog.SealFirstBoot fills it
+	}
 	if added, _ := model.ParseCapabilities("capabilities", in.Capabilities); added != 0 { // validated
 		i.AddedCapabilities = added.Names()
 	}
@@ -232,9 +240,19 @@ func (r *Area) RestartInstance(ctx context.Context, id model.InstanceID) (*model
 	})
 }
 
-// begin starts a new generation of an instance on its node. NO_CAPACITY: the instance had released its capacity, and it
-// no longer fits.
+// begin starts a new generation of an instance on its node.
 func (r *Area) begin(v View, w *Writes, i *model.Instance, reason string) (*model.Instance, error) {
+	next, err := r.nextGeneration(v, i)
+	if err != nil {
+		return nil, err
+	}
+	w.Assign(next, r.draining(reason, next.DrainUntil))
+	return next, nil
+}
+
+// nextGeneration returns an instance as it is at its next start. NO_CAPACITY: it had released its capacity, and no
+// longer fits.
+func (r *Area) nextGeneration(v View, i *model.Instance) (*model.Instance, error) {
 	if i.NodeUID == "" {
 		return nil, model.Errorf(model.Conflict,
 			"instance %s was never placed on a node: terminate it and launch a new one", i.ID)
@@ -244,13 +262,14 @@ func (r *Area) begin(v View, w *Writes, i *model.Instance, reason string) (*mode
 			"instance %s was a replica of an exclusive app, which replaces it: terminate it", i.ID)
 	}
 	next := i.Clone()
+	applyNextSize(next)
 	if !i.Reserved {
-		again := RequestedSize(i)
+		again := RequestedSize(next)
 		again.Pinned, again.Selector, again.Mounts.Homes = i.NodeUID, nil, volumes.HomeNodes(v, i)
 		again.Reserved = claims.ReservedRoom(v, i)
 		again.DespiteCordon = core.ReplicaIn(v, i) != nil && TakesReplicasBack(v.NodeByUID(i.NodeUID))
 		if verdict := r.ChooseNode(v, again); verdict.Node == nil {
-			return nil, NoCapacityError(i, verdict)
+			return nil, NoCapacityError(next, verdict)
 		}
 	}
 	if err := r.network.RenewAddress(v, next); err != nil {
@@ -261,7 +280,7 @@ func (r *Area) begin(v View, w *Writes, i *model.Instance, reason string) (*mode
 	next.Machine = core.MachineName(v, next)
 	next.Status, next.StatusReason, next.Desired, next.Reserved = model.Provisioning, "", model.WantRunning, true
 	next.PID, next.ExitCode, next.StartedAt, next.EndedAt, next.Output = nil, nil, nil, nil, ""
-	w.Assign(next, r.draining(reason, next.DrainUntil))
+	next.RestartAt, next.Restarts, next.Rescue = nil, 0, false
 	return next, nil
 }
 
@@ -286,6 +305,7 @@ func (r *Area) StopInstance(ctx context.Context, id model.InstanceID) (*model.In
 func (r *Area) stop(v View, w *Writes, i *model.Instance, reason string) *model.Instance {
 	next := i.Clone()
 	next.Desired, next.DrainUntil = model.WantStopped, r.drainInstance(v, i)
+	cancelRestart(next)
 	reason = r.draining(reason, next.DrainUntil)
 	if i.Status == model.Running || i.Status == model.Provisioning {
 		next.Status, next.StatusReason = model.Stopping, reason
@@ -298,6 +318,9 @@ func (r *Area) stop(v View, w *Writes, i *model.Instance, reason string) *model.
 // of it is left.
 func (r *Area) TerminateInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
 	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
+		if err := CheckUnprotected(i); err != nil {
+			return nil, err
+		}
 		return r.BeginTermination(v, w, i, "termination was requested"), nil
 	})
 }
@@ -309,6 +332,7 @@ func (r *Area) BeginTermination(v View, w *Writes, i *model.Instance, reason str
 	}
 	next := i.Clone()
 	next.Desired = model.WantTerminated
+	cancelRestart(next)
 	n := v.NodeByUID(i.NodeUID)
 	if n == nil || !n.Live() {
 		r.heartbeats.MarkTerminated(next, reason)

@@ -174,6 +174,9 @@ func hosting(v View, id model.InstanceID, s *model.Service) (*model.Instance, er
 	}
 	switch i.Status {
 	case model.Running, model.Provisioning, model.Pending:
+		if i.Rescue {
+			return nil, rescueError(i)
+		}
 	case model.Stopped, model.Failed, model.Stopping:
 		return nil, model.Errorf(model.Conflict,
 			"instance %s is %s: start it first, with muster instance start %s", i.ID, i.Status, i.ID)
@@ -283,6 +286,9 @@ func (r *Area) beginService(v View, w *Writes, s *model.Service, reason string) 
 			"instance %s of service %s does not run: start it first, with muster instance start %s",
 			s.InstanceID, s.ID, s.InstanceID)
 	}
+	if i.Rescue {
+		return nil, rescueError(i)
+	}
 	next := s.Clone()
 	if err := r.givePort(v, next, i); err != nil {
 		return nil, err
@@ -339,6 +345,11 @@ func (r *Area) RemoveService(ctx context.Context, id model.ServiceID) (*model.Se
 	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
 		if err := RequireOwnService(ctx, v, s); err != nil {
 			return nil, err
+		}
+		if s.OwnsInstance {
+			if err := CheckUnprotected(v.AnyInstance(s.InstanceID)); err != nil {
+				return nil, err
+			}
 		}
 		return r.BeginRemoval(v, w, s, "removal was requested"), nil
 	})

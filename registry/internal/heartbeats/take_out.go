@@ -22,7 +22,7 @@ func (r *Area) TakeNodeOut(
 			continue
 		}
 		lost := i.Clone()
-		lost.Reserved, lost.PID = false, nil
+		lost.Reserved, lost.PID, lost.RestartAt = false, nil, nil
 		if i.Status == model.Terminating || core.EndsWithService(v, i.ID) {
 			lost.Desired = model.WantTerminated
 			r.MarkTerminated(lost, "its node "+string(n.ID)+" is gone")

@@ -202,8 +202,10 @@ func (h *healthScope) matchService(c *model.Change) (deliver, left bool) {
 	}
 	left = c.Deleted || c.Service.Gone()
 	newHealth := c.Previous == nil || c.Previous.Health != c.Service.Health
-	newStatus := c.Status != c.PreviousStatus && (h.all || h.project != "")
-	return (left || newHealth || newStatus) && h.wantsService(c.Service), left
+	isPaused := state.IsPaused(c.Service)
+	pauseHasFailed := !newHealth && c.Previous.Paused && !isPaused && c.Service.Health == model.HealthBad
+	newStatus := (c.Status != c.PreviousStatus || isPaused) && (h.all || h.project != "")
+	return (left || newHealth || newStatus || pauseHasFailed) && h.wantsService(c.Service), left
 }
 
 func (h *healthScope) present(v View) []state.Walk {

@@ -1,6 +1,7 @@
 package nodesync
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -72,6 +73,7 @@ func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
 			runtime = s.Runtime
 		}
 	}
+	runtime.StopGrace = cmp.Or(i.StopGrace, runtime.StopGrace)
 	addr := i.Addr
 	if i.Isolated {
 		addr = ""
@@ -90,6 +92,7 @@ func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
 		Idle:  slices.ContainsFunc(services, func(s *model.Service) bool { return s.OwnsInstance }),
 		Drain: fleet.DrainTimeLeft(i.DrainUntil, longest, now), Services: serviceAssignments(v, services, now),
 		Runtime: runtime, StartsOffline: startsOffline(v, i, services), Project: project, App: app,
+		FirstBoot: i.FirstBoot, Rescue: i.Rescue,
 	}
 }
 

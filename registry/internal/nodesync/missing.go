@@ -23,7 +23,11 @@ func (r *Area) miss(v View, w *Writes, i *model.Instance) {
 		next.Status, next.StatusReason, next.EndedAt = model.Failed, missingReason(v, i), &now
 		next.Reserved, next.PID, next.DrainUntil = false, nil, nil
 	default:
-		return
+		if i.RestartAt == nil {
+			return
+		}
+		next.StatusReason = missingReason(v, i)
+		next.RestartAt, next.Reserved = nil, false // it would start with an empty disk
 	}
 	w.Instance(next, next.StatusReason)
 }

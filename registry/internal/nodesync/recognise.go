@@ -84,6 +84,7 @@ func (r *Area) caughtUp(v View, w *Writes, i *model.Instance, m *model.InstanceR
 	}
 	next := i.Clone()
 	next.Generation, next.Machine, next.DrainUntil = m.Generation, m.Machine, nil
+	next.RestartAt, next.Rescue = nil, false
 	if m.Status == model.Running || m.Status == model.Provisioning {
 		next.Status, next.StatusReason, next.Desired, next.Reserved = model.Provisioning, "", model.WantRunning, true
 		next.PID, next.ExitCode, next.EndedAt, next.Output = nil, nil, nil, ""

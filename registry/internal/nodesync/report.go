@@ -6,6 +6,7 @@ import (
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
 )
@@ -195,11 +196,14 @@ func (r *Area) observe(w *Writes, n *model.Node, i *model.Instance, m *model.Ins
 		if n.Labels[model.SimulatedLabel] == "true" {
 			next.StatusReason, next.PID = "simulated: it runs no program", nil
 		}
+		if i.Rescue {
+			next.StatusReason = "in rescue mode until its next restart"
+		}
 		if i.StartedAt == nil || i.Status != model.Running {
 			next.StartedAt = &now
 		}
 	case model.Stopped, model.Failed:
-		next.StatusReason, next.PID, next.Reserved, next.DrainUntil = m.Reason, nil, false, nil
+		next.StatusReason, next.PID, next.DrainUntil = m.Reason, nil, nil
 		if (i.Status == model.Stopping || i.Status == model.Stopped) && m.ReasonCode == model.BecauseStopped {
 			next.StatusReason = i.StatusReason // who stopped it, and why, is more useful
 		}
@@ -208,9 +212,12 @@ func (r *Area) observe(w *Writes, n *model.Node, i *model.Instance, m *model.Ins
 		next.Output = model.Storable(core.HideOutput(r.View(), m.Output, i), model.MaxOutputBytes)
 		if i.Status != s {
 			next.EndedAt = &now
+			fleet.PlanRestart(next, now)
 		}
+		next.Reserved = next.RestartAt != nil
 	case model.Provisioning:
 		next.Reserved, next.StatusReason = true, m.Reason
+		next.SetReasonCode(m.ReasonCode)
 	case model.Stopping:
 		next.Reserved = true
 	}
@@ -225,7 +232,11 @@ func reportedStatus(i *model.Instance, m *model.InstanceReportInput) model.Insta
 	if m.Generation != i.Generation || i.Status == model.Terminating || i.Status == model.Unknown {
 		return ""
 	}
-	if s := statusOf(i, m.Status); s != "" && i.Status.MayBecome(s) {
+	reported := m.Status
+	if m.ReasonCode == model.BecauseRebooted && i.AppPath == "" && i.Status != model.Failed {
+		reported = model.Stopped // agents say FAILED, because older servers leave the instance down
+	}
+	if s := statusOf(i, reported); s != "" && i.Status.MayBecome(s) {
 		return s
 	}
 	return ""

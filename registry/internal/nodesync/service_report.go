@@ -32,7 +32,7 @@ func (f *finder) observe(i *model.Instance, m *model.InstanceReportInput, applie
 			continue
 		}
 		s = f.caughtUp(s, m, &m.Services[k])
-		if runs {
+		if runs && !i.Rescue {
 			f.r.observeService(f.w, i, s, &m.Services[k], applied(s.DesiredRevision))
 		}
 	}

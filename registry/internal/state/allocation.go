@@ -64,6 +64,9 @@ func (b *Batch) deallocate(uid model.NodeUID) {
 
 // account updates the allocations of the nodes that the instance leaves and enters.
 func (b *Batch) account(before, after *model.Instance) {
+	if before != nil && after != nil && isSmaller(after.Reservation(), before.Reservation()) {
+		b.CapacityFreed = true
+	}
 	if before != nil && before.NodeUID != "" {
 		u := *b.View.Allocation(before.NodeUID)
 		u.remove(before)
@@ -77,12 +80,16 @@ func (b *Batch) account(before, after *model.Instance) {
 	}
 }
 
+func isSmaller(a, b model.Reservation) bool {
+	return a.CPUPercent < b.CPUPercent || a.MemoryMB < b.MemoryMB
+}
+
 func (u *Allocation) add(i *model.Instance) {
 	if i.Reserved {
 		u.Held.CPUPercent += i.Reservation().CPUPercent
 		u.Held.MemoryMB += i.Reservation().MemoryMB
 		u.Held.Instances++
-		u.UnreservedMB += i.MemLimitMB - i.Reservation().MemoryMB
+		u.UnreservedMB += max(i.MemLimitMB-i.Reservation().MemoryMB, 0)
 	}
 	if i.Status != model.Terminated {
 		u.Addresses++
@@ -95,7 +102,7 @@ func (u *Allocation) remove(i *model.Instance) {
 		u.Held.CPUPercent -= i.Reservation().CPUPercent
 		u.Held.MemoryMB -= i.Reservation().MemoryMB
 		u.Held.Instances--
-		u.UnreservedMB -= i.MemLimitMB - i.Reservation().MemoryMB
+		u.UnreservedMB -= max(i.MemLimitMB-i.Reservation().MemoryMB, 0)
 	}
 	if i.Status != model.Terminated {
 		u.Addresses--

@@ -31,8 +31,12 @@ func AdviseOnMemory(v View, i *model.Instance, code model.ReasonCode) (text, com
 	}
 	text = fmt.Sprintf("the limit is %d MiB; to raise it, ", i.MemLimitMB)
 	flag := fmt.Sprintf("--memory %dM", 2*i.MemLimitMB)
+	if a == nil && v.RunIn(i) != nil {
+		return text + "change its job with " + flag, ""
+	}
 	if a == nil {
-		return text + "use a new instance with " + flag, ""
+		command = fmt.Sprintf("muster instance update %s %s", i.ID, flag)
+		return text + "run " + command + ", and restart the instance", command
 	}
 	if a.Member != nil {
 		command = "muster up"

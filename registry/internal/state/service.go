@@ -41,7 +41,7 @@ func services() kind[model.ServiceID, model.Service] {
 		sequence:  model.ServiceSequence,
 		status:    func(s *model.Service) (string, string) { return string(s.Status), s.StatusReason },
 		mayBecome: mayBecome[model.ServiceStatus],
-		facets:    func(s *model.Service) *model.Facets { return &model.Facets{Health: s.Health} },
+		facets:    func(s *model.Service) *model.Facets { return &model.Facets{Health: s.Health, Paused: IsPaused(s)} },
 		changed:   (*Batch).serviceChanged,
 		uses:      serviceUses,
 	}
@@ -136,7 +136,7 @@ func (v View) WalkServices(keep func(*model.Service) bool) Walk {
 // follow updates the services of an instance whose status or node changed, and deletes those of a deleted one.
 func (b *Batch) follow(c change[model.Instance]) {
 	before, after := c.before, c.after
-	if before == nil || after != nil && before.Status == after.Status && before.NodeUID == after.NodeUID {
+	if before == nil || !affectsServices(before, after) {
 		return
 	}
 	for _, s := range b.View.ServicesOf(before.ID) {
@@ -162,6 +162,12 @@ func (b *Batch) follow(c change[model.Instance]) {
 	}
 }
 
+// affectsServices reports whether the services of an instance have to follow its change. after is nil for a deletion.
+func affectsServices(before, after *model.Instance) bool {
+	return after == nil || before.Status != after.Status || before.NodeUID != after.NodeUID ||
+		pauseCode(before) != pauseCode(after)
+}
+
 // followed sets the status of a service to the one that follows from its instance. It returns the reason for the
 // transition, or "" when the status stays.
 func followed(s *model.Service, i *model.Instance) string {
@@ -174,6 +180,8 @@ func followed(s *model.Service, i *model.Instance) string {
 	case s.Status == model.ServiceRemoving, s.Status == model.ServiceUnknown:
 	case i.Status == model.Lost:
 		s.Status = model.ServiceLost
+	case i.Rescue && running:
+		s.Status = model.ServicePending
 	case i.Status == model.Running && running && (s.Status == model.ServicePending || s.Status == model.ServiceLost):
 		s.Status = model.ServiceDeploying
 	case i.Status != model.Running && running && i.Status != model.Unknown:
@@ -181,17 +189,26 @@ func followed(s *model.Service, i *model.Instance) string {
 	case i.Status != model.Running && !running:
 		s.Status = model.ServiceStopped
 	}
-	if s.Status == before {
+	isInterrupted := s.Status == model.ServicePending && s.StartedAt != nil
+	hasOtherCause := isInterrupted && s.ReasonCode() != pauseCode(i)
+	if s.Status == before && !hasOtherCause {
 		return ""
 	}
-	s.StatusReason = "its instance is " + string(i.Status)
+	reason := "its instance is " + string(i.Status)
+	if i.Rescue && i.Status == model.Running {
+		reason = "its instance is in rescue mode"
+	}
+	s.StatusReason = reason
 	if s.Status == model.ServiceDeploying {
 		s.StatusReason = ""
 	} else {
 		s.PID, s.CheckResults = nil, []model.CheckResult{}
 	}
 	s.Health, s.HealthReason = HealthOf(s), s.StatusReason
-	return "its instance is " + string(i.Status)
+	if isInterrupted {
+		s.SetReasonCode(pauseCode(i))
+	}
+	return reason
 }
 
 // HealthOf derives the health of a service from its status alone.

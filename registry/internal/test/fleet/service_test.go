@@ -300,9 +300,10 @@ func TestService_IsWhatItsInstanceLeavesIt(t *testing.T) {
 	if _, _, err := h.StopInstance(Ctx, h.TheInstance.ID); err != nil {
 		t.Fatal(err)
 	}
-	before := WantService(t, h, s.ID, model.ServicePending, model.HealthBad)
 	h.Tell(t, model.Running, Said(s, model.ServiceRunning, model.HealthOK))
+	WantService(t, h, s.ID, model.ServicePending, model.HealthBad)
 	h.Tell(t, model.Stopped, Said(s, model.ServiceRunning, model.HealthOK))
+	before := WantService(t, h, s.ID, model.ServicePending, model.HealthBad)
 	h.Tell(t, model.Stopped, Said(s, model.ServicePending, model.HealthBad))
 	if after := WantService(t, h, s.ID, model.ServicePending, model.HealthBad); after.Revision != before.Revision {
 		t.Errorf("it has changed: %+v, before %+v", after, before)

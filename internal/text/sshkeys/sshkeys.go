@@ -1,0 +1,40 @@
+package sshkeys
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golang.org/x/crypto/ssh"
+)
+
+// Parse returns the keys of a text, one for each line that is neither blank nor a comment. A text without a key is an
+// error.
+func Parse(text string) (keys []string, err error) {
+	if strings.Contains(text, "PRIVATE KEY-----") || strings.HasPrefix(text, "PuTTY-User-Key-File") {
+		return nil, errors.New("this is a private key; use the public one, whose file name ends with .pub")
+	}
+	for n, line := range strings.Split(text, "\n") {
+		line = strings.TrimSpace(strings.TrimPrefix(line, "\ufeff"))
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		if !isKey(line) {
+			return nil, fmt.Errorf("line %d is not a public ssh key, such as ssh-ed25519 AAAAC3… on one line", n+1)
+		}
+		keys = append(keys, line)
+	}
+	if len(keys) == 0 {
+		return nil, errors.New("it contains no public ssh key")
+	}
+	return keys, nil
+}
+
+func isKey(line string) bool {
+	key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(line))
+	if err != nil || strings.ContainsAny(line, "\r\x00") {
+		return false
+	}
+	return slices.Contains(strings.Fields(line), key.Type()) // sshd compares the type, which the parser may skip
+}

@@ -1,0 +1,48 @@
+package model
+
+import (
+	"cmp"
+	"time"
+)
+
+// UpdateInstanceInput has changes of an instance. A field with its zero value changes nothing.
+type UpdateInstanceInput struct {
+	ID           InstanceID     `json:"id"` // or its name
+	Type         InstanceType   `json:"type,omitempty"`
+	CPULimit     int            `json:"cpuLimit,omitempty"`   // percent of one core; replaces that of Type
+	MemLimitMB   int            `json:"memLimitMb,omitempty"` // replaces that of Type
+	SetLabels    Map            `json:"setLabels,omitempty"`
+	RemoveLabels []string       `json:"removeLabels,omitempty"`
+	Restart      RestartWhen    `json:"restart,omitempty"`
+	StopGrace    *time.Duration `json:"stopGrace,omitempty"`
+	Protected    *bool          `json:"protected,omitempty"`
+}
+
+// Validate refuses invalid settings.
+func (in *UpdateInstanceInput) Validate() error {
+	if err := CheckMap("setLabels", in.SetLabels); err != nil {
+		return err
+	}
+	for _, name := range in.RemoveLabels {
+		if _, isSet := in.SetLabels[name]; isSet {
+			return InvalidField("removeLabels", "the label %.80q is also being set; do one or the other", name)
+		}
+	}
+	size := LaunchInstanceInput{Type: cmp.Or(in.Type, Nano), CPULimit: in.CPULimit, MemLimitMB: in.MemLimitMB}
+	return first(size.validateSize(), checkLifeCycle(in.Restart, in.StopGrace))
+}
+
+// Restart returns the restart policy of the instance.
+func (i *Instance) Restart() RestartWhen { return cmp.Or(i.RestartWhen, RestartNever) }
+
+func checkLifeCycle(restart RestartWhen, stopGrace *time.Duration) error {
+	switch restart {
+	case "", RestartNever, RestartOnFailure, RestartAlways:
+	default:
+		return InvalidField("restart", "%.80q is no restart policy; use NEVER, ON_FAILURE or ALWAYS", restart)
+	}
+	if grace := valueOr(stopGrace, 0); grace < 0 || grace > MaxStopGrace {
+		return InvalidField("stopGrace", "%s is not between 0s and %s", grace, MaxStopGrace)
+	}
+	return nil
+}

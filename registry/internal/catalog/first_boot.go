@@ -1,0 +1,56 @@
+package catalog
+
+import (
+	"github.com/muster-cloud/muster/internal/text/sshkeys"
+	"github.com/muster-cloud/muster/internal/text/textfile"
+	"github.com/muster-cloud/muster/model"
+)
+
+// SealFirstBoot gives a new instance the ssh keys and the user data of its launch. It stores the user data like a secret.
+func SealFirstBoot(w *Writes, i *model.Instance, in *model.LaunchInstanceInput) error {
+	if i.FirstBoot == nil {
+		return nil
+	}
+	for n, text := range in.SSHKeys {
+		keys, err := sshkeys.Parse(text)
+		if err != nil {
+			return model.InvalidField("sshKeys", "key %d: %v", n+1, err)
+		}
+		if len(keys) > 1 {
+			return model.InvalidField("sshKeys", "element %d has several keys; give each its own", n+1)
+		}
+		i.FirstBoot.SSHKeys = append(i.FirstBoot.SSHKeys, keys[0])
+	}
+	if in.UserData == "" {
+		return nil
+	}
+	data, err := textfile.Decode([]byte(in.UserData))
+	if err != nil {
+		return model.InvalidField("userData", "%v", err)
+	}
+	i.FirstBoot.UserDataID, err = storeValue(w, "", data, "stored as the user data of "+string(i.ID))
+	return err
+}
+
+// checkBoots refuses ssh keys and user data that would have no effect. image is nil for a local image of a node.
+func checkBoots(i *model.Instance, in *model.LaunchInstanceInput, image *model.Image) error {
+	if i.FirstBoot == nil || mayBoot(in, image) {
+		return nil
+	}
+	field := "userData"
+	if len(in.SSHKeys) > 0 {
+		field = "sshKeys"
+	}
+	return model.InvalidField(field, "the instance would not boot systemd; launch a system image without a command, "+
+		"such as that of muster image build-debian")
+}
+
+func mayBoot(in *model.LaunchInstanceInput, image *model.Image) bool {
+	switch {
+	case image == nil:
+		return in.Image != model.DefaultImage && len(in.Command) == 0
+	case image.OCI != nil:
+		return model.IsSystemd(image.OCI.Config.Run(in.Entrypoint, in.Command))
+	}
+	return image.Boot && len(in.Command) == 0
+}

@@ -1,0 +1,148 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"reflect"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/claims"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// UpdateInstance changes settings of an instance, and restarts nothing.
+func UpdateInstance(ctx context.Context, r *Area, in model.UpdateInstanceInput) (*model.Instance, int64, error) {
+	if err := in.Validate(); err != nil {
+		return nil, 0, err
+	}
+	return r.changeInstance(ctx, in.ID, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
+		if err := checkUpdatable(v, i, in); err != nil {
+			return nil, err
+		}
+		next, err := withSettings(i, in)
+		if err != nil {
+			return nil, err
+		}
+		if err := r.resize(v, next, in); err != nil {
+			return nil, err
+		}
+		reason := "updated by " + model.PrincipalOf(ctx).Name
+		switch {
+		case reflect.DeepEqual(next, i.Clone()):
+			return i, nil
+		case in.StopGrace != nil && i.NodeUID != "":
+			w.Assign(next, reason)
+		default:
+			w.Instance(next, reason)
+		}
+		return next, nil
+	})
+}
+
+func checkUpdatable(v View, i *model.Instance, in model.UpdateInstanceInput) error {
+	if i.Status == model.Unknown {
+		return refused(i, "updated")
+	}
+	if i.Status == model.Terminated || i.Status == model.Terminating || core.EndsWithService(v, i.ID) {
+		return model.Errorf(model.Conflict, "instance %s is terminated, or about to be: launch a new one", i.ID)
+	}
+	features := model.Runtime{StopGrace: in.StopGrace}.RequiredFeatures()
+	return cmp.Or(checkStandalone(v, i), checkFeatures(v, i, features...))
+}
+
+// checkStandalone refuses an instance that an app or a job launches and replaces.
+func checkStandalone(v View, i *model.Instance) error {
+	if i.AppPath == "" && core.ReplicaIn(v, i) == nil && v.RunIn(i) == nil {
+		return nil
+	}
+	return model.Errorf(model.Conflict,
+		"instance %s belongs to an app or a job, which replaces it: change that app or job instead", i.ID)
+}
+
+// checkFeatures refuses a setting that the agent of an instance would ignore.
+func checkFeatures(v View, i *model.Instance, features ...string) error {
+	n := v.NodeByUID(i.NodeUID)
+	if n == nil {
+		return nil // placement checks a waiting instance
+	}
+	if reason := core.MissingFeature(n, features); reason != "" {
+		return model.Errorf(model.Conflict, "instance %s is on node %s, and %s", i.ID, n.ID, reason)
+	}
+	return nil
+}
+
+// CheckUnprotected returns CONFLICT for an instance that must not be terminated. i may be nil.
+func CheckUnprotected(i *model.Instance) error {
+	if i == nil || !i.Protected || i.Status == model.Terminated {
+		return nil
+	}
+	return model.Errorf(model.Conflict, "this would delete instance %s with its disk, and it is protected: "+
+		"to allow that, run muster instance update %[1]s --protected=false", i.ID)
+}
+
+// withSettings returns a clone with all changes but those of the size.
+func withSettings(i *model.Instance, in model.UpdateInstanceInput) (*model.Instance, error) {
+	next := i.Clone()
+	next.Labels = i.Labels.Edited(edits(model.LabelInput{Set: in.SetLabels, Remove: in.RemoveLabels}))
+	next.RestartWhen = cmp.Or(in.Restart, i.RestartWhen)
+	next.StopGrace = cmp.Or(in.StopGrace, i.StopGrace)
+	if in.Protected != nil {
+		next.Protected = *in.Protected
+	}
+	if !restartsByItself(next) {
+		cancelRestart(next)
+	}
+	return next, model.CheckMap("setLabels", next.Labels)
+}
+
+// resize gives a clone its new size, or notes that for its next start if it runs.
+func (r *Area) resize(v View, i *model.Instance, in model.UpdateInstanceInput) error {
+	present := model.InstanceTypeInfo{Type: i.Type, CPULimit: i.CPULimit, MemLimitMB: i.MemLimitMB}
+	planned := *cmp.Or(i.NextSize, &present)
+	preset, _ := in.Type.Info()
+	size := model.InstanceTypeInfo{
+		CPULimit:   cmp.Or(in.CPULimit, preset.CPULimit, planned.CPULimit),
+		MemLimitMB: cmp.Or(in.MemLimitMB, preset.MemLimitMB, planned.MemLimitMB),
+	}
+	size.Type = model.TypeFor(size.CPULimit, size.MemLimitMB)
+	if size == planned {
+		return nil
+	}
+	if err := r.checkRoom(v, v.AnyInstance(i.ID), size); err != nil {
+		return err
+	}
+	i.NextSize = &size
+	if size == present || i.HasEnded() || i.Status == model.Pending {
+		applyNextSize(i)
+	}
+	return nil
+}
+
+// checkRoom returns NO_CAPACITY if an instance would grow beyond what is free on its node.
+func (r *Area) checkRoom(v View, i *model.Instance, size model.InstanceTypeInfo) error {
+	n := v.NodeByUID(i.NodeUID)
+	if n == nil {
+		return nil
+	}
+	total, taken, kept := r.Opts.Scheduler.Total(n), r.taken(v, n, v.Allocation(n.UID)), claims.ReservedRoom(v, i)[n.UID]
+	cpu := total.CPUPercent - taken.CPUPercent - kept.CPUPercent
+	memory := total.MemoryMB - taken.MemoryMB - kept.MemoryMB
+	own := i.Reservation()
+	if i.Reserved {
+		cpu, memory = cpu+own.CPUPercent, memory+own.MemoryMB
+	}
+	cpu, memory = max(cpu, own.CPUPercent), max(memory, own.MemoryMB) // shrinking always works
+	if size.CPULimit <= cpu && size.MemLimitMB <= memory {
+		return nil
+	}
+	return model.Errorf(model.NoCapacity, "node %s can give instance %s at most %d %% of a core and %d MiB: "+
+		"choose a smaller size, or stop other instances there", n.ID, i.ID, cpu, memory)
+}
+
+// applyNextSize replaces the limits of a clone by those that it was waiting for.
+func applyNextSize(i *model.Instance) {
+	if size := i.NextSize; size != nil {
+		i.Type, i.CPULimit, i.MemLimitMB = size.Type, size.CPULimit, size.MemLimitMB
+		i.NextSize = nil
+	}
+}

@@ -1,0 +1,248 @@
+package fleet_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	. "github.com/muster-cloud/muster/registry/internal/test/fixture"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// guest is a running instance on a node with 1 GiB and all features.
+type guest struct {
+	*Host
+	t  *testing.T
+	id model.InstanceID
+}
+
+func withGuest(t *testing.T, restart model.RestartWhen, test func(*testing.T, guest)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := Open(t, Setup{})
+		in := NodeInput("n1", 4, 1024)
+		in.Features, in.Images = model.Features(), []string{"minimal", "debian"}
+		_, err := w.RegisterNode(Ctx, in)
+		WantCode(t, err, "")
+		i := w.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Restart: restart})
+		g := guest{&Host{World: w, TheNode: w.Node("n1"), TheInstance: i}, t, i.ID}
+		g.report(model.Running, "")
+		test(t, g)
+	})
+}
+
+func (g guest) report(status model.InstanceStatus, code model.ReasonCode) {
+	i, n, epoch := g.Instance(g.id), g.TheNode, g.ServerInfo().Epoch
+	g.Sequence++
+	_, _, err := g.ReportInstances(Ctx, model.ReportInstancesInput{
+		UID: n.UID, Incarnation: n.Incarnation, Sequence: g.Sequence, Epoch: epoch,
+		Instances: []model.InstanceReportInput{{
+			Machine: i.Machine, Epoch: epoch, ID: i.ID, Generation: i.Generation,
+			Status: status, Reason: string(code), ReasonCode: code,
+		}},
+	})
+	WantCode(g.t, err, "")
+}
+
+func (g guest) wait(seconds int) {
+	for range seconds {
+		time.Sleep(time.Second)
+		g.Beat(g.t, g.TheNode)
+	}
+}
+
+func (g guest) request(do func(context.Context, model.InstanceID) (*model.Instance, int64, error), want model.Code) {
+	g.t.Helper()
+	_, _, err := do(Ctx, g.id)
+	WantCode(g.t, err, want)
+}
+
+func (g guest) update(in model.UpdateInstanceInput, want model.Code) {
+	g.t.Helper()
+	in.ID = g.id
+	_, _, err := g.UpdateInstance(Ctx, in)
+	WantCode(g.t, err, want)
+}
+
+func (g guest) reservedMB() int { return g.View().Allocation(g.TheNode.UID).Held.MemoryMB }
+
+func TestInstanceRestart_FollowsItsPolicy(t *testing.T) {
+	for name, c := range map[string]struct {
+		policy    model.RestartWhen
+		end, want model.InstanceStatus
+		code      model.ReasonCode
+	}{
+		"a crash by default":     {"", model.Failed, model.Failed, model.BecauseExited},
+		"a reboot by default":    {"", model.Failed, model.Provisioning, model.BecauseRebooted},
+		"a crash, on failure":    {model.RestartOnFailure, model.Failed, model.Provisioning, model.BecauseExited},
+		"a poweroff, on failure": {model.RestartOnFailure, model.Stopped, model.Stopped, model.BecauseExited},
+		"a poweroff, always":     {model.RestartAlways, model.Stopped, model.Provisioning, model.BecauseExited},
+	} {
+		withGuest(t, c.policy, func(t *testing.T, g guest) {
+			g.report(c.end, c.code)
+			g.report(c.end, c.code)
+			Same(t, name+": reserved", c.want == model.Provisioning, g.reservedMB() > 0)
+			g.wait(3)
+			Same(t, name, c.want, g.Instance(g.id).Status)
+		})
+	}
+}
+
+func TestInstanceRestart_NeverUndoesAStop(t *testing.T) {
+	for name, stop := range map[string]func(guest){
+		"a stop":         func(g guest) { g.request(g.StopInstance, "") },
+		"another policy": func(g guest) { g.update(model.UpdateInstanceInput{Restart: model.RestartNever}, "") },
+		"the loss of its disk": func(g guest) {
+			g.Sequence++
+			g.Report(g.t, g.TheNode, g.Sequence, nil)
+		},
+		"a drain": func(g guest) {
+			_, _, err := g.DrainNode(Ctx, model.DrainNodeInput{ID: "n1", Deadline: new(time.Duration(0))})
+			WantCode(g.t, err, "")
+		},
+	} {
+		withGuest(t, model.RestartAlways, func(t *testing.T, g guest) {
+			g.report(model.Failed, model.BecauseExited)
+			stop(g)
+			g.wait(5)
+			g.report(model.Failed, model.BecauseExited)
+			Same(t, "generation and memory after "+name, "1 0", fmt.Sprint(g.Instance(g.id).Generation, g.reservedMB()))
+		})
+	}
+}
+
+func TestInstanceRestart_ALoopBacksOffAndIsCritical(t *testing.T) {
+	withGuest(t, "", func(t *testing.T, g guest) {
+		var got []string
+		for _, run := range []int{0, 0, 0, 0, 0, 0, 61} {
+			g.wait(run)
+			g.report(model.Failed, model.BecauseRebooted)
+			pause := time.Until(*g.Instance(g.id).RestartAt)
+			got = append(got, fmt.Sprintf("%s %s", pause, g.severity(string(g.id))))
+			g.wait(int(pause.Seconds()) + 2)
+			g.report(model.Running, "")
+		}
+		Same(t, "pauses", []string{"1s BUSY", "2s BUSY", "4s BUSY", "8s BUSY", "16s BUSY", "32s CRITICAL", "1s BUSY"}, got)
+	})
+}
+
+func TestUpdateInstance_ReservesAtOnceAndAppliesAtTheNextStart(t *testing.T) {
+	withGuest(t, "", func(t *testing.T, g guest) {
+		sizes := func() []int { return []int{g.Instance(g.id).MemLimitMB, g.reservedMB()} }
+		g.update(model.UpdateInstanceInput{MemLimitMB: 1025}, model.NoCapacity)
+		g.update(model.UpdateInstanceInput{MemLimitMB: 1024}, "")
+		Same(t, "before the restart", []int{128, 1024}, sizes())
+		g.request(g.RestartInstance, "")
+		g.update(model.UpdateInstanceInput{Type: model.Micro}, "")
+		Same(t, "while it still has the large size", []int{1024, 1024}, sizes())
+		waiting := g.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Queue: true})
+		RequireSameOnDisk(t, g.World)
+		g.request(g.RestartInstance, "")
+		WantStatus(t, g.World, waiting.ID, model.Provisioning)
+		Same(t, "after the restart", []int{256, 384}, sizes())
+	})
+}
+
+func TestUpdateInstance_Protection(t *testing.T) {
+	withGuest(t, "", func(t *testing.T, g guest) {
+		s := g.Deploy(t, func(in *model.DeployServiceInput) { in.InstanceID, in.Type = nil, new(model.Nano) })
+		g.id = s.InstanceID
+		g.update(model.UpdateInstanceInput{Protected: new(true)}, "")
+		g.request(g.TerminateInstance, model.Conflict)
+		_, _, err := g.RemoveService(Ctx, s.ID)
+		WantCode(t, err, model.Conflict)
+		_, _, err = g.RemoveNode(Ctx, "n1")
+		WantCode(t, err, "")
+		_, _, err = g.ForgetNode(Ctx, "n1")
+		WantCode(t, err, "")
+	})
+}
+
+func TestInstanceSettings_AreRefusedForOlderAgents(t *testing.T) {
+	h := NewHost(t, Setup{})
+	g := guest{h, t, h.TheInstance.ID}
+	g.request(g.RescueInstance, model.Conflict)
+	g.update(model.UpdateInstanceInput{StopGrace: new(time.Minute)}, model.Conflict)
+	g.update(model.UpdateInstanceInput{Type: model.Small, Restart: model.RestartAlways}, "")
+}
+
+func TestFirstBoot_IsCheckedAndKeptSecret(t *testing.T) {
+	withGuest(t, "", func(t *testing.T, g guest) {
+		for _, in := range []model.LaunchInstanceInput{
+			{Image: "debian", SSHKeys: []string{"ssh-ed25519 AAAA"}},
+			{Image: "debian", UserData: strings.Repeat("#", model.MaxUserDataBytes+1)},
+			{Image: "debian", UserData: "#!/bin/sh", Command: []string{"sh"}},
+			{Image: "minimal", UserData: "#!/bin/sh"},
+		} {
+			in.Type = model.Nano
+			_, _, err := g.LaunchInstance(Ctx, in)
+			WantCode(t, err, model.Invalid)
+		}
+		i := g.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "debian", UserData: "\ufeff#!/bin/sh\r\ns3cret"})
+		other := g.Join(t, "n2", 1, 1024)
+		g.wait(3)
+		data, _ := g.AssignedSecret(Ctx, g.TheNode.UID, 1, i.FirstBoot.UserDataID)
+		Same(t, "what its node gets", "#!/bin/sh\ns3cret", string(data))
+		WantCode(t, ErrOf(g.AssignedSecret(Ctx, other.UID, 1, i.FirstBoot.UserDataID)), model.NotFound)
+		logged, _ := json.Marshal(i)
+		Same(t, "in the change log", false, strings.Contains(string(logged), "s3cret"))
+	})
+}
+
+func (g guest) severity(id string) model.Severity {
+	why, err := g.Why(Ctx, id, false)
+	WantCode(g.t, err, "")
+	return why.Severity
+}
+
+func TestSeverity_OnlyFailuresAreCritical(t *testing.T) {
+	withGuest(t, "", func(t *testing.T, g guest) {
+		events := g.Follow(t, Ctx, &model.HealthFilter{All: true}, watch.Request{})
+		s := g.Deploy(t, nil)
+		last := map[string]model.Severity{}
+		want := func(step, severities string) {
+			t.Helper()
+			for _, e := range events() {
+				if e.Problem() == nil {
+					last[e.ObjectID] = *g.EventSeverity(Ctx, e)
+				}
+			}
+			Same(t, "events of "+step, severities, fmt.Sprintf("%s %s", last["i-1"], last["svc-1"]))
+			Same(t, "why after "+step, severities, fmt.Sprintf("%s %s", g.severity("i-1"), g.severity("svc-1")))
+		}
+		serve := func() {
+			g.report(model.Running, "")
+			g.Tell(t, model.Running, Said(s, model.ServiceRunning, model.HealthOK))
+		}
+		serve()
+		g.request(g.StopInstance, "")
+		want("a stop", "BUSY BUSY")
+		g.report(model.Stopped, model.BecauseStopped)
+		want("its end", "IDLE IDLE")
+		g.request(g.StartInstance, "")
+		want("a start", "BUSY BUSY")
+		g.report(model.Failed, model.BecauseStartFailed)
+		want("its failure", "CRITICAL CRITICAL")
+		g.request(g.RescueInstance, "")
+		serve()
+		want("a rescue", "IDLE IDLE")
+		g.request(g.RestartInstance, "")
+		serve()
+		want("a restart", "OK OK")
+		g.report(model.Failed, model.BecauseRebooted)
+		want("a reboot", "BUSY BUSY")
+		g.wait(3)
+		serve()
+		g.report(model.Stopped, model.BecauseExited)
+		want("an exit under a service", "IDLE CRITICAL")
+		_, _, err := g.DrainNode(Ctx, model.DrainNodeInput{ID: "n1"})
+		WantCode(t, err, "")
+		time.Sleep(time.Minute)
+		want("a silent node", "IDLE CRITICAL")
+		Same(t, "a drained node", "WARNING WARNING", fmt.Sprintf("%s %s", last[string(g.TheNode.UID)], g.severity("n1")))
+	})
+}

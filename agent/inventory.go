@@ -88,8 +88,16 @@ func (v *view) coming(p *place, doing step) *model.InstanceReportInput {
 			r.Reason = "waiting until its previous run has drained"
 		}
 	}
+	if r.Reason == "" && isKilled(p.newest()) {
+		r.Reason = "its previous run was " + killedReason
+	}
 	return r
 }
+
+const killedReason = "killed, because it did not stop within its stop grace"
+
+// isKilled reports whether a stop has killed a machine, which may be nil. The service of an idle one says that itself.
+func isKilled(m *driver.Status) bool { return m != nil && m.Overdue && !m.Spec.Idle }
 
 // nameOf returns the name that was given to an instance; empty: it has none, and its ID is used instead.
 func nameOf(name, id string) string {
@@ -121,6 +129,8 @@ func (v *view) report(p *place, m driver.Status, doing step) model.InstanceRepor
 		r.Status, r.PID, r.CapabilityMask = model.Running, &m.PID, m.Capabilities.Mask()
 		if doing.machine == s.Machine && (doing.verb == stop || doing.verb == remove) {
 			r.Status = model.Stopping
+		} else if m.Booting {
+			r.Status, r.Reason, r.ReasonCode = model.Provisioning, "booting", model.BecauseBooting
 		}
 	case m.State == driver.Preparing, v.revives(p, m):
 		r.Status = model.Provisioning
@@ -131,6 +141,8 @@ func (v *view) report(p *place, m driver.Status, doing step) model.InstanceRepor
 		switch {
 		case v.failed[s.Machine] != "":
 			r.Reason, r.ReasonCode = v.failed[s.Machine], ""
+		case isKilled(&m):
+			r.Status, r.Reason, r.ReasonCode = model.Stopped, killedReason, model.BecauseKilledAfterGrace
 		case asked || endCode(m) == model.BecauseStopped || m.ExitCode != nil && *m.ExitCode == 0:
 			r.Status = model.Stopped
 		}

@@ -158,6 +158,7 @@ func (a *Agent) choose(
 		s := step{verb: v, machine: machine, graceful: p.stopsFirst(machine)}
 		s.grace = p.stopGrace(a.o.Grace)
 		s.volumes = p.writableVolumes()
+		s.newDisk = len(p.machines) == 0
 		if v == launch || v == relaunch {
 			s.wanted, s.subnet, s.epoch = p.wanted, a.state.desired.Subnet, a.state.desired.Epoch
 		}
@@ -230,6 +231,9 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 	defer leave()
 	if !a.fillVolumes(ctx, s) {
 		return
+	}
+	if s.verb == stop { // it only waits, and a slow shutdown must not hold launches up
+		slots = make(chan struct{}, 1)
 	}
 	select {
 	case slots <- struct{}{}:
@@ -330,7 +334,7 @@ func specOf(s step) (driver.Spec, error) {
 		Command: w.Command, Env: w.Env, CPUPercent: w.CPULimit, MemoryMB: w.MemLimitMB,
 		Volumes: w.Volumes, DiskLimitMB: w.DiskLimitMB,
 		Entrypoint: w.Entrypoint, Idle: w.Idle, Capabilities: w.Capabilities, Lease: w.Lease,
-		Runtime: w.Runtime, Project: w.Project, App: w.App,
+		Runtime: w.Runtime, Project: w.Project, App: w.App, FirstBoot: w.FirstBoot, Rescue: w.Rescue,
 	}
 	if spec.Hostname == "" {
 		spec.Hostname = string(w.ID)

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
@@ -19,12 +20,13 @@ type secretSource interface {
 func (a *Agent) fetchSecrets(ctx context.Context, s step) bool {
 	host, mounts := a.o.Driver.(driver.Secrets)
 	server, serves := a.o.Registry.(secretSource)
-	if !mounts || !serves || s.wanted == nil || len(s.wanted.Runtime.SecretMounts()) == 0 {
+	needed := secretsOf(s)
+	if !mounts || !serves || len(needed) == 0 {
 		return true
 	}
 	return a.downloadFor(ctx, s, "fetching its secrets", func(ctx context.Context) (err error) {
 		values := map[string][]byte{}
-		for _, m := range s.wanted.Runtime.SecretMounts() {
+		for _, m := range needed {
 			if values[m.ID], err = a.fetchSecret(ctx, server, m.ID); err != nil {
 				return fmt.Errorf("fetch the secret %s: %w", m.Path, err)
 			}
@@ -32,6 +34,18 @@ func (a *Agent) fetchSecrets(ctx context.Context, s step) bool {
 		host.SetSecrets(s.machine, values)
 		return nil
 	})
+}
+
+// secretsOf returns the secrets that a step needs. Only a new disk needs the user data.
+func secretsOf(s step) []model.SecretMount {
+	if s.wanted == nil {
+		return nil
+	}
+	secrets := slices.Clone(s.wanted.Runtime.SecretMounts())
+	if first := s.wanted.FirstBoot; s.newDisk && first != nil && first.UserDataID != "" {
+		secrets = append(secrets, model.SecretMount{Path: "user-data", ID: first.UserDataID})
+	}
+	return secrets
 }
 
 // fetchSecret retries until the server answers, or ctx ends.

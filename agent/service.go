@@ -38,7 +38,7 @@ func (a *Agent) wantServices(machines []driver.Status) {
 	}
 	running := map[string]bool{}
 	for _, m := range machines {
-		running[m.Spec.Machine] = m.State == driver.Running
+		running[m.Spec.Machine] = m.State == driver.Running && !m.Booting && !m.Spec.Rescue
 	}
 	all := places(desired, machines)
 	wanted := make([]deploy.Machine, 0, len(desired.Instances))

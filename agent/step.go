@@ -38,6 +38,7 @@ type step struct {
 	wanted   *model.Assignment // launch, relaunch: the assignment
 	subnet   string            // launch: the subnet of the instance's address
 	epoch    string            // launch: the epoch of the assignment
+	newDisk  bool              // launch: no earlier generation has left a disk
 	graceful bool              // remove: stop the machine first
 	grace    time.Duration     // stop, remove: the time until the machine is killed
 	volumes  []string          // to which the machine can write
@@ -54,7 +55,11 @@ func (p *place) stopGrace(fallback time.Duration) time.Duration {
 	if p.wanted == nil {
 		return fallback
 	}
-	grace := p.wanted.Runtime.StopGraceOr(fallback)
+	grace := fallback
+	for _, m := range p.machines {
+		grace = max(grace, m.StopGrace)
+	}
+	grace = p.wanted.Runtime.StopGraceOr(grace)
 	for _, s := range p.wanted.Services {
 		grace = max(grace, s.Runtime.StopGraceOr(fallback))
 	}

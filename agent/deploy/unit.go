@@ -386,6 +386,9 @@ func ofProcess(p proc.Status) model.ServiceReportInput {
 	switch p.State {
 	case proc.Waiting:
 		r.Status, r.Health = model.ServiceRestarting, model.HealthBad
+		if p.ReasonCode == model.BecauseInstanceBusy { // the report of the instance will say whether that is a failure
+			r.Status, r.Health = model.ServiceDeploying, model.HealthUnknown
+		}
 	case proc.Stopping:
 		r.Status = model.ServiceStopping
 	case proc.Stopped:

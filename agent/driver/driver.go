@@ -64,6 +64,10 @@ type Spec struct {
 	Project string `json:"project,omitempty"`
 	// App is the name of a replica's app without the project; empty: it is no replica.
 	App string `json:"app,omitempty"`
+	// FirstBoot applies if the machine gets a new disk. It may be nil. The user data is passed like a secret.
+	FirstBoot *model.FirstBoot `json:"firstBoot,omitempty"`
+	// Rescue keeps the command and the init of the image from running.
+	Rescue bool `json:"rescue,omitempty"`
 }
 
 // Status describes a machine and its state.
@@ -87,6 +91,12 @@ type Status struct {
 	Graceful bool `json:"graceful,omitempty"`
 	// ReasonCode is the code of Reason. A driver that leaves it empty has to use the sentences of package nspawn.
 	ReasonCode model.ReasonCode `json:"reasonCode,omitempty"`
+	// Booting reports that the systemd of a Running machine has not completed the boot. Watch sends its end.
+	Booting bool `json:"booting,omitempty"`
+	// StopGrace is the least time that the machine should get to stop, unless its owner has chosen one.
+	StopGrace time.Duration `json:"stopGrace,omitempty"`
+	// Overdue reports that Stop has killed the machine after its grace period.
+	Overdue bool `json:"overdue,omitempty"`
 }
 
 // OutputLimit is the maximum size of the Output of a Status or ProcessStatus, in bytes. Of longer output, only the end

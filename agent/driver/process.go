@@ -184,6 +184,10 @@ type ExecSpec struct {
 	Window   *Window  // size of the terminal, whose output goes to Streams.Stdout; nil: no terminal
 	Tools    bool     // add a busybox at the end of PATH
 	TreeOnly []string // as in ProcessSpec
+	// Setuid lets set-user-id programs such as sudo gain privileges, if the machine allows that.
+	Setuid bool
+	// CreatesDir creates Dir if it is missing, as for a process.
+	CreatesDir bool
 }
 
 // Validate returns an INVALID error that names the field, if no driver could run the command.

@@ -14,7 +14,7 @@ func (d *Driver) planCapabilities(r *machine.Record) error {
 		return model.Errorf(model.Forbidden, "this node allows no instance the capability %s: launch it on another "+
 			"node, or change --drop-capability of the agent", strings.Join(refused.Names(), ", "))
 	}
-	if r.Init == nil {
+	if !r.IsContainer() {
 		r.Dropped = d.opts.DropCapabilities
 	} else {
 		r.Init.Keep = (model.DefaultCapabilities | added) &^ d.opts.DropCapabilities

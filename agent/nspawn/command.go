@@ -1,18 +1,39 @@
 package nspawn
 
 import (
-	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/model"
 )
 
-// planPayload records what runs in a machine.
+// planPayload records what runs in a machine. Its process 1 is systemd if it boots, and otherwise muster-init.
 func planPayload(r *machine.Record, img image.Image) {
 	if img.OCI == nil {
-		r.Command, r.Boot = payload(r.Spec, img)
-		return
+		planSystemImage(r, img)
+	} else {
+		planContainerImage(r, img)
 	}
+	if r.Spec.Rescue {
+		r.Command, r.Boot = nil, false
+	}
+	if !r.Boot && r.Init == nil {
+		r.Init = &machine.InitPlan{System: true}
+	}
+}
+
+// planSystemImage chooses the command of the specification, else the image's init, else none.
+func planSystemImage(r *machine.Record, img image.Image) {
+	switch {
+	case len(r.Spec.Command) > 0:
+		r.Command = r.Spec.Command
+	case img.Boot:
+		r.Boot = true
+	case img.Init != "":
+		r.Command = []string{img.Init}
+	}
+}
+
+func planContainerImage(r *machine.Record, img image.Image) {
 	c := &img.OCI.Config
 	r.Lower, r.Command = img.Lower, c.Run(r.Spec.Entrypoint, r.Spec.Command)
 	if r.Boot = img.Boot && model.IsSystemd(r.Command); r.Boot {
@@ -23,17 +44,4 @@ func planPayload(r *machine.Record, img image.Image) {
 	if r.Spec.Idle {
 		r.Command = nil
 	}
-}
-
-// payload returns the command to run: that of the specification, else the image's init, else idle.
-func payload(spec driver.Spec, img image.Image) (command []string, boot bool) {
-	switch {
-	case len(spec.Command) > 0:
-		return spec.Command, false
-	case img.Boot:
-		return nil, true
-	case img.Init != "":
-		return []string{img.Init}, false
-	}
-	return idle(machine.Rootfs(img.Path)), false
 }

@@ -1,6 +1,7 @@
 package nspawn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/model"
 )
 
 // claim creates the files of a new machine. It fails if the machine exists, or if a live machine has the disk. It
@@ -59,7 +61,7 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (m
 		Root:         img.Path,
 		Disk:         filepath.Join(d.opts.StateDir, "disks", spec.Disk),
 		Limits:       cgroup.Limits{CPUPercent: spec.CPUPercent, MemoryMB: spec.MemoryMB, Processes: d.opts.Processes},
-		StartTimeout: d.opts.StartTimeout,
+		StartTimeout: cmp.Or(d.opts.StartTimeout, 30*time.Second),
 		HostBoot:     boot,
 		Gated:        true,
 	}
@@ -88,12 +90,11 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (m
 	if err := d.planSettings(&r); err != nil {
 		return machine.Record{}, err
 	}
-	if r.StartTimeout == 0 {
-		r.StartTimeout = 30 * time.Second
-		if r.Boot {
-			r.StartTimeout = 2 * time.Minute
-		}
+	if spec.FirstBoot != nil && !r.Boot && !spec.Rescue {
+		return machine.Record{}, model.Errorf(model.Invalid,
+			"the image %s does not boot systemd, so it takes no ssh keys or user data", spec.Image)
 	}
+	r.Standalone = machine.Exists(filepath.Join(r.Disk, machine.StandaloneFile))
 	return r, d.launcher(ctx).place(ctx, &r)
 }
 
@@ -104,6 +105,9 @@ func (d *Driver) put(m machine.Machine, r machine.Record, fresh bool) (*os.File,
 			return nil, err
 		}
 		if err := markUnowned(r.Disk); err != nil {
+			return nil, err
+		}
+		if err := d.describeNewDisk(&r); err != nil {
 			return nil, err
 		}
 	}

@@ -127,6 +127,9 @@ func (d *Driver) Mend(ctx context.Context, spec driver.Spec) error {
 	if before, err := launchedBeforeBoot(m); err == nil && before {
 		r.HostBoot = "" // the ID of that earlier boot is lost
 	}
+	if !r.IsContainer() && !machine.Exists(m.Path(machine.InitSocket)) { // an older agent has started it
+		r.Init = nil
+	}
 	if err := m.Write("machine.json", r); err != nil {
 		return err
 	}

@@ -33,14 +33,13 @@
 // namespaces and limits of the machine, and no privilege that the machine's process 1 lacks. Decision record 0015 has
 // the reasons.
 //
-// Process 1 of a machine from an OCI image is muster-init, unless the image boots. It starts the entrypoint, services
-// and commands for their supervisors, and has Docker's default capabilities; see decision record 0049.
+// Process 1 of a machine is muster-init, unless the image boots systemd. It starts the entrypoint, services and
+// commands for their supervisors. In a container, it has Docker's default capabilities; see decision record 0049.
 //
 // Not guaranteed: a limit on what a payload writes to a volume, or to a disk without a limit; user namespaces. Root
 // inside a machine is root outside, without the capabilities that systemd-nspawn drops.
 //
-// Users of the host cannot read the environment of a payload, unless a value has a line break: then the environment is
-// on the command line of systemd-nspawn, which they can read.
+// Users of the host cannot read the environment of a payload: no value is on a command line.
 //
 // Only one driver process may use a state directory at a time.
 package nspawn

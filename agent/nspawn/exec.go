@@ -34,6 +34,7 @@ func (d *Driver) Exec(ctx context.Context, spec driver.ExecSpec, streams driver.
 		Group:  groupFor(r, "exec-"+rand.Text()),
 		Window: spec.Window,
 	}
+	o.Setuid, o.CreatesDir = spec.Setuid, spec.CreatesDir
 	if spec.Window != nil { // programs on a terminal need TERM
 		o.Env = map[string]string{"TERM": "xterm"}
 		maps.Copy(o.Env, spec.Env)

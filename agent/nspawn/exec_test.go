@@ -147,7 +147,9 @@ func TestExec_GivenUp(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			exit, err := d.Exec(ctx, shell(m.Spec.Machine, script), driver.Streams{Stdin: neverRead(t), Stdout: writer(func(text []byte) (int, error) {
+			spec := shell(m.Spec.Machine, script)
+			spec.Tools = c.want == nil // such a command has a supervisor of its own
+			exit, err := d.Exec(ctx, spec, driver.Streams{Stdin: neverRead(t), Stdout: writer(func(text []byte) (int, error) {
 				c.end(cancel)
 				if errors.Is(c.want, refused) {
 					return 0, refused

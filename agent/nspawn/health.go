@@ -13,7 +13,8 @@ import (
 
 // Problems implements driver.Health.
 func (d *Driver) Problems(ctx context.Context) []model.NodeConditionInput {
-	return slices.Concat(d.diskProblems(), d.mountProblems(), d.memoryProblems(ctx), unitProblems(), d.net.Problems())
+	return slices.Concat(d.diskProblems(), d.mountProblems(), d.memoryProblems(ctx), unitProblems(), d.net.Problems(),
+		d.slowBoots(ctx))
 }
 
 const (
@@ -41,34 +42,46 @@ func (d *Driver) FailedUnits(ctx context.Context) (found []model.NodeConditionIn
 	return found
 }
 
-// failedUnits asks the systemd of a machine for the names of its failed units. No answer counts as none.
+// failedUnits returns the names of the failed units of a machine.
 func (d *Driver) failedUnits(ctx context.Context, name string) (failed []string) {
-	ctx, cancel := context.WithTimeout(ctx, unitsWait)
-	defer cancel()
-	out := &firstBytes{most: 16 << 10}
-	command := []string{"systemctl", "list-units", "--state=failed", "--plain", "--no-legend", "--no-pager", "--full"}
-	exit, err := d.Exec(ctx, driver.ExecSpec{Machine: name, Command: command, User: "0"}, driver.Streams{Stdout: out})
-	if err != nil || exit.Code != 0 {
-		return nil
-	}
-	for line := range strings.Lines(out.String()) {
-		if fields := strings.Fields(line); len(fields) >= 3 && fields[2] == "failed" {
-			failed = append(failed, model.Printable(fields[0], 100))
+	for _, unit := range d.querySystemd(ctx, name, "list-units", "--state=failed") {
+		if len(unit) >= 3 && unit[2] == "failed" {
+			failed = append(failed, model.Printable(unit[0], 100))
 		}
 	}
 	return failed
 }
 
-// named lists the first units in words.
+// querySystemd runs systemctl in a machine, and returns the words of each line. No answer counts as no lines.
+func (d *Driver) querySystemd(ctx context.Context, name string, args ...string) (rows [][]string) {
+	ctx, cancel := context.WithTimeout(ctx, unitsWait)
+	defer cancel()
+	out := &firstBytes{most: 16 << 10}
+	command := append([]string{"systemctl", "--plain", "--no-legend", "--no-pager", "--full"}, args...)
+	exit, err := d.Exec(ctx, driver.ExecSpec{Machine: name, Command: command, User: "0"}, driver.Streams{Stdout: out})
+	if err != nil || exit.Code != 0 {
+		return nil
+	}
+	for line := range strings.Lines(out.String()) {
+		rows = append(rows, strings.Fields(line))
+	}
+	return rows
+}
+
+// listUnits lists the first units in words.
+func listUnits(units []string) string {
+	if len(units) > unitsNamed {
+		return strings.Join(units[:unitsNamed], ", ") + " and others"
+	}
+	return strings.Join(units, ", ")
+}
+
+// named says which units have failed.
 func named(failed []string) string {
-	text := strings.Join(failed[:min(len(failed), unitsNamed)], ", ")
-	if len(failed) > unitsNamed {
-		text += " and others"
-	}
 	if len(failed) == 1 {
-		return text + " has failed"
+		return failed[0] + " has failed"
 	}
-	return text + " have failed"
+	return listUnits(failed) + " have failed"
 }
 
 // firstBytes is a writer that retains the first most bytes and drops the rest.

@@ -105,7 +105,7 @@ func TestLimits_MemoryAndProcessesBind(t *testing.T) {
 		"within the memory": {"dd if=/dev/zero of=/dev/null bs=60M count=1 && echo fine", "exited with status 0", "fine", false},
 		"beyond the memory": {"dd if=/dev/zero of=/dev/null bs=200M count=1", "out of memory", "", true},
 		"a child beyond it": {"dd if=/dev/zero of=/dev/null bs=200M count=1; echo goes on", "exited with status 0", "goes on", true},
-		"a tmpfs beyond it": {"dd if=/dev/zero of=/dev/shm/x bs=1M count=200; sleep 60", "out of memory", "", true},
+		"a tmpfs beyond it": {"exec dd if=/dev/zero of=/dev/shm/x bs=1M count=200", "out of memory", "", true},
 		"too many processes": {
 			"i=0; while [ $i -lt 400 ]; do sleep 60 & i=$((i+1)); done", "exited with status 2", "can't fork", false,
 		},

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/supervisor"
 	"github.com/muster-cloud/muster/model"
@@ -105,7 +106,9 @@ func observe(m machine.Machine) (s driver.Status, lost bool, err error) {
 	s = driver.Status{Spec: r.Spec, State: driver.Preparing, Started: p.Started, Damage: damage}
 	if p.Running {
 		s.State, s.PID = driver.Running, p.Leader.PID
-		s.Capabilities, s.Graceful = p.Capabilities, r.Lower != ""
+		leavesData := r.Boot && len(r.Binds) > 0
+		s.Capabilities, s.Graceful = p.Capabilities, r.Lower != "" || leavesData
+		s.Booting, s.StopGrace = r.Boot && m.Has(shim.BootingFile), r.StopGraceOr(0)
 	}
 	if held {
 		err := progressDamage(m)
@@ -124,6 +127,10 @@ func observe(m machine.Machine) (s driver.Status, lost bool, err error) {
 	s.State, s.PID, s.ExitCode = driver.Exited, 0, e.Code
 	s.Reason, s.OOM, s.Cut, s.Ended = e.Reason, e.OOM, e.Cut, e.Ended
 	s.ReasonCode = e.ReasonCode
+	s.Booting, s.Overdue = false, m.Has(machine.OverdueFile)
+	if hasRebooted(r, e) {
+		s.Reason, s.ReasonCode = "it has shut down for a reboot", model.BecauseRebooted
+	}
 	s.Output, err = m.Output()
 	return s, !m.Released() || m.Unsaved(), err
 }

@@ -28,7 +28,7 @@ type Options struct {
 	Self         string        // binary with the hidden command `shim`; default: this one
 	Processes    int           // limit of processes and threads in a machine; default 4096
 	Parallel     int           // limit of concurrent launches; default 2 per core
-	StartTimeout time.Duration // time for a payload to start; default 30 s, for a booted image 2 min
+	StartTimeout time.Duration // time for a payload to start; default 30 s. A boot has no limit
 	AppLogs      applog.Limits // of the output of apps; default 100 MiB an app, 1 GiB in all, 7 days
 	HostPaths    []string      // absolute, clean paths that machines may mount, with everything below; default none
 	// DropCapabilities are capabilities that no machine gets; default: none.

@@ -22,7 +22,7 @@ func TestPayload_EnvironmentIsSecret(t *testing.T) {
 	h := newHost(t)
 	d := h.open()
 	spec := h.spec("a", "sleep 60")
-	spec.Env = map[string]string{"TOKEN": "s3cr3t-" + h.prefix, "LD_PRELOAD": "/nosuch.so"}
+	spec.Env = map[string]string{"TOKEN": "s3cr3t-" + h.prefix, "LD_PRELOAD": "/nosuch.so", "KEY": "two\ns3cr3t lines"}
 	m := run(t, d, spec)
 	for _, pid := range processes(h.prefix) {
 		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
@@ -52,9 +52,11 @@ func TestPayload_EnvironmentIsSecret(t *testing.T) {
 // payloadOf returns the child of a machine's process 1.
 func payloadOf(t *testing.T, leader int) int {
 	t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", leader, leader))
-	if err != nil {
-		t.Fatal(err)
+	var text []byte
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", leader))
+	for _, file := range threads {
+		children, _ := os.ReadFile(file)
+		text = append(text, children...)
 	}
 	child, err := strconv.Atoi(strings.Fields(string(text))[0])
 	if err != nil {
@@ -107,7 +109,11 @@ func TestPayload_BootsSystemd(t *testing.T) {
 	h.shell(t, "images/debian", "echo builder >etc/hostname")
 	spec := h.spec("a", "")
 	spec.Image, spec.Command, spec.CPUPercent, spec.MemoryMB = "debian", nil, 200, 1024
-	m := run(t, d, spec)
+	spec.Env = map[string]string{"KEY": "two\nlines"}
+	spec.FirstBoot = &model.FirstBoot{UserDataID: "script"}
+	d.SetSecrets(spec.Machine, map[string][]byte{"script": []byte(blockingUserData)})
+	run(t, d, spec)
+	m := completeFirstBoot(t, d, spec.Machine)
 	if comm, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", m.PID)); err != nil || string(comm) != "systemd\n" {
 		t.Errorf("process 1 is %q, %v", comm, err)
 	}
@@ -115,10 +121,13 @@ func TestPayload_BootsSystemd(t *testing.T) {
 		t.Errorf("a command in it says %q", got)
 	}
 	p := startProcess(t, d, processSpec(spec.Machine, "exec sleep 600"))
-	for _, name := range []string{"CapBnd", "NoNewPrivs", "Seccomp"} {
+	for _, name := range []string{"CapBnd", "Seccomp"} {
 		if got, want := field(t, p.PID, name), field(t, m.PID, name); got != want {
 			t.Errorf("a process's %s is %s, that of its systemd %s", name, got, want)
 		}
+	}
+	if service, init := field(t, p.PID, "NoNewPrivs"), field(t, m.PID, "NoNewPrivs"); service != "1" || init != "0" {
+		t.Errorf("NoNewPrivs is %s for a service and %s for systemd", service, init)
 	}
 	if found := d.FailedUnits(t.Context()); len(found) != 0 {
 		t.Errorf("its systemd is said to have %+v", found)
@@ -134,6 +143,7 @@ func TestPayload_BootsSystemd(t *testing.T) {
 	if !strings.Contains(stopped.Output, "Power") {
 		t.Errorf("its console ends with %q, want systemd's words", stopped.Output)
 	}
+	rebootAndRescue(t, h, d, spec)
 	remove(t, d)
 }
 

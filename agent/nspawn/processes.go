@@ -80,7 +80,7 @@ func (d *Driver) planService(
 		return machine.ServiceRecord{}, machine.Order{}, err
 	}
 	o := machine.Order{Command: spec.Command, Env: spec.Env, User: spec.User, Dir: spec.Dir}
-	o.Kind, o.StopSignal = pid1.Service, spec.StopSignal
+	o.Kind, o.StopSignal, o.CreatesDir = pid1.Service, spec.StopSignal, true
 	return machine.ServiceRecord{
 		Spec:      spec,
 		Leader:    p.Leader,

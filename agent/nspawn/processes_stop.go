@@ -86,7 +86,7 @@ func (d *Driver) signalService(ctx context.Context, at machine.Machine, sig unix
 		}
 		// To its process group: a shell that waits for a program would not forward the signal.
 		target := -s.Main.PID
-		if machine.Exists(d.machine(machine.RefOf(at.Name).Machine).Path(machine.InitSocket)) {
+		if isContainer(d.machine(machine.RefOf(at.Name).Machine)) {
 			target = pid1.StopTarget(s.Main.PID, sig)
 		}
 		// Without the record, its children are killed as soon as it has ended.
@@ -135,4 +135,13 @@ func (d *Driver) killService(ctx context.Context, at machine.Machine) error {
 			return errors.Join(s.Supervisor.Signal(unix.SIGKILL), d.awaitEnd(ctx, at))
 		}
 	}
+}
+
+// isContainer is Record.IsContainer, with a guess for a damaged record.
+func isContainer(m machine.Machine) bool {
+	r, err := m.Record()
+	if err != nil {
+		return machine.Exists(m.Path(machine.InitSocket))
+	}
+	return r.IsContainer()
 }

@@ -86,10 +86,27 @@ func findProgress(m machine.Machine, r machine.Record) (p machine.Progress, err 
 	p.Capabilities = r.OfPrograms(machine.CapabilitiesOf(p.Leader))
 	if !runSameProgram(p.Leader, p.Nspawn) { // it is systemd or muster-init
 		p.Running = true
+		if r.Init != nil && len(r.Command) > 0 {
+			p.Payload = firstChild(p.Leader, pids)
+		}
 		return p, nil
 	}
 	p.Payload, p.Running = p.FindPayload()
 	return p, nil
+}
+
+// firstChild returns the oldest child of a process among some others.
+func firstChild(parent machine.Process, pids []int) (first machine.Process) {
+	for _, pid := range pids {
+		p, err := shim.Identify(pid)
+		if err != nil || machine.StatusField(pid, "PPid") != strconv.Itoa(parent.PID) {
+			continue
+		}
+		if first.PID == 0 || p.Start < first.Start {
+			first = p
+		}
+	}
+	return first
 }
 
 // runSameProgram reports whether two processes run the same program. It is true if one has ended.

@@ -76,7 +76,7 @@ func (d *Driver) renew(
 	}
 	err = errors.Join(m.Write("machine.json", r), m.Reserve())
 	m.ReportStep(failpoint.RelaunchRecord)
-	for _, file := range []string{"state.json", resolversFile, "stopping", "released", "exit.json"} {
+	for _, file := range []string{"state.json", resolversFile, "stopping", machine.OverdueFile, "released", "exit.json"} {
 		if err != nil {
 			break
 		}

@@ -19,7 +19,7 @@ func (d *Driver) planSettings(r *machine.Record) (err error) {
 	if s.PidsLimit != nil {
 		r.Limits.Processes = max(r.Limits.Processes, *s.PidsLimit+ownProcesses)
 	}
-	if names := s.ContainerOnly(); r.Init == nil && len(names) > 0 {
+	if names := s.ContainerOnly(); !r.IsContainer() && len(names) > 0 {
 		return model.Errorf(model.Invalid, "the image %s is a file tree or boots systemd: leave out %s, "+
 			"or use a container image", r.Spec.Image, strings.Join(names, ", "))
 	}

@@ -143,7 +143,7 @@ func runShutdown(stateDir string) error {
 	plan.Needs.StopAll(stops)
 	var machines sync.WaitGroup
 	for _, r := range records {
-		machines.Go(func() { d.shutDownMachine(ctx, r, max(stopTimeout, r.Spec.Runtime.StopGraceOr(plan.Grace))) })
+		machines.Go(func() { d.shutDownMachine(ctx, r, max(stopTimeout, r.StopGraceOr(plan.Grace))) })
 	}
 	machines.Wait()
 	return err

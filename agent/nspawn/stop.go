@@ -14,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/agent/internal/shim"
 	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
 )
 
@@ -70,6 +71,7 @@ func (d *Driver) stop(ctx context.Context, m machine.Machine, grace time.Duratio
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	_ = m.Mark(machine.OverdueFile) // only the reason depends on it
 	m.ReportStep(failpoint.StopLate)
 	lock, err := d.seize(ctx, m, r)
 	if err != nil {
@@ -102,8 +104,16 @@ func (d *Driver) ask(ctx context.Context, m machine.Machine, r machine.Record) e
 		if err != nil {
 			return false, nil // it has not begun
 		}
+		if !p.Running || !isListening(m, r, p) {
+			return false, nil
+		}
 		return machine.Terminate(r, p.Leader)
 	})
+}
+
+// isListening is false in the first moments of a boot, when the signal to stop would be lost.
+func isListening(m machine.Machine, r machine.Record, p machine.Progress) bool {
+	return !r.Boot || !m.Has(shim.BootingFile) || machine.ExpectsSignal(p.Leader, r.StopSignal())
 }
 
 // awaitEnd waits until the machine's lock is free.

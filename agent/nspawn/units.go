@@ -171,7 +171,7 @@ func unitProperties(r machine.Record) []systemd.Property {
 		systemd.PropType("notify"),
 		systemdconn.Property("NotifyAccess", "all"),
 		systemdconn.Property("TimeoutStartUSec", micros(r.StartTimeout+time.Minute)), // the supervisor times out first
-		systemdconn.Property("TimeoutStopUSec", micros(max(stopTimeout, r.Spec.Runtime.StopGraceOr(0)+5*time.Second))),
+		systemdconn.Property("TimeoutStopUSec", micros(max(stopTimeout, r.StopGraceOr(0)+5*time.Second))),
 		systemdconn.Property("KillMode", "mixed"), // only the supervisor gets SIGTERM, and it stops the payload
 		systemdconn.Property("CollectMode", "inactive-or-failed"),
 		systemdconn.Property("Delegate", true),

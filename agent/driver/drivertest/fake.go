@@ -139,7 +139,7 @@ func newMachine(spec driver.Spec, disk *Disk) *machine {
 func (h *Host) startLocked(m *machine) {
 	m.status.Started = time.Now()
 	word := "idle"
-	if len(m.status.Spec.Command) > 0 {
+	if len(m.status.Spec.Command) > 0 && !m.status.Spec.Rescue {
 		word = m.status.Spec.Command[0]
 	}
 	program, ok := h.programs[word]

@@ -1,4 +1,4 @@
-// Package pid1 is the protocol between supervisors and muster-init, which is process 1 of instances from OCI images.
+// Package pid1 is the protocol between supervisors and muster-init, which is process 1 of instances that do not boot.
 // The program is in init, and its committed binaries are in program.
 //
 // muster-init accepts connections on the SEQPACKET socket that is its standard input. One connection starts one

@@ -13,12 +13,17 @@ const (
 	Dir        = "/run/muster-init"
 	Program    = Dir + "/muster-init"
 	PolicyFile = Dir + "/policy"
+	// BootFile has the Order for Boot.
+	BootFile = Dir + "/boot"
 	// Staging is an empty directory on which a new /proc is prepared.
 	Staging = Dir + "/proc"
 )
 
 // Setup is the argument with which muster-init applies the policy to itself.
 const Setup = "setup"
+
+// Boot is the argument with which muster-init replaces itself by the systemd of an image.
+const Boot = "boot"
 
 // Stop is the signal that stops an instance, SIGRTMIN+4 as for systemd. SIGTERM is only forwarded: after `kill 1` in an
 // instance, its service ends and is restarted.

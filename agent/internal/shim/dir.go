@@ -13,6 +13,7 @@ const UnsavedRoot = "/run/muster-agent/unsaved"
 // Files in a Dir.
 const (
 	StopFile    = "stop.json"    // has a StopOrder
+	BootingFile = "booting"      // exists until the systemd of a machine has completed the boot
 	OutcomeFile = "outcome.json" // has an Outcome until the end is recorded
 )
 

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"os/signal"
+	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -18,7 +20,7 @@ func watchMachine(p Plan) (o Outcome) {
 	stopSignals := runUntilStopped(func(quit <-chan struct{}) { o.Terminated = handleSignals(p, terms, quit) })
 	if nspawn, _ := p.Main.Open(); nspawn >= 0 { // if waiting fails, it counts as ended
 		for awaitReadable(-1, FD(nspawn), p.Notices) != FD(nspawn) {
-			_, _ = unix.Read(p.Notices.number(), make([]byte, 1))
+			readNotice(p)
 		}
 	}
 	if p.Child {
@@ -35,6 +37,20 @@ func watchMachine(p Plan) (o Outcome) {
 		o.OfNspawn = o.Status != nil
 	}
 	return o
+}
+
+// readNotice reads a message of systemd-nspawn, and tells the agent if the boot is complete.
+func readNotice(p Plan) {
+	message := make([]byte, 256)
+	n, _ := unix.Read(p.Notices.number(), message)
+	if !slices.Contains(strings.Split(string(message[:max(n, 0)]), "\n"), "READY=1") {
+		return
+	}
+	_ = os.Remove(p.Dir.path(BootingFile))
+	_ = os.Remove(UnsavedRoot + p.Dir.path(BootingFile))
+	if lock, err := os.OpenFile(p.Lock, os.O_WRONLY, 0); err == nil { // else the next heartbeat finds out
+		_ = lock.Close() // the agent watches for that
+	}
 }
 
 // handleSignals stops the payload at SIGTERM, and ends a pause that the agent has not ended in time.

@@ -54,7 +54,8 @@ type Plan struct {
 	// Of a machine.
 	Leader     Process
 	StopSignal unix.Signal   // see Terminate
-	Notices    FD            // socket for messages of systemd-nspawn, which are dropped
+	Notices    FD            // socket for messages of systemd-nspawn
+	Lock       string        // path of its lock file
 	Lease      time.Duration // 0: none
 	LeaseEnd   Deadline
 	PauseEnd   Deadline

@@ -194,7 +194,7 @@ func (v *town) badOnesFail(t *testing.T) {
 		"a file":               {func(in *model.DeployServiceInput) { in.DeployURL = "file:///etc/passwd" }, []string{"--allow-host-path /etc"}},
 		"no command":           {runs("nosuch"), []string{`there is no program "nosuch" in the instance`}},
 		"no user":              {func(in *model.DeployServiceInput) { in.User = "ghost" }, []string{`there is no user "ghost" in the instance`}},
-		"no dir":               {func(in *model.DeployServiceInput) { in.Dir = "/nosuch" }, []string{`there is no directory "/nosuch" in the instance`}},
+		"no dir":               {func(in *model.DeployServiceInput) { in.Dir = "/etc/hosts" }, []string{`there is no directory "/etc/hosts" in the instance`}},
 		"soon":                 {runs("sh", "-c", "sleep 0.05; echo last words; exit 3"), []string{"exited with status 3", "last words"}},
 		"a port that is taken": {runs("httpd", "-f", "-p", "8080"), []string{"exited with status 1", "ddress already in use"}},
 	}

@@ -36,7 +36,7 @@ func (c *cluster) look() {
 		var held model.Capacity
 		for i := range v.InstancesOn(n.UID) {
 			if i.Reserved {
-				held.CPUPercent, held.MemoryMB, held.Instances = held.CPUPercent+i.CPULimit, held.MemoryMB+i.MemLimitMB, held.Instances+1
+				held.CPUPercent, held.MemoryMB, held.Instances = held.CPUPercent+i.Reservation().CPUPercent, held.MemoryMB+i.Reservation().MemoryMB, held.Instances+1
 			}
 		}
 		got := *l.Allocated(n)
@@ -174,7 +174,7 @@ func (c *cluster) judgeInstance(v registry.View, i *model.Instance) {
 	if i.TerminatedAt != nil && c.now().Sub(*i.TerminatedAt) > terminatedTTL+time.Minute {
 		c.fault("%s was terminated at %s and is still remembered", i.ID, i.TerminatedAt)
 	}
-	if i.Reserved != (i.Status == model.Running) {
+	if i.Reserved != (i.Status == model.Running || i.RestartAt != nil) {
 		c.fault("%s is %s, and that it is reserved is %t", i.ID, i.Status, i.Reserved)
 	}
 }

@@ -26,7 +26,7 @@ const (
 
 const (
 	accessMutations   = "openProject closeProject allowProject isolateProject"
-	instanceMutations = "launchInstance startInstance stopInstance restartInstance terminateInstance"
+	instanceMutations = "launchInstance startInstance stopInstance restartInstance updateInstance terminateInstance"
 	serviceMutations  = "deployService startService stopService restartService removeService"
 	appMutations      = "deployApp scaleApp rollbackApp restartApp pauseRollout resumeRollout stopApp startApp removeApp"
 )

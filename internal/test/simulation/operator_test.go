@@ -43,13 +43,35 @@ func (o *operator) instanceWish(ctx context.Context) {
 		o.instance(ctx, "stop", func(ctx context.Context, l *life, id model.InstanceID) (*model.Instance, int64, error) {
 			return l.StopInstance(ctx, id)
 		})
-	case 13, 14, 15:
+	case 15:
+		o.rescue(ctx)
+	case 16:
+		o.update(ctx)
+	case 13, 14:
 		o.instance(ctx, "restart", func(ctx context.Context, l *life, id model.InstanceID) (*model.Instance, int64, error) {
 			return l.RestartInstance(ctx, id)
 		})
 	default:
 		o.instance(ctx, "terminate", terminate)
 	}
+}
+
+// update resizes an instance. Only one that idles gets a restart policy, because the others would never settle.
+func (o *operator) update(ctx context.Context) {
+	size := pick(o.dice, []model.InstanceType{model.Nano, model.Micro, model.Small})
+	o.instance(ctx, "update", func(ctx context.Context, l *life, id model.InstanceID) (*model.Instance, int64, error) {
+		in := model.UpdateInstanceInput{ID: id, Type: size}
+		if i := l.Instance(id); i != nil && len(i.Command) == 0 && i.BaseImage == "minimal" {
+			in.Restart = model.RestartAlways
+		}
+		return l.UpdateInstance(ctx, in)
+	})
+}
+
+func (o *operator) rescue(ctx context.Context) {
+	o.instance(ctx, "rescue", func(ctx context.Context, l *life, id model.InstanceID) (*model.Instance, int64, error) {
+		return l.RescueInstance(ctx, id)
+	})
 }
 
 func (o *operator) nodeWish(ctx context.Context) {

@@ -176,7 +176,7 @@ func (c *cluster) judgeService(v registry.View, s *model.Service, running map[mo
 		ok = s.Status == model.ServiceLost
 	case s.Desired == model.WantStopped:
 		ok = s.Status == model.ServiceStopped || s.Status == model.ServiceFailed
-	case i.Status != model.Running:
+	case i.Status != model.Running, i.Rescue:
 		ok = s.Status == model.ServicePending
 	default:
 		ok = s.Status == model.ServiceRunning || s.Status == model.ServiceStopped || s.Status == model.ServiceFailed

@@ -39,12 +39,14 @@ func (p *Part) execCommand(ctx context.Context, request model.ExecRequest, s cli
 		return driver.Exit{}, errors.New("this node cannot run commands in instances")
 	}
 	spec := driver.ExecSpec{
-		Machine: request.Machine,
-		Command: request.Command,
-		Env:     request.Env,
-		User:    request.User,
-		Dir:     request.Dir,
-		Tools:   request.Tools,
+		Machine:    request.Machine,
+		Command:    request.Command,
+		Env:        request.Env,
+		User:       request.User,
+		Dir:        request.Dir,
+		Tools:      request.Tools,
+		Setuid:     request.Process == "",
+		CreatesDir: request.Process != "" && request.Dir == "", // a one-off instance has not started its service
 	}
 	if request.Process != "" {
 		if err := p.o.Services.PrepareCommand(ctx, model.ServiceID(request.Process), &spec, s.Stderr); err != nil {

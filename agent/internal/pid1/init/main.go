@@ -1,4 +1,4 @@
-// Command init is muster-init, process 1 of instances from OCI images. It reaps orphans, forwards signals, and starts
+// Command init is muster-init, the first program of each instance. It reaps orphans, forwards signals, and starts
 // the entrypoint, services and commands for their supervisors; see package pid1.
 //
 // It is static and small, and it decides nothing: supervisors resolve users and programs, and write the policy.
@@ -25,6 +25,8 @@ func main() {
 		os.Exit(2)
 	case len(os.Args) == 2 && os.Args[1] == pid1.Setup:
 		err = confine()
+	case len(os.Args) == 2 && os.Args[1] == pid1.Boot:
+		err = boot()
 	default:
 		err = serve()
 	}

@@ -8,7 +8,7 @@ import (
 
 // OfPrograms returns which of the capabilities of a machine's process 1 its programs get.
 func (r Record) OfPrograms(set model.CapabilitySet) model.CapabilitySet {
-	if r.Init == nil || r.Init.Keep == 0 { // 0: the record is damaged
+	if !r.IsContainer() || r.Init.Keep == 0 { // 0: the record is damaged
 		return set
 	}
 	added, _ := model.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated

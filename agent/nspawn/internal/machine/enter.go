@@ -34,7 +34,7 @@ func RunInsideAfter(leader Process, prepare, fn func() error) error {
 			err = prepare()
 		}
 		if err == nil {
-			err = confine(bound)
+			err = confine(bound, false)
 		}
 		if err == nil {
 			err = fn()
@@ -92,8 +92,9 @@ func boundingSet(status []byte) (uint64, error) {
 	return 0, errors.New("its status has no bounding set")
 }
 
-// confine permanently removes every privilege from the thread that the machine's process 1 lacks.
-func confine(bound uint64) error {
+// confine permanently removes every privilege from the thread that the machine's process 1 lacks. With setuid,
+// set-user-id programs still gain those that it has.
+func confine(bound uint64, setuid bool) error {
 	unix.Umask(0o022)
 	// Keyrings have no namespace, so the machine could read the keys of the agent's session. An error means that the
 	// kernel has no keyrings.
@@ -113,13 +114,18 @@ func confine(bound uint64) error {
 	if err := unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0); err != nil {
 		return fmt.Errorf("clear the ambient capabilities: %w", err)
 	}
+	if !setuid {
+		if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
+			return fmt.Errorf("forbid new privileges: %w", err)
+		}
+	}
+	if err := installFilter(); err != nil { // without no_new_privs, this needs CAP_SYS_ADMIN
+		return err
+	}
 	if err := dropCapabilities(bound); err != nil {
 		return fmt.Errorf("drop capabilities: %w", err)
 	}
-	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-		return fmt.Errorf("forbid new privileges: %w", err)
-	}
-	return installFilter()
+	return nil
 }
 
 // dropCapabilities removes all capabilities that are not in a set, and all inheritable ones.

@@ -30,6 +30,8 @@ type InitPlan struct {
 	User       string              `json:"user"`
 	Dir        string              `json:"dir"`
 	StopSignal string              `json:"stopSignal"`
+	// System marks a system image, which has the defaults of systemd-nspawn instead of Docker's, and no other field.
+	System bool `json:"system,omitempty"`
 }
 
 // OpenSocket binds or connects a new socket. It goes through a descriptor of the directory, because the path may exceed
@@ -56,7 +58,11 @@ func (m Machine) InMachine(r Record, o Order, treeOnly ...string) Order {
 	o.Groups = r.Spec.Runtime.GroupAdd
 	o.Ulimits = r.Spec.Runtime.Ulimits
 	o.SecretEnv = r.secretVariables(o.Env)
-	if r.Init == nil {
+	o.Setuid = o.Setuid && r.AllowsSetuid()
+	if r.Init != nil {
+		o.Socket, o.System = m.Path(InitSocket), r.Init.System
+	}
+	if !r.IsContainer() {
 		return o
 	}
 	env := map[string]string{"HOSTNAME": Hostname(r.Spec)}
@@ -75,6 +81,6 @@ func (m Machine) InMachine(r Record, o Order, treeOnly ...string) Order {
 	if path := r.Init.Env["PATH"]; path != "" {
 		env["PATH"] = withImagePath(env["PATH"], path)
 	}
-	o.Env, o.Dir, o.Socket = env, cmp.Or(o.Dir, r.Init.Dir), m.Path(InitSocket)
+	o.Env, o.Dir = env, cmp.Or(o.Dir, r.Init.Dir)
 	return o
 }

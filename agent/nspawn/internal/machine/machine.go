@@ -69,10 +69,12 @@ type Record struct {
 	Cuts         int           `json:"cuts"`                  // interrupted launches in a row before this one
 
 	Lower   string              `json:"lower,omitempty"`   // the layers in Root; empty: Root is a file tree
-	Init    *InitPlan           `json:"init,omitempty"`    // nil: process 1 is systemd, or a stub of systemd-nspawn
+	Init    *InitPlan           `json:"init,omitempty"`    // nil: it boots, or an older agent has planned it
 	Dropped model.CapabilitySet `json:"dropped,omitempty"` // from the default of systemd-nspawn
 	Devices []Device            `json:"devices,omitempty"`
 	Gated   bool                `json:"gated,omitempty"` // the agent sends NetworkIsUp; earlier ones do not
+	// Standalone reports that its disk has StandaloneFile.
+	Standalone bool `json:"standalone,omitempty"`
 }
 
 // Progress describes a live machine. The supervisor stores it.

@@ -21,6 +21,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/internal/pid1"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/internal/sys/thread"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -46,6 +47,9 @@ type Order struct {
 	Socket     string    `json:"socket,omitempty"`
 	Kind       pid1.Kind `json:"kind,omitempty"`
 	StopSignal string    `json:"stopSignal,omitempty"`
+	System     bool      `json:"system,omitempty"` // see InitPlan
+	Setuid     bool      `json:"setuid,omitempty"` // a process that the supervisor forks may gain privileges
+	CreatesDir bool      `json:"createsDir,omitempty"`
 }
 
 // Child is a process in a machine.
@@ -130,8 +134,14 @@ func (o Order) fork(leader Process, group, aside cgroup.Group, stdio func() (*ex
 		return nil, err
 	}
 	var cmd *exec.Cmd
-	err := RunInside(leader, func() error {
-		var err error
+	err := thread.Run(func() error {
+		bound, err := Enter(leader)
+		if err != nil {
+			return err
+		}
+		if err := confine(bound, o.Setuid); err != nil {
+			return err
+		}
 		if cmd, err = stdio(); err != nil {
 			return err
 		}
@@ -155,7 +165,7 @@ func (o Order) fill(cmd *exec.Cmd) error {
 		return err
 	}
 	env := map[string]string{"PATH": SearchPath, "HOME": who.home, "USER": who.name, "LOGNAME": who.name}
-	if o.Socket != "" { // as in Docker
+	if o.Socket != "" && !o.System { // as in Docker
 		env, who = map[string]string{"PATH": SearchPath, "HOME": who.home}, who.inContainer(o.User)
 	}
 	if who, err = who.withGroups(o.Groups); err != nil {
@@ -176,6 +186,12 @@ func (o Order) fill(cmd *exec.Cmd) error {
 	cmd.Dir = path.Clean("/" + o.Dir)
 	if cmd.Path, err = find(o.Command[0], env["PATH"], cmd.Dir); err != nil {
 		return err
+	}
+	if o.System && o.Kind == pid1.Entrypoint {
+		defaultToShell(cmd)
+	}
+	if o.CreatesDir {
+		_ = os.MkdirAll(cmd.Dir, 0o755) // the next step reports a failure
 	}
 	if info, err := os.Stat(cmd.Dir); err != nil || !info.IsDir() {
 		return fmt.Errorf("there is no directory %.200q in the instance: create it, or choose another one", cmd.Dir)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -125,8 +126,37 @@ func (r Rootfs) ReplaceFile(dirPath, name, text string, mode fs.FileMode) error 
 	return nil
 }
 
-// IdleName is the file in a machine's root directory that idles if the image has no shell.
-const IdleName = ".muster-idle"
+// MakeDir creates a directory with a mode unless it exists, and its missing parents with the mode 755.
+func (r Rootfs) MakeDir(dirPath string, mode fs.FileMode) error {
+	if dirPath == "/" || r.Has(dirPath) {
+		return nil
+	}
+	if err := r.MakeDir(filepath.Dir(dirPath), 0o755); err != nil {
+		return err
+	}
+	parent, err := r.Dir(filepath.Dir(dirPath))
+	if parent == nil {
+		return errors.Join(fmt.Errorf("%s is not a directory", filepath.Dir(dirPath)), err)
+	}
+	defer parent.Close()
+	if err := parent.Mkdir(filepath.Base(dirPath), mode); err != nil {
+		return err
+	}
+	return parent.Chmod(filepath.Base(dirPath), mode) // regardless of the umask
+}
+
+// Remove deletes a file or a link, if it exists.
+func (r Rootfs) Remove(path string) error {
+	dir, err := r.Dir(filepath.Dir(path))
+	if dir == nil {
+		return err
+	}
+	defer dir.Close()
+	if err := dir.Remove(filepath.Base(path)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
 
 // ViewImage returns the files of an image, and the function that ends their use. The layers of an OCI image are mounted
 // in a namespace that ends at once, so that only a descriptor holds the mount.

@@ -53,6 +53,11 @@ func (r ServiceRecord) machineEnded(status *syscall.WaitStatus) bool {
 	return true
 }
 
+// isShuttingDown reports whether process 1 has become systemd-shutdown, which ends all processes outside of units.
+func isShuttingDown(leader Process) bool {
+	return StatusField(leader.PID, "Name") == "systemd-shutdow" // the kernel keeps 15 bytes
+}
+
 // judgeService describes an ending in words. It needs the process's cgroup, which has the number of memory kills.
 func (m Machine) judgeService(r ServiceRecord, end ServiceEnd) ServiceEnding {
 	e := ServiceEnding{Ending: Ending{OOM: r.Group.OutOfMemory(), Ended: time.Now()}}
@@ -67,8 +72,8 @@ func (m Machine) judgeService(r ServiceRecord, end ServiceEnd) ServiceEnding {
 	case m.stopping():
 		e.setReason(model.BecauseStopped, "")
 		e.Cause = driver.Stopped
-	case end.withMachine, errors.Is(end.Failure, ErrMachineEnded), r.machineEnded(end.Status):
-		e.Reason, e.Cause = "ended with its instance", driver.Machine
+	case end.withMachine, errors.Is(end.Failure, ErrMachineEnded), isShuttingDown(r.Leader), r.machineEnded(end.Status):
+		e.Reason, e.ReasonCode, e.Cause = "ended with its instance", model.BecauseInstanceBusy, driver.Machine
 	case end.Failure != nil:
 		e.setReason(model.BecauseStartFailed, end.Failure.Error())
 		e.Reason = model.Printable(e.Reason, model.MaxReasonBytes)

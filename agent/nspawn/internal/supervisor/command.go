@@ -2,9 +2,8 @@ package supervisor
 
 import (
 	"fmt"
-	"maps"
+	"os"
 	"slices"
-	"strings"
 
 	"github.com/muster-cloud/muster/agent/internal/pid1"
 	"github.com/muster-cloud/muster/agent/network"
@@ -27,41 +26,32 @@ func nspawnArguments(r machine.Record, root string) []string {
 		args = append(args, "--network-namespace-path="+network.Namespace(r.Spec.Machine))
 	}
 	args = slices.Concat(args, bindArguments(r), capabilityArguments(r))
-	if r.Init != nil {
-		return slices.Concat(args, initArguments(r), tmpfsArguments(r, machine.Rootfs(root)),
-			[]string{"--", pid1.Program, pid1.Setup})
+	if !r.AllowsSetuid() {
+		args = append(args, "--no-new-privileges=yes")
 	}
-	// Set-user-id programs give no privileges; the same holds for services.
-	args = append(args, "--no-new-privileges=yes")
+	if r.IsContainer() {
+		args = slices.Concat(args, containerArguments(), tmpfsArguments(r, machine.Rootfs(root)))
+	}
+	// muster-init passes the variables on, because every user of the host can read command lines.
+	args = append(args, "--bind-ro="+initDir+":"+pid1.Dir)
 	if r.Boot {
 		// With a pipe, the output would be lost: systemd writes to /dev/console, which only a terminal provides.
-		args = append(args, "--console=read-only", "--boot", "--notify-ready=yes")
-	} else {
-		args = append(args, "--console=pipe", "--as-pid2")
+		args = append(args, "--console=read-only", "--notify-ready=yes", "--kill-signal=SIGRTMIN+3")
+		return append(args, "--", pid1.Program, pid1.Boot)
 	}
-	if settings(r.Spec.Env) == "" {
-		for _, name := range slices.Sorted(maps.Keys(r.Spec.Env)) {
-			args = append(args, "--setenv="+name+"="+r.Spec.Env[name])
-		}
-	}
-	return append(append(args, "--"), r.Command...)
+	return append(args, "--console=pipe", "--", pid1.Program, pid1.Setup)
 }
 
-// settings returns a settings file with the environment, because every user of the host can read command lines. It
-// returns "" if there is no environment, or if a value has a line break, which such a file cannot contain.
-func settings(env map[string]string) string {
-	var text strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(env)) {
-		if strings.ContainsAny(name+env[name], "\n\r") {
-			return ""
-		}
-		// Only quotes are special. To contain one, the quoted text ends and continues: 'it'"'"'s'.
-		fmt.Fprintf(&text, "Environment='%s'\n", strings.ReplaceAll(name+"="+env[name], "'", `'"'"'`))
+// nspawnEnvironment returns the variables of systemd-nspawn itself.
+func nspawnEnvironment(r machine.Record) []string {
+	env := append(os.Environ(), "NOTIFY_SOCKET="+notifySocket)
+	if r.HasTmpOnDisk() {
+		env = append(env, "SYSTEMD_NSPAWN_TMPFS_TMP=0")
 	}
-	if text.Len() == 0 {
-		return ""
+	if r.Group.V2 && !r.Boot { // for an image without systemd, the default is a v1 hierarchy
+		env = append(env, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1")
 	}
-	return "[Exec]\n" + text.String()
+	return env
 }
 
 // capabilityArguments returns the arguments of systemd-nspawn that change its default. muster-init drops its own.

@@ -6,9 +6,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -29,12 +32,9 @@ const (
 		"landlock_restrict_self map_shadow_stack memfd_secret @clock"
 )
 
-// initArguments returns the arguments of systemd-nspawn for a machine with muster-init.
-func initArguments(r machine.Record) []string {
-	args := []string{"--console=pipe", "--bind-ro=" + initDir + ":" + pid1.Dir, "--system-call-filter=" + moreCalls}
-	if machine.OrZero(r.Spec.Runtime.NoNewPrivileges) {
-		args = append(args, "--no-new-privileges=yes")
-	}
+// containerArguments returns the arguments of systemd-nspawn for Docker's defaults.
+func containerArguments() []string {
+	args := []string{"--system-call-filter=" + moreCalls}
 	if needsMACOverride() {
 		args = append(args, "--capability=CAP_MAC_OVERRIDE")
 	}
@@ -47,6 +47,12 @@ func initArguments(r machine.Record) []string {
 
 // initPolicy returns the policy for muster-init.
 func initPolicy(r machine.Record, root machine.Rootfs) (p pid1.Policy, err error) {
+	if r.Init.System { // the capabilities and the filter of systemd-nspawn are enough
+		p = pid1.Policy{Own: math.MaxUint64, Programs: math.MaxUint64}
+		allowAll := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW}
+		p.Filter, err = binary.Append(nil, binary.NativeEndian, allowAll)
+		return p, err
+	}
 	p = pid1.Policy{
 		Own:      uint64(r.Init.Keep),
 		Programs: uint64(r.OfPrograms(r.Init.Keep)),
@@ -79,6 +85,18 @@ func hasS6Overlay(r machine.Rootfs) bool {
 	return r.Has("/init") && (r.Has("/package/admin/s6-overlay") || r.Has("/etc/s6/init/init-stage1"))
 }
 
+// completeOlderPlan gives muster-init to a system image. Until its restart, an older agent starts the upgraded binary as
+// the supervisor.
+func completeOlderPlan(r *machine.Record) {
+	if r.Boot || r.Init != nil {
+		return
+	}
+	r.Init = &machine.InitPlan{System: true}
+	if slices.Equal(r.Command, []string{"/.muster-idle"}) {
+		r.Command = nil
+	}
+}
+
 // stageInit writes muster-init and its policy, and returns the socket for it to listen on.
 func stageInit(m machine.Machine, r machine.Record) (*os.File, error) {
 	policy, err := initPolicy(r, machine.Rootfs(m.Path("root")))
@@ -109,12 +127,10 @@ func (s *supervisor) startEntrypoint() (err error) {
 		return err
 	}
 	leader := s.progress.Leader
-	workDir := func() error { return os.MkdirAll("/"+s.record.Init.Dir, 0o755) } // it may be in a volume
-	if err := errors.Join(s.fillRun(), allowUsers(leader), machine.RunInside(leader, workDir)); err != nil {
-		fmt.Fprintln(os.Stderr, "the instance lacks a default of containers:", err)
-	}
-	if err := applySettings(s.record, leader); err != nil {
-		return err
+	if s.record.IsContainer() {
+		if err := s.applyContainerSettings(leader); err != nil {
+			return err
+		}
 	}
 	if len(s.record.Command) == 0 {
 		err, s.entrypoint = s.entrypoint.Conn.Close(), nil
@@ -122,6 +138,10 @@ func (s *supervisor) startEntrypoint() (err error) {
 	}
 	plan := s.record.Init
 	entrypoint := machine.Order{Command: s.record.Command, Env: s.record.Spec.Env, User: cmp.Or(plan.User, "0")}
+	if plan.System { // as systemd-nspawn sets them, also without /etc/passwd
+		entrypoint.Env = model.Map{"container": "systemd-nspawn", "HOME": "/root", "USER": "root", "LOGNAME": "root"}
+		maps.Copy(entrypoint.Env, s.record.Spec.Env)
+	}
 	o := s.InMachine(s.record, entrypoint)
 	o.Kind, o.StopSignal = pid1.Entrypoint, plan.StopSignal
 	join := func(pid int) error {
@@ -130,6 +150,15 @@ func (s *supervisor) startEntrypoint() (err error) {
 		return err
 	}
 	return s.entrypoint.Start(o, leader, join, func() (*exec.Cmd, error) { return &exec.Cmd{}, nil })
+}
+
+// applyContainerSettings gives a machine Docker's defaults and its own settings.
+func (s *supervisor) applyContainerSettings(leader machine.Process) error {
+	workDir := func() error { return os.MkdirAll("/"+s.record.Init.Dir, 0o755) } // it may be in a volume
+	if err := errors.Join(s.fillRun(), allowUsers(leader), machine.RunInside(leader, workDir)); err != nil {
+		fmt.Fprintln(os.Stderr, "the instance lacks a default of containers:", err)
+	}
+	return applySettings(s.record, leader)
 }
 
 // fillRun copies /run of the image into the file system that systemd-nspawn has mounted over it. Images rely on their

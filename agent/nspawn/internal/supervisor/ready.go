@@ -115,32 +115,23 @@ func enforceLimits(r machine.Record) error {
 	return nil
 }
 
-// settle checks whether the payload runs. systemd-nspawn reports READY before it executes the payload, so an error in
-// that follows later.
+// settle records that the machine runs, as soon as systemd is process 1 or muster-init has started the entrypoint.
 func (s *supervisor) settle() error {
-	if s.frozen {
-		released, err := s.record.Group.ReleasePayload(s.record.Limits)
-		s.frozen = !released
-		return err
-	}
-	if !s.result.Ready || s.result.Running {
+	var err error
+	switch {
+	case s.record.Boot && s.progress.HasExecutedSystemd():
+		err = s.noteSystemd()
+	case !s.record.Boot && s.result.Ready:
+		err = s.startEntrypoint()
+	default:
 		return nil
 	}
-	if s.record.Init != nil {
-		if err := s.startEntrypoint(); errors.Is(err, machine.ErrMachineEnded) {
-			s.result.Ready = false // its output has the reason
-			return nil
-		} else if err != nil {
-			return err
-		}
-	} else if !s.record.Boot {
-		s.openPayload()
-		payload, ok := s.progress.FindPayload()
-		if !ok {
-			return nil
-		}
-		s.openPayload() // it may have been forked and executed since the call above
-		s.progress.Payload = payload
+	if errors.Is(err, machine.ErrMachineEnded) {
+		s.result.Ready = false // its output has the reason
+		return nil
+	}
+	if err != nil {
+		return err
 	}
 	s.result.Running, s.progress.Running = true, true
 	s.progress.Capabilities = s.record.OfPrograms(machine.CapabilitiesOf(s.progress.Leader))
@@ -150,17 +141,6 @@ func (s *supervisor) settle() error {
 	s.ReportStep(failpoint.SuperviseRunning)
 	_, _ = daemon.SdNotify(false, daemon.SdNotifyReady) // in a unit, tells systemd that it has started
 	return nil
-}
-
-// openPayload opens a pidfd of the payload as soon as it exists, even before it is executed. Otherwise the status of a
-// payload that ends at once would be lost.
-func (s *supervisor) openPayload() {
-	if s.payload >= 0 {
-		return
-	}
-	if children, err := s.progress.Leader.Children(); err == nil && len(children) > 0 {
-		s.payload, _ = children[0].Open()
-	}
 }
 
 // limitUnit sets the CPU quota of a unit through systemd.

@@ -32,7 +32,12 @@ func completeRoot(r machine.Rootfs, launch machine.Record) error {
 	if err := errors.Join(checkMountPoints(r, launch.Spec.Volumes), checkFileMounts(r, launch)); err != nil {
 		return err
 	}
-	if launch.Init != nil {
+	if launch.HasTmpOnDisk() && os.Mkdir(string(r)+"/tmp", 0o700) == nil {
+		if err := os.Chmod(string(r)+"/tmp", fs.ModeSticky|0o777); err != nil {
+			return err
+		}
+	}
+	if launch.IsContainer() {
 		for _, v := range launch.Spec.Volumes {
 			if isRun(r, v.Path) {
 				return fmt.Errorf("no volume can be mounted at %s, which is /run: choose a directory below it", v.Path)
@@ -40,29 +45,42 @@ func completeRoot(r machine.Rootfs, launch machine.Record) error {
 		}
 		return completeContainer(r)
 	}
-	if len(launch.Command) == 1 && launch.Command[0] == "/"+machine.IdleName {
-		return installIdle(r)
+	if launch.HasTmpOnDisk() {
+		shareTmp(r)
+	}
+	switch {
+	case launch.Boot:
+		return applyFirstBoot(r, launch)
+	case launch.Spec.Rescue:
+		return repairMachineID(r)
 	}
 	return nil
+}
+
+// shareTmp lets all users write to /tmp, as to the file system of systemd-nspawn, on which system images may rely.
+func shareTmp(r machine.Rootfs) {
+	if tmp, _ := r.Dir("/tmp"); tmp != nil {
+		_ = tmp.Chmod(".", fs.ModeSticky|0o777) // a machine must start with a full disk too
+		_ = tmp.Close()
+	}
 }
 
 // machineID matches the contents of /etc/machine-id that systemd-nspawn accepts, and one of only zeros.
 var machineID = lazy.Regexp(`^(|[0-9a-f]{32}\n?)$`)
 
-// completeContainer creates the files that Docker adds to an image, and empties a machine ID that systemd-nspawn would
-// refuse.
+// completeContainer creates the files that Docker adds to an image.
 func completeContainer(r machine.Rootfs) error {
-	if os.Mkdir(string(r)+"/tmp", 0o700) == nil {
-		if err := os.Chmod(string(r)+"/tmp", fs.ModeSticky|0o777); err != nil {
-			return err
-		}
-	}
 	// These may exist, and a machine must start with a full disk too.
 	_ = unix.Mknod(string(r)+"/.dockerenv", unix.S_IFREG|0o644, 0)
 	if etc, _ := r.Dir("/etc"); etc != nil {
 		_ = etc.Symlink("/proc/mounts", "mtab")
 		_ = etc.Close()
 	}
+	return repairMachineID(r)
+}
+
+// repairMachineID empties a machine ID that systemd-nspawn would refuse.
+func repairMachineID(r machine.Rootfs) error {
 	id, err := r.Text("/etc/machine-id", 64)
 	if err != nil || !machineID().MatchString(id) || strings.HasPrefix(id, strings.Repeat("0", 32)) {
 		return r.ReplaceFile("/etc", "machine-id", "", 0o444)

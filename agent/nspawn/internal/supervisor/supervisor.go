@@ -36,7 +36,6 @@ type supervisor struct {
 
 	entrypoint *machine.InitChild // nil: muster-init has started none for this supervisor
 	connected  bool               // the agent has sent NetworkIsUp
-	frozen     bool               // the machine waits until its cgroup shows its limits
 }
 
 func (s *supervisor) supervise(verb string) (err error) {
@@ -49,6 +48,9 @@ func (s *supervisor) supervise(verb string) (err error) {
 		}
 		s.result = machine.Result{Running: true, Ready: true}
 		s.payload, _ = s.progress.Payload.Open() // if it has ended, its status is unknown
+		_ = s.Drop(shim.BootingFile)             // the socket that would learn the end of the boot is gone
+	} else {
+		completeOlderPlan(&s.record)
 	}
 	if s.progress.Supervisor, err = shim.Identify(os.Getpid()); err != nil {
 		return err
@@ -85,6 +87,7 @@ func (s *supervisor) plan() shim.Plan {
 		Leader:     s.progress.Leader,
 		StopSignal: s.record.StopSignal(),
 		Notices:    s.notices,
+		Lock:       s.LockPath(),
 		Lease:      s.record.Spec.Lease,
 		LeaseEnd:   s.DeadlineFile(machine.LeaseEnd),
 		PauseEnd:   s.DeadlineFile(machine.PauseEnd),
@@ -135,7 +138,7 @@ func (s *supervisor) run() (err error) {
 	if s.notices, err = listenForNotices(); err != nil {
 		return fmt.Errorf("listen for systemd-nspawn: %w", err)
 	}
-	if s.record.Init == nil { // muster-init runs nothing before startEntrypoint
+	if s.record.Boot { // otherwise muster-init runs nothing before startEntrypoint
 		if err := s.awaitNetwork(); err != nil {
 			return err
 		}
@@ -164,7 +167,7 @@ func (s *supervisor) awaitRunning() error {
 			return fmt.Errorf("it did not start within %s", s.record.StartTimeout)
 		}
 		patience := 20 * time.Millisecond
-		if s.frozen || s.result.Ready { // no notice tells what settle waits for
+		if s.record.Boot && s.progress.Leader.PID != 0 { // no notice tells what settle waits for
 			patience = 500 * time.Microsecond
 		}
 		alive := s.progress.Nspawn.Alive() // before reading, so that its last notices count
@@ -193,30 +196,20 @@ func (s *supervisor) start() error {
 		return err
 	}
 	defer console.Close()
-	if text := settings(s.record.Spec.Env); text != "" && s.record.Init == nil {
-		if err := os.WriteFile(machine.RuntimeDir+"/"+s.Name+".nspawn", []byte(text), 0o600); err != nil {
+	s.cmd = exec.Command("systemd-nspawn", nspawnArguments(s.record, s.Path("root"))...)
+	s.cmd.Env = nspawnEnvironment(s.record)
+	s.cmd.Stdout, s.cmd.Stderr = console, console
+	if s.record.Boot {
+		if err := stageBoot(s.Machine, s.record); err != nil {
 			return err
 		}
-	}
-	s.cmd = exec.Command("systemd-nspawn", nspawnArguments(s.record, s.Path("root"))...)
-	s.cmd.Env = append(os.Environ(), "NOTIFY_SOCKET="+notifySocket)
-	s.cmd.Stdout, s.cmd.Stderr = console, console
-	if s.record.Init != nil {
+	} else {
 		listener, err := stageInit(s.Machine, s.record)
 		if err != nil {
 			return err
 		}
 		defer listener.Close()
-		s.cmd.Stdin, s.cmd.Env = listener, append(s.cmd.Env, "SYSTEMD_NSPAWN_TMPFS_TMP=0") // /tmp is the image's
-	}
-	if s.record.Group.V2 && !s.record.Boot { // for an image without systemd, the default is a v1 hierarchy
-		s.cmd.Env = append(s.cmd.Env, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1")
-		s.frozen = s.record.Init == nil
-	}
-	if s.frozen {
-		if err := s.record.Group.HoldPayload(); err != nil {
-			return err
-		}
+		s.cmd.Stdin = listener
 	}
 	if err := s.startInGroup(); err != nil {
 		return fmt.Errorf("start systemd-nspawn: %w", err)

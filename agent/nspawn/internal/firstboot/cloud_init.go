@@ -1,0 +1,49 @@
+package firstboot
+
+import (
+	"encoding/json"
+	"errors"
+
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+)
+
+const seedDir = "/var/lib/cloud/seed/nocloud/"
+
+// cloudConfig keeps cloud-init from looking for a metadata server, and from what the node does. User data overrides it.
+const cloudConfig = `# Written by muster before the first boot.
+datasource_list: [NoCloud, None]
+network: {config: disabled}
+disable_root: false
+ssh_deletekeys: false
+ssh_genkeytypes: [ed25519]
+preserve_hostname: true
+manage_etc_hosts: false
+locale: C.UTF-8
+growpart: {mode: "off"}
+resize_rootfs: false
+`
+
+func hasCloudInit(root machine.Rootfs) bool {
+	return root.Has("/usr/bin/cloud-init") && !root.Has("/etc/cloud/cloud-init.disabled")
+}
+
+// seedCloudInit writes the files of the NoCloud data source. They stay on the disk, because cloud-init reads them at
+// each boot, and runs the user data again only if the instance-id changes.
+func seedCloudInit(root machine.Rootfs, spec driver.Spec, first machine.FirstBoot) error {
+	metaData, err := json.Marshal(map[string]any{ // JSON is YAML
+		"instance-id":    spec.Disk,
+		"local-hostname": machine.Hostname(spec),
+		"public-keys":    append([]string{}, first.SSHKeys...),
+	})
+	if err != nil {
+		return err
+	}
+	err = errors.Join(writeFile(root, "/etc/cloud/cloud.cfg.d/99_muster.cfg", cloudConfig, 0o644),
+		writeFile(root, seedDir+"meta-data", string(metaData), 0o600))
+	keepsOwnData := len(first.UserData) == 0 && root.Has(seedDir+"user-data")
+	if err != nil || keepsOwnData {
+		return err
+	}
+	return writeFile(root, seedDir+"user-data", string(first.UserData), 0o600)
+}

@@ -1,0 +1,99 @@
+package firstboot
+
+import (
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+)
+
+// Apply prepares a root. It refuses user data that nothing in the image would run.
+func Apply(root machine.Rootfs, spec driver.Spec, first machine.FirstBoot) error {
+	if err := errors.Join(renewMachineID(root), renewHostKeys(root)); err != nil {
+		return err
+	}
+	if hasCloudInit(root) {
+		return seedCloudInit(root, spec, first)
+	}
+	return errors.Join(authorizeKeys(root, first.SSHKeys), installScript(root, string(first.UserData)))
+}
+
+// writeFile replaces a file, and creates its directory with the same readers.
+func writeFile(root machine.Rootfs, name, text string, mode fs.FileMode) error {
+	dirMode := mode | mode&0o444>>2 | 0o200
+	err := root.MakeDir(path.Dir(name), dirMode)
+	if err == nil {
+		err = root.ReplaceFile(path.Dir(name), path.Base(name), text, mode)
+	}
+	if err == nil {
+		err = syncFile(root, name)
+	}
+	if err != nil {
+		return fmt.Errorf("write its %s: %w", name, err)
+	}
+	return nil
+}
+
+// syncFile makes a file survive a power failure, after which nothing would write it again.
+func syncFile(root machine.Rootfs, name string) error {
+	located, err := root.Locate(name)
+	if err != nil {
+		return err
+	}
+	defer located.Close()
+	f, err := os.Open(machine.DescriptorPath(int(located.Fd())))
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// renewMachineID writes an id itself. Without one, systemd would enable all units that have a preset.
+func renewMachineID(root machine.Rootfs) error {
+	id := make([]byte, 16)
+	_, _ = rand.Read(id) // it never fails
+	return errors.Join(root.Remove("/var/lib/dbus/machine-id"),
+		writeFile(root, "/etc/machine-id", hex.EncodeToString(id)+"\n", 0o444))
+}
+
+const (
+	scriptFile = "/var/lib/muster-user-data/pending"
+	scriptUnit = `[Unit]
+Description=User data of the first boot
+ConditionPathExists=` + scriptFile + `
+After=network.target
+
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+Environment=HOME=/root
+StandardOutput=journal+console
+# Renamed first, so that it does not run again if it reboots the system.
+ExecStartPre=/bin/mv ` + scriptFile + ` /var/lib/muster-user-data/script
+ExecStart=/var/lib/muster-user-data/script
+`
+)
+
+// installScript has systemd run user data once.
+func installScript(root machine.Rootfs, script string) error {
+	if script == "" {
+		return nil
+	}
+	if !strings.HasPrefix(script, "#!") {
+		return errors.New("the image has no cloud-init, so user data must be a script that begins with #!")
+	}
+	const units = "/etc/systemd/system/"
+	const dependency = "[Unit]\nWants=muster-user-data.service\n"
+	return errors.Join(
+		writeFile(root, scriptFile, script, 0o700),
+		writeFile(root, units+"muster-user-data.service", scriptUnit, 0o644),
+		writeFile(root, units+"default.target.d/muster-user-data.conf", dependency, 0o644),
+	)
+}

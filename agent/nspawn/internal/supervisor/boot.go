@@ -1,0 +1,85 @@
+package supervisor
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/muster-cloud/muster/agent/internal/pid1"
+	"github.com/muster-cloud/muster/agent/internal/pid1/program"
+	"github.com/muster-cloud/muster/agent/internal/shim"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/firstboot"
+	"github.com/muster-cloud/muster/agent/nspawn/internal/machine"
+	"github.com/muster-cloud/muster/internal/sys/replace"
+)
+
+// stageBoot writes muster-init, and its order to execute the systemd of the image.
+func stageBoot(m machine.Machine, r machine.Record) error {
+	programs := []string{"/usr/lib/systemd/systemd", "/lib/systemd/systemd", "/sbin/init"}
+	found := slices.IndexFunc(programs, machine.Rootfs(m.Path("root")).Has)
+	if found < 0 {
+		return errors.New("its disk has no systemd; to repair that, run muster instance rescue " + r.Spec.Instance)
+	}
+	o := pid1.Order{Path: programs[found], IDs: []uint32{0, 0}}
+	o.Args = slices.Concat([]string{o.Path}, r.Command, maskArguments(r))
+	for _, name := range slices.Sorted(maps.Keys(r.Spec.Env)) {
+		o.Env = append(o.Env, name+"="+r.Spec.Env[name])
+	}
+	if err := os.MkdirAll(initDir, 0o755); err != nil {
+		return err
+	}
+	return errors.Join(os.WriteFile(stagedPath(pid1.BootFile), o.Bytes(), 0o600),
+		os.WriteFile(stagedPath(pid1.Program), []byte(program.Binary()), 0o700), m.Mark(shim.BootingFile))
+}
+
+// stagedPath returns where the supervisor sees a file of pid1.Dir.
+func stagedPath(inMachine string) string { return filepath.Join(initDir, filepath.Base(inMachine)) }
+
+// maskArguments returns the arguments of systemd that keep /tmp on the disk, and leave the network to the node. An
+// enabled networkd would delay the boot by two minutes.
+func maskArguments(r machine.Record) []string {
+	if !r.Standalone {
+		return nil
+	}
+	return []string{
+		"systemd.mask=tmp.mount", "systemd.mask=systemd-networkd.service", "systemd.mask=systemd-networkd.socket",
+		"systemd.mask=systemd-networkd-wait-online.service",
+	}
+}
+
+// noteSystemd frees the memory of muster-init, which systemd has replaced. muster-shim awaits the end of the boot.
+func (s *supervisor) noteSystemd() (err error) {
+	if s.result.Ready {
+		err = s.Drop(shim.BootingFile)
+	}
+	s.result.Ready = true
+	return errors.Join(err, os.Remove(stagedPath(pid1.Program)), os.Remove(stagedPath(pid1.BootFile)))
+}
+
+// applyFirstBoot prepares a root that has never booted.
+func applyFirstBoot(root machine.Rootfs, r machine.Record) error {
+	file := filepath.Join(r.Disk, machine.FirstBootFile)
+	text, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var first machine.FirstBoot
+	if err := json.Unmarshal(text, &first); err != nil {
+		return fmt.Errorf("read %s: %w", file, err)
+	}
+	if err := firstboot.Apply(root, r.Spec, first); err != nil {
+		return err
+	}
+	if err := os.Remove(file); err != nil {
+		return err
+	}
+	return replace.SyncDir(r.Disk) // or the user data could run again after a power failure
+}

@@ -26,7 +26,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 		imagePullCommand(cli), imageImportCommand(cli), imageBuildCommand(cli), imageListCommand(cli),
 		imageShowCommand(cli), imagePruneCommand(cli),
 		imageRemoveCommand(cli), imageLoginCommand(cli), imageLoginsCommand(cli), imageLogoutCommand(cli),
-		buildMinimalCommand(cli))
+		buildDebianCommand(cli), buildMinimalCommand(cli))
 }
 
 // DeclareLimitFlags declares the limits for images, which server and agent share.

@@ -42,7 +42,11 @@ func Command(cli *kit.CLI) *cobra.Command {
 			use: "terminate", also: []string{"remove"}, short: "Terminate an instance and its disk", goal: Terminated,
 			call: (*client.Client).TerminateInstance,
 		}),
-		instanceLabelCommand(cli), instanceAdoptCommand(cli), inspect.LogsCommand(cli, "INSTANCE"),
+		verbCommand(cli, verb{
+			use: "rescue", short: "Restart an instance once without its init, command and services", goal: Running,
+			call: (*client.Client).RescueInstance,
+		}),
+		updateCommand(cli), instanceLabelCommand(cli), instanceAdoptCommand(cli), inspect.LogsCommand(cli, "INSTANCE"),
 		inspect.InstanceTopCommand(cli),
 	)
 	cli.SetCompletion("INSTANCE", completeInstances)
@@ -171,7 +175,7 @@ func printInstance(cli *kit.CLI, w io.Writer, i *client.Instance) {
 	shown = append(
 		shown,
 		"desired", string(i.Desired), "node", output.NodeOf(i), "address", i.Addr,
-		"type", fmt.Sprintf("%s (%d%% of a core, %d MiB)", i.Type, i.CPULimit, i.MemLimitMB),
+		"type", formatSize(i.Type, i.CPULimit, i.MemLimitMB),
 		"image", image.FormatName(i.BaseImage, i.ImageDigest), "entrypoint", output.QuoteCommand(i.Entrypoint),
 		"command", output.QuoteCommand(i.Command), "capabilities", strings.Join(i.Capabilities, ", "),
 		"environment", strings.Join(i.EnvNames, ", "),
@@ -183,7 +187,7 @@ func printInstance(cli *kit.CLI, w io.Writer, i *client.Instance) {
 		"ended", output.FormatOptionalTime(i.EndedAt), "waits until", output.FormatOptionalTime(i.QueueDeadline),
 		"drains until", output.FormatOptionalTime(i.DrainUntil), "revision", strconv.FormatInt(i.Revision, 10),
 	)
-	output.PrintFields(w, cli.Painter(), shown...)
+	output.PrintFields(w, cli.Painter(), append(shown, settingFields(i)...)...)
 	if i.Output != "" {
 		_, _ = fmt.Fprintf(w, "output:\n%s\n", strings.TrimRight(output.ReplaceControls(i.Output, "\n\t"), "\n"))
 	}

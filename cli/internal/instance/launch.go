@@ -19,7 +19,9 @@ import (
 )
 
 const launchLong = `Launch an instance on a node with enough free resources. Its size is a --type, or --cpus
-and --memory. With a type, these two replace its limits.
+and --memory. With a type, these two replace its limits. With an --image, the default is SMALL.
+
+An image with systemd boots. --ssh-key and --user-data apply at its first boot.
 
 The server pulls an --image that it lacks. The instance runs the entrypoint and command of
 such an image; a command after -- replaces the image's command.
@@ -29,6 +31,7 @@ GraphQL schema, and with cpus, memory and disk as the flags take them. Flags ove
 file; volumes, labels and variables are added to those in the file.`
 
 const launchExamples = `  muster instance launch --type NANO --wait
+  muster instance launch --image debian --name dev --ssh-key ~/.ssh/id_ed25519.pub --wait
   muster instance launch --type SMALL --image nginx --wait
   muster instance launch --type SMALL --name web --env MODE=test --wait -- httpd -f -p 8080
   muster instance launch --type SMALL --volume data:/var/lib/app --volume /srv/shared:/shared:ro
@@ -41,6 +44,8 @@ type launchFlags struct {
 	name, file, requestID string
 	env                   spec.Environment
 	queueTimeout          time.Duration
+	lifeCycle             lifeCycleFlags
+	firstBoot             firstBootFlags
 	wait                  kit.WaitFlags
 	origin                spec.InputOrigin
 }
@@ -84,6 +89,8 @@ func launchCommand(cli *kit.CLI) *cobra.Command {
 	f.DurationVar(&l.queueTimeout, "queue-timeout", 0, "with --queue: maximum time to wait for a node")
 	f.StringVar(&l.requestID, "request-id", "",
 		"idempotency `KEY`: a repeated request with the same key returns the same instance; if unset, random")
+	l.lifeCycle.declare(f)
+	l.firstBoot.declare(f)
 	l.wait.Declare(f)
 	return c
 }
@@ -102,7 +109,11 @@ func (l *launchFlags) input(
 	if err := l.instance.ApplyTo(f, &in); err != nil {
 		return in, err
 	}
-	if err := spec.RequireSize(&in); err != nil {
+	namesImage := f.Changed("image") || in.Image != ""
+	if namesImage && in.CPULimit == 0 && in.MemLimitMB == 0 {
+		in.Type = cmp.Or(in.Type, model.Small)
+	}
+	if err := cmp.Or(spec.RequireSize(&in), l.lifeCycle.applyTo(f, &in), l.firstBoot.applyTo(&in)); err != nil {
 		return in, err
 	}
 	env, err := l.env.Load(cli.Std)

@@ -34,6 +34,9 @@ func (g Goal) judge(i *client.Instance) kit.Verdict {
 	case model.InstanceStatus(g):
 		return kit.Reached
 	case model.Stopped:
+		if g == Running && i.ReasonCode == model.BecauseRebooted && i.RestartAt != nil {
+			return kit.Undecided
+		}
 		// A command that exited with 0 has succeeded, even if its run was never observed.
 		if g == Running && i.Desired == model.WantRunning {
 			return kit.VerdictOf(i.ExitCode != nil && *i.ExitCode == 0)

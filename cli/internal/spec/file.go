@@ -42,7 +42,9 @@ func ReadLaunchFile(stdin io.Reader, name string) (model.LaunchInstanceInput, *y
 		model.LaunchInstanceInput
 		LimitKeys
 	}
-	file, err := decodeInputFile(stdin, name, &in)
+	rules := InputFileRules()
+	rules["restart"] = yamlfile.Field{Example: "always", Parse: parsedBy(ParseRestartWhen)}
+	file, err := DecodeFile(stdin, name, &in, rules)
 	if err == nil {
 		err = in.ApplyTo(file, &in.CPULimit, &in.MemLimitMB, &in.DiskLimitMB)
 	}
@@ -180,13 +182,18 @@ func readFileVolume(text string) (model.VolumeMount, error) {
 	return mounts[0], nil
 }
 
-// readFileRestart parses the short form of a policy: the word of --restart, or Compose's no.
+// readFileRestart parses the short form of a policy.
 func readFileRestart(text string) (p model.RestartPolicy, err error) {
-	if strings.EqualFold(text, "no") {
-		text = string(model.RestartNever)
-	}
-	p.When, err = units.Enum(text, model.RestartAlways, model.RestartOnFailure, model.RestartNever)
+	p.When, err = ParseRestartWhen(text)
 	return p, err
+}
+
+// ParseRestartWhen parses the word of --restart, or Compose's no.
+func ParseRestartWhen(text string) (model.RestartWhen, error) {
+	if strings.EqualFold(text, "no") {
+		return model.RestartNever, nil
+	}
+	return units.Enum(text, model.RestartAlways, model.RestartOnFailure, model.RestartNever)
 }
 
 func readFileTTL(text string) (time.Duration, error) {

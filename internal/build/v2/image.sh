@@ -7,7 +7,7 @@ here=$PWD/internal/build/v2
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/muster-v2
 kernel=${KERNEL:-linux-image-cloud-amd64}
 packages=(systemd-sysv systemd dbus systemd-container iproute2 busybox-static coreutils bash dash util-linux mount sed
-	grep mawk findutils tar gzip dpkg nftables procps base-files libc-bin hostname kmod e2fsprogs apparmor)
+	grep mawk findutils tar gzip dpkg nftables procps base-files libc-bin hostname kmod e2fsprogs apparmor curl openssh-client)
 
 missing=()
 for package in qemu-system-x86 "${packages[@]}"; do

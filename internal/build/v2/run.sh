@@ -2,7 +2,7 @@
 # Runs tests on pure cgroup v2 with AppArmor: Debian's cloud kernel in qemu, with systemd as process 1. It needs no KVM,
 # so it is slow. It is for Debian on amd64.
 #
-#   internal/build/v2/run.sh                          the tests of instances, with both launchers, and three scripts
+#   internal/build/v2/run.sh                          the tests of instances, with both launchers, and four scripts
 #   TESTS=TestLimits_Memory internal/build/v2/run.sh  only these, as for go test -run
 #   internal/build/v2/run.sh SCRIPT...                scripts, with the binary in $MUSTER; tests only if TESTS is set
 #
@@ -19,7 +19,7 @@ here=$(realpath "$(dirname "$0")")
 tests=${TESTS:-}
 if [ $# -eq 0 ] && [ -z "$tests" ]; then
 	tests='TestDriver_Conforms|TestLimits_|TestSurvive_(Agent|Supervisor)Killed'
-	set -- "$here/doctor.sh" "$here/reboot.sh" "$here/supervisors.sh"
+	set -- "$here/doctor.sh" "$here/instance.sh" "$here/reboot.sh" "$here/supervisors.sh"
 fi
 if [ "$(id -u)" -ne 0 ]; then
 	echo "v2: it makes a file system of Debian's files, and installs what is missing: run it as root" >&2
@@ -44,6 +44,10 @@ if [ $# -gt 0 ]; then
 		go -C "$here/../../.." build -o "$work/v2/muster" \
 			-ldflags=-X=github.com/muster-cloud/muster/server/internal/acmeclient.forTests=true ./cmd/muster
 	fi
+fi
+if [ -e "$work/v2/scripts/instance.sh" ]; then
+	debian=$(MUSTER=$work/v2/muster "$here/debian.sh")
+	cp "$debian" "$work/v2/debian"
 fi
 mke2fs -q -t ext4 -d "$work/v2" "$work/disk" 4G >/dev/null
 

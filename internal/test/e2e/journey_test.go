@@ -36,6 +36,7 @@ func (j *journey) runSteps() {
 	j.step("more ports", j.addPorts)
 	j.step("mount a file", j.mountVersionFile)
 	j.step("harden", j.hardenShop)
+	j.step("resize and rescue an instance", j.keepAnInstance)
 	j.step("a wrong size and port", j.misjudgeAnApp)
 	j.outage("a host and port 80", j.nameShop)
 	j.outage("work on a stopped database", j.maintainDatabase)

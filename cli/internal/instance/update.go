@@ -1,0 +1,163 @@
+package instance
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"reflect"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/flagvalue"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/spec"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+const updateLong = `Change settings of an instance. It keeps its disk, and is not restarted: a running instance
+reserves its new size at once, and gets it at its next restart or reboot.`
+
+const updateExamples = `  muster instance update dev --memory 2G
+  muster instance update dev --restart on-failure --protected`
+
+// lifeCycleFlags are the flags that launch and update share.
+type lifeCycleFlags struct {
+	restart   string
+	stopGrace time.Duration
+	protected bool
+}
+
+func (l *lifeCycleFlags) declare(f *pflag.FlagSet) {
+	f.StringVar(&l.restart, "restart", "",
+		"`WHEN` to start the instance again after it exits: always, on-failure or never; at first never")
+	f.DurationVar(&l.stopGrace, "stop-grace", 0,
+		"time to stop before the instance is killed, up to 1h; at first 90s if it boots, else the agent's --stop-grace")
+	f.BoolVar(&l.protected, "protected", false, "refuse to terminate the instance")
+}
+
+// changes returns the settings that were given.
+func (l *lifeCycleFlags) changes(f *pflag.FlagSet) (in model.UpdateInstanceInput, err error) {
+	if f.Changed("restart") {
+		if in.Restart, err = spec.ParseRestartWhen(l.restart); err != nil {
+			return in, exit.UsageError("--restart %s: %w", output.Quote(l.restart), err)
+		}
+	}
+	if f.Changed("stop-grace") {
+		in.StopGrace = &l.stopGrace
+	}
+	if f.Changed("protected") {
+		in.Protected = &l.protected
+	}
+	return in, nil
+}
+
+func (l *lifeCycleFlags) applyTo(f *pflag.FlagSet, in *model.LaunchInstanceInput) error {
+	given, err := l.changes(f)
+	in.Restart = cmp.Or(given.Restart, in.Restart)
+	in.StopGrace = cmp.Or(given.StopGrace, in.StopGrace)
+	if given.Protected != nil {
+		in.Protected = *given.Protected
+	}
+	return err
+}
+
+type updateFlags struct {
+	lifeCycle   lifeCycleFlags
+	size        string
+	cpu, memory int
+	labels      map[string]string
+}
+
+func updateCommand(cli *kit.CLI) *cobra.Command {
+	var u updateFlags
+	c := &cobra.Command{
+		Use:        "update INSTANCE",
+		SuggestFor: []string{"resize", "protect"},
+		Short:      "Resize an instance, protect it, or change its restart policy",
+		Long:       updateLong,
+		Example:    updateExamples,
+		Args:       kit.ExactArgs(1, kit.InstanceArgument),
+		RunE: func(c *cobra.Command, args []string) error {
+			in, err := u.input(c.Flags(), args[0])
+			if err != nil {
+				return err
+			}
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
+			i, err := api.UpdateInstance(c.Context(), in)
+			if err != nil {
+				return err
+			}
+			return cli.PrintResult(i, func(w io.Writer) { printSettings(cli, w, i) })
+		},
+	}
+	f := c.Flags()
+	f.StringVar(&u.size, "type", "", "`TYPE`, which sets CPU and memory: NANO, MICRO, SMALL, MEDIUM or LARGE")
+	f.Var(flagvalue.Amount{To: &u.cpu, Kind: "cpus", Parse: flagvalue.ParseCPUs}, "cpus",
+		"CPU limit, a `NUMBER` of cores such as 1.5")
+	f.Var(flagvalue.Amount{To: &u.memory, Kind: "size", Parse: flagvalue.ParseMemory}, "memory",
+		"memory limit, a `SIZE` such as 3G, or MiB without a unit")
+	f.StringToStringVar(&u.labels, "label", nil, "label `KEY=VALUE` to set; may be repeated")
+	u.lifeCycle.declare(f)
+	return c
+}
+
+func (u *updateFlags) input(f *pflag.FlagSet, name string) (model.UpdateInstanceInput, error) {
+	in, err := u.lifeCycle.changes(f)
+	if err != nil {
+		return in, err
+	}
+	in.Type, in.CPULimit, in.MemLimitMB = model.InstanceType(strings.ToUpper(u.size)), u.cpu, u.memory
+	in.SetLabels = u.labels
+	if reflect.ValueOf(in).IsZero() {
+		return in, exit.UsageError("there is nothing to change; give for example --memory 2G")
+	}
+	in.ID = model.InstanceID(name)
+	origin := spec.InputOrigin{Flags: f}
+	return in, origin.ExplainError(in.Validate())
+}
+
+func printSettings(cli *kit.CLI, w io.Writer, i *client.Instance) {
+	fields := []string{
+		"id", string(i.ID), "name", i.Name, "status", string(i.Status), "labels", output.FormatPairs(i.Labels),
+		"type", formatSize(i.Type, i.CPULimit, i.MemLimitMB),
+	}
+	output.PrintFields(w, cli.Painter(), append(fields, settingFields(i)...)...)
+}
+
+func formatSize(t model.InstanceType, cpuLimit, memLimitMB int) string {
+	return fmt.Sprintf("%s (%d%% of a core, %d MiB)", t, cpuLimit, memLimitMB)
+}
+
+// settingFields returns the names and values of the settings that differ from their defaults.
+func settingFields(i *client.Instance) (fields []string) {
+	if s := i.NextSize; s != nil {
+		fields = append(fields, "next type",
+			formatSize(s.Type, s.CPULimit, s.MemLimitMB)+", after muster instance restart "+string(i.ID))
+	}
+	if i.Restart != model.RestartNever {
+		fields = append(fields, "restart", strings.ReplaceAll(strings.ToLower(string(i.Restart)), "_", "-"))
+	}
+	if i.StopGrace != nil {
+		fields = append(fields, "stop grace", output.FormatDuration(*i.StopGrace))
+	}
+	if i.Protected {
+		fields = append(fields, "protected", "yes")
+	}
+	if len(i.SSHKeys) > 0 {
+		fields = append(fields, "ssh keys", strconv.Itoa(len(i.SSHKeys)))
+	}
+	if i.HasUserData {
+		fields = append(fields, "user data", "yes")
+	}
+	return append(fields, "starts again", output.FormatOptionalTime(i.RestartAt))
+}

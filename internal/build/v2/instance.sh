@@ -1,0 +1,63 @@
+#!/usr/bin/env bash
+# For run.sh and the proof "instance": a booted Debian with ssh, sudo, user data, a reboot, a resize and a rescue.
+# It needs the binary in $MUSTER, and the result of debian.sh in $DEBIAN.
+set -euxo pipefail
+data=$(mktemp -d /var/tmp/muster-instance.XXXXXX)
+cd "$data"
+export MUSTER_RUN_DIR=$data/run HOME=$data
+"$MUSTER" dev --data-dir dev --ephemeral --cgroup-prefix "instance$$" --default-registry none --acme-directory none \
+	>log 2>&1 &
+finish() {
+	[ $? = 0 ] || { "$MUSTER" logs dev | tail -n 40 && tail -n 30 log events; } || true
+	jobs -p | xargs kill
+	wait
+	rm -rf "$data"
+}
+trap finish EXIT
+prints() { # pattern, arguments
+	local -
+	set +x
+	for _ in $(seq 300); do
+		[[ $("$MUSTER" "${@:2}" 2>&1) =~ $1 ]] && return
+		sleep 1
+	done
+	return 1
+}
+instance() { "$MUSTER" instance "$@" --wait --wait-timeout 10m; }
+options=(-i key -o UserKnownHostsFile=known -o BatchMode=yes)
+login() { "$MUSTER" ssh debian@dev -- "${options[@]}" "$@"; }
+
+prints ' HEALTHY' node list
+"$MUSTER" image import debian "${DEBIAN:-/v2/debian}" --timeout 10m
+printf 'Authorization: Bearer %s' "$(find dev -name admin.key -exec cat {} +)" >header
+curl -sN -H @header -H 'Accept: text/event-stream' -H 'Content-Type: application/json' http://127.0.0.1:9000/graphql \
+	-d '{"query": "subscription { healthChanges(all: true) { name status severity reason } }"}' >events &
+
+ssh-keygen -q -t ed25519 -N '' -f key
+printf '#cloud-config\r\nruncmd: ["echo ran >>/root/ran"]\r\n' >user-data
+instance launch --image debian --name dev --ssh-key key.pub --user-data user-data
+[ "$(login sudo cat /root/ran)" = ran ]
+[ "$(login systemctl is-system-running)" = running ]
+[ "$("$MUSTER" exec dev --user debian -- sudo id -u)" = 0 ]
+"$MUSTER" ssh dev --config >config
+scp -F config "${options[@]}" key.pub dev:/root/copied
+id=$(login cat /etc/machine-id)
+"$MUSTER" service deploy clock --instance dev --wait -- sleep 9999
+
+"$MUSTER" instance update dev --memory 640M
+login sudo reboot || [ $? = 255 ]
+prints 'status: +RUNNING.*640 MiB.*generation: +2' instance show dev
+[ "$(login sudo cat /root/ran /etc/machine-id)" = "ran"$'\n'"$id" ] # and ssh has accepted the same host key
+grep -rqx $((640 << 20)) --include=memory.max --include=memory.limit_in_bytes /sys/fs/cgroup
+
+prints HEALTHY service list
+instance rescue dev
+[ "$("$MUSTER" exec dev -- sh -c 'cat /proc/1/comm; pgrep sleep; ls /root/copied')" = $'muster-init\n/root/copied' ]
+instance restart dev
+login true
+instance stop dev
+
+grep -o '"name":"\(dev\|clock\)"[^}]*' events
+grep -q '"STOPPED","severity":"BUSY","reason":"it has shut down for a reboot' events
+grep -q '"clock","status":"PENDING","severity":"IDLE"' events
+[ "$(grep -c CRITICAL events)" = 0 ]

@@ -1,8 +1,9 @@
 import type { ReactNode } from 'react';
 import { useCluster } from '../context';
+import { InstanceSettings, restartPolicies } from '../dialogs/instance';
 import { shownCommand, cores, mebibytes, some } from '../format';
 import * as api from '../operations';
-import { Action, WhoCan } from '../parts/action';
+import { Action, Opens, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';
 import { Missing } from '../parts/gone';
 import { AppName, Lines } from '../parts/lines';
@@ -43,6 +44,11 @@ export function InstancePage({ id }: { id: string }): ReactNode {
           Image: i.baseImage,
           Command: shownCommand(i.command),
           Size: `${cores(i.cpuLimit)}, ${mebibytes(i.memLimitMb)}`,
+          'Size after a restart': i.nextSize && `${cores(i.nextSize.cpuLimit)}, ${mebibytes(i.nextSize.memLimitMb)}`,
+          'Restart policy': !line?.appId && restartPolicies[i.restart],
+          'Stop grace': i.stopGrace,
+          Protection: i.protected && 'It cannot be terminated',
+          Login: i.sshKeys.length > 0 && <code>muster ssh {i.name}</code>,
           Address: i.addr,
           Disk: diskOf(i.usage?.diskMb, i.diskLimitMb),
           Volumes: i.volumes
@@ -60,7 +66,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
             <Lines kind="SERVICE" noun="service" where={(l) => l.instanceId === i.id} empty="It has no services." />
           ),
           Logs: <Logs key={i.status} source={i} />,
-          Terminal: i.status === 'RUNNING' && <Terminal instance={i.id} />,
+          Terminal: isUp(i) && <Terminal instance={i.id} />,
           Charts: <Charts id={i.id} />,
           Changes: <Timeline filter={{ objectId: i.id }} logId={i.id} />,
         }}
@@ -69,11 +75,15 @@ export function InstancePage({ id }: { id: string }): ReactNode {
   );
 }
 
+const isUp = (i: Instance): boolean => i.status === 'RUNNING' || i.reasonCode === 'BOOTING';
+
 function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode {
   const services = useCluster()
     .all('SERVICE')
     .flatMap((l) => (l.instanceId === of.id ? [l.name] : []));
   const both = `instance ${of.name}${services.length > 0 ? `, with its services ${some(services)},` : ''}`;
+  const hasEnded = of.status === 'STOPPED' || of.status === 'FAILED';
+  const canBeRescued = !replica && (hasEnded || (isUp(of) && !of.rescue));
   const common = (verb: string): { about: string; variables: { id: string }; command: string } => ({
     about: of.name,
     variables: { id: of.id },
@@ -81,7 +91,8 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
   });
   return (
     <>
-      {of.status === 'RUNNING' && !replica && (
+      {!replica && <Opens label="Settings" sends={api.UpdateInstance.text} dialog={() => <InstanceSettings of={of} />} />}
+      {isUp(of) && !replica && (
         <>
           <Action
             label="Restart"
@@ -97,12 +108,20 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
           />
         </>
       )}
-      <Action
+      {canBeRescued && (
+        <Action
+          label="Rescue"
+          op={api.RescueInstance}
+          {...common('rescue')}
+          affects={`${both} is stopped, and started once without its init, command and services`}
+        />
+      )}
+      {!of.protected && <Action
         label="Terminate"
         op={api.TerminateInstance}
         {...common('terminate')}
         affects={`${both} ends, and its disk is deleted; volumes stay${replica ? '. Its app starts another replica' : ''}`}
-      />
+      />}
       <WhoCan what="start, stop and terminate instances" />
     </>
   );

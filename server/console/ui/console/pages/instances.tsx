@@ -7,6 +7,7 @@ import { Opens, whilePulling, WhoCan } from '../parts/action';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Lines } from '../parts/lines';
 import { Page, Sections } from '../parts/page';
+import { Advanced } from '../parts/resource';
 import { hrefOf, useRoute } from '../route';
 
 export function InstancesPage(): ReactNode {
@@ -55,6 +56,8 @@ function LaunchDialog(): ReactNode {
       image: textOf(form, 'image'),
       type: textOf(form, 'type') as InstanceType,
       command: textOf(form, 'command') ? splitWords(textOf(form, 'command')) : undefined,
+      sshKeys: textOf(form, 'keys').split('\n').filter(Boolean),
+      userData: textOf(form, 'userData'),
       requestId: id,
     };
     const { launchInstance } = await whilePulling(() => client.run(LaunchInstance, { input }), progress);
@@ -82,6 +85,14 @@ function LaunchDialog(): ReactNode {
           <input name="command" placeholder="that of the image" spellCheck={false} />
         </Field>
       </div>
+      <Advanced>
+        <Field label="Public ssh keys" hint="One a line, for an image that boots systemd.">
+          <textarea name="keys" rows={2} spellCheck={false} />
+        </Field>
+        <Field label="User data" hint="A #! script or #cloud-config, which runs at the first boot.">
+          <textarea name="userData" rows={4} spellCheck={false} autoComplete="off" />
+        </Field>
+      </Advanced>
     </Ask>
   );
 }

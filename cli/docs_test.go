@@ -17,8 +17,12 @@ func pages(t *testing.T) map[string]string {
 	if err != nil || len(paths) < 20 {
 		t.Fatalf("there are %d pages: %v", len(paths), err)
 	}
+	top, err := filepath.Glob("../docs/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
 	all := map[string]string{}
-	for _, path := range append(paths, "../README.md", "../docs/architecture.md", "../examples/README.md") {
+	for _, path := range slices.Concat(paths, top, []string{"../README.md", "../examples/README.md"}) {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)

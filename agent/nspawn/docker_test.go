@@ -199,11 +199,11 @@ func TestDocker_ShowsTheSame(t *testing.T) {
 			}
 		})
 	}
-	manual, err := os.ReadFile("../../docs/reference/containers.md")
+	manual, err := os.ReadFile("../../docs/reference/docker.md")
 	noError(t, err)
 	for text := range knownDifferences() {
 		if !strings.Contains(string(manual), "| "+text) {
-			t.Errorf("docs/reference/containers.md has no row that begins with %q", text)
+			t.Errorf("docs/reference/docker.md has no row that begins with %q", text)
 		}
 	}
 }

@@ -78,7 +78,7 @@ func TestRules_AreTheKeysOfTheSpecification(t *testing.T) {
 }
 
 func TestRules_AreInTheManual(t *testing.T) {
-	const page, mark = "../../../docs/reference/compose.md", "-update. -->\n"
+	const page, mark = "../../../docs/reference/compose-keys.md", "-update. -->\n"
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

@@ -25,13 +25,13 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// The places in docs/cluster/backups.md.
+// The places in docs/guides/backups.md.
 const (
 	manualDirectory = "/mnt/backups/muster"
 	manualEndpoint  = "https://s3.example"
 )
 
-// fire is a cluster with the shipped units, whose operator follows docs/cluster/backups.md.
+// fire is a cluster with the shipped units, whose operator follows docs/guides/backups.md.
 type fire struct {
 	*journey
 	authority *pebble
@@ -67,7 +67,7 @@ func TestFire_ThreeMachinesFromS3WithKills(t *testing.T) {
 }
 
 func newFire(t *testing.T, machines int) *fire {
-	f := &fire{authority: startPebble(t), page: readCommands(t, "cluster/backups.md")}
+	f := &fire{authority: startPebble(t), page: readCommands(t, "guides/backups.md")}
 	f.journey = &journey{t: t, net: newNetwork(t, 0)}
 	f.authority.plugInto(t, f.net)
 	f.serve(":8099", func(_ http.ResponseWriter, r *http.Request, caller string) {
@@ -260,7 +260,7 @@ func (f *fire) runDrill() {
 	m := f.bootSpare("drill", 4)
 	listPlace := func() string { return command(f.t, "find", m.Dir+"/var-tmp/backups", "-printf", `%P %C@\n`) }
 	before := listPlace()
-	says(f.t, f.shell(m, f.withKey(f.commands("Recover", 0)+" || echo exit $?")), "add --drill", "exit 4")
+	says(f.t, f.shell(m, f.withKey(f.commands("Disaster recovery", 0)+" || echo exit $?")), "add --drill", "exit 4")
 	said := f.shell(m, f.withKey(f.commands("Practise", 0)))
 	f.t.Log(said)
 	says(f.t, said, "Everything is back", "This is a drill")
@@ -299,7 +299,7 @@ func (f *fire) burn() *machine {
 
 // killRecovery kills the command when it prints a pattern, and then runs a script.
 func (f *fire) killRecovery(m *machine, pattern, script string) {
-	f.shell(m, "cd /var/tmp; : >said; echo "+f.key+" >key\n"+f.commands("Recover", 0)+` --yes <key >said 2>&1 &
+	f.shell(m, "cd /var/tmp; : >said; echo "+f.key+" >key\n"+f.commands("Disaster recovery", 0)+` --yes <key >said 2>&1 &
 until grep -q '`+pattern+`' said; do kill -0 $! || { cat said; exit 1; }; sleep 0.1; done
 sleep 0.5; kill -9 $!
 `+script)
@@ -307,7 +307,7 @@ sleep 0.5; kill -9 $!
 
 // recoverOn returns what the recovery has printed.
 func (f *fire) recoverOn(m *machine) string {
-	said := f.shell(m, f.withKey(f.commands("Recover", 0)+" --yes"))
+	said := f.shell(m, f.withKey(f.commands("Disaster recovery", 0)+" --yes"))
 	f.t.Log(said)
 	says(f.t, said, "Everything is back", "addresses: "+addressOf(m.number)+". ", "DNS records of shop.example")
 	f.checkData(m)

@@ -92,7 +92,7 @@ func bootLaptop(t *testing.T) *laptopSite {
 	for _, page := range []string{"machine", "repository", "backups-and-alerts", "safe-updates"} {
 		maps.Copy(l.blocks, readCommands(t, "start/"+page+".md"))
 	}
-	maps.Copy(l.blocks, readCommands(t, "apps/team.md"))
+	maps.Copy(l.blocks, readCommands(t, "guides/teams.md"))
 	l.rented = testhost.Boot(t, rentedMachine())
 	l.own = testhost.Boot(t, testhost.Options{
 		Packages: []string{"openssh-client", "git", "curl", "bsdutils"},

@@ -26,7 +26,7 @@ func (l *laptopSite) serveOutside() *sync.Map {
 }
 
 func (l *laptopSite) setUpBackupsAndAlerts(calls *sync.Map) {
-	l.follow("Back up everything", "shop.data", "key: ")
+	l.follow("Back up the cluster", "shop.data", "key: ")
 	for _, path := range []string{"/cluster", "/ping/4f1c"} {
 		l.follow("Get alerts")
 		until(l.t, path+" is called", func() bool {

@@ -11,7 +11,7 @@ import (
 	"github.com/muster-cloud/muster/internal/test/testhost"
 )
 
-// packaged is a host on which docs/reference/install.md is followed. Its commands run in /opt/packages.
+// packaged is a host on which docs/guides/install.md is followed. Its commands run in /opt/packages.
 type packaged struct {
 	*testhost.Host
 	page map[string][]string // the blocks of commands in each section, by its heading
@@ -49,7 +49,7 @@ func bootPackaged(t *testing.T, release, packages string, programs ...string) pa
 	h.Run(t, "sh", "-ec", `mkdir -p /var/lib/muster /var/tmp/muster /opt/packages /etc/apt/apt.conf.d
 		mount --bind /var/tmp/muster /var/lib/muster
 		echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes`)
-	return packaged{h, readCommands(t, "reference/install.md")}
+	return packaged{h, readCommands(t, "guides/install.md")}
 }
 
 // follow runs a block of commands of a section, with its placeholders replaced, and returns their output.
@@ -57,7 +57,7 @@ func (h packaged) follow(t *testing.T, heading string, block int, replace ...str
 	t.Helper()
 	blocks := h.page[heading]
 	if block >= len(blocks) {
-		t.Fatalf("under %q, docs/reference/install.md has %d blocks of commands", heading, len(blocks))
+		t.Fatalf("under %q, docs/guides/install.md has %d blocks of commands", heading, len(blocks))
 	}
 	commands := strings.NewReplacer(replace...).Replace(blocks[block])
 	out, err := h.Try(t.Context(), "sh", "-exc", "cd /opt/packages\n"+commands)
@@ -93,7 +93,7 @@ func within(t *testing.T, what string, ok func() bool) {
 	}
 }
 
-// TestPackages_Debian installs, uses, upgrades and removes the package by the commands in docs/reference/install.md. A second
+// TestPackages_Debian installs, uses, upgrades and removes the package by the commands in docs/guides/install.md. A second
 // host joins the first.
 func TestPackages_Debian(t *testing.T) {
 	packages := buildTwoVersions(t)
@@ -123,7 +123,7 @@ func followInstallPage(t *testing.T, release, packages string) {
 	first.upgrade(t)
 	first.awaitUse(t, second)
 
-	first.follow(t, "Remove", 0)
+	first.follow(t, "Uninstall", 0)
 	first.Run(t, "sh", "-exc", "test ! -e /usr/bin/muster; test -s /var/lib/muster-server/muster.db")
 	first.follow(t, "Install the package", 0)
 	first.follow(t, "Start a server", 0)

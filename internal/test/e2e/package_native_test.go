@@ -9,7 +9,7 @@ import (
 // releasedPackage is later than the versions of the packages of both releases that print 0.1.0.
 const releasedPackage = "0.1.0+20991231000000.e1b7151a"
 
-// TestPackages_Native follows docs/reference/install.md on one host that is made of this machine's packages.
+// TestPackages_Native follows docs/guides/install.md on one host that is made of this machine's packages.
 func TestPackages_Native(t *testing.T) {
 	packages := t.TempDir()
 	buildPackages(t, filepath.Join(packages, "native"), sharedProgram())
@@ -32,7 +32,7 @@ func TestPackages_Native(t *testing.T) {
 			t.Error("the agent was not restarted by the upgrade")
 		}
 	})
-	h.keepsInstance(t, "the removal", func() { h.follow(t, "Remove", 0) })
+	h.keepsInstance(t, "the removal", func() { h.follow(t, "Uninstall", 0) })
 	h.checkNeedrestartRule(t, unit)
 	h.purge(t)
 }

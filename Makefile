@@ -104,7 +104,7 @@ test-upgrade: ## upgrade running clusters of all releases in place, agents first
 	@internal/build/setup.sh ci
 	TEST_LOAD=full $(E2E) -run='^TestUpgrade'
 
-test-packages: ## install the program in the ways that docs/reference/install.md describes: as root
+test-packages: ## install the program in the ways that docs/guides/install.md describes: as root
 	@internal/build/setup.sh all
 	$(E2E) -run='^TestPackages_'
 

@@ -13,4 +13,7 @@
 //
 // The agent does NOT decide where instances run, does NOT restart instances that have ended by themselves, and does NOT
 // know the reasons for the desired state. It never logs the environment of an instance.
+//
+// Parts report a fatal error through Node.RunWhenDue, not as the result of Run: while a part's other loops are still
+// ending, a superseded agent would go on launching instances.
 package agent

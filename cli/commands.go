@@ -63,7 +63,7 @@ func addCommands(cli *kit.CLI, root *cobra.Command) {
 		instance.Command(cli), session.SSHCommand(cli), service.Command(cli),
 		inspect.WatchCommand(cli), access.PlaygroundCommand(cli),
 		discovery.RegistrationCommand(cli), discovery.RenderCommand(cli), cluster.SimCommand(cli))
-	group("Commands about this program", help.CompletionCommand(cli), help.ManCommand(), help.VersionCommand(cli))
+	group("Commands about muster itself", help.CompletionCommand(cli), help.ManCommand(), help.VersionCommand(cli))
 	root.AddCommand(help.ExitCodesTopic())
 }
 

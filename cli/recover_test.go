@@ -131,11 +131,11 @@ func TestBackupSetup_SendsEachImageOnce(t *testing.T) {
 	m, place := newServerMachine(t), t.TempDir()
 	stop := m.start()
 	m.importImage("web", 1)
-	m.expect(2, "no place for backups yet", "", "backup", "setup")
+	m.expect(2, "no backup destination yet", "", "backup", "setup")
 	first := m.setUp(place)
 	stop()
 	m.start("--backup-keep", "1")
-	m.expect(0, "warning: the place of backups "+place, "", "backup", "setup", place)
+	m.expect(0, "warning: the backup destination "+place, "", "backup", "setup", place)
 	m.importImage("api", 2)
 	second, third := m.setUp(place), m.setUp(place)
 	if first.FilesSent < 200_000 || second.FilesSent != second.FilesSize-first.FilesSize || third.FilesSent != 0 ||
@@ -148,7 +148,7 @@ func TestBackupSetup_SendsEachImageOnce(t *testing.T) {
 		}
 	}
 	m.expect(0, "_server/muster-", "", "backup", "list", place)
-	m.expect(0, "place: "+place, "", "backup", "setup")
+	m.expect(0, "destination: "+place, "", "backup", "setup")
 	m.expect(0, "They are in "+place, "", "backup", "list")
 	next := t.TempDir()
 	m.expect(0, place+" gets no more backups", "", "backup", "setup", next)
@@ -335,7 +335,7 @@ func recoverChoices() map[string]func(burnt) {
 			b.damage(poolObjects(b.place + "/_server")[0])
 			b.recover(0, "", "--yes")
 			b.start()
-			b.lacks("the image web has no intact copy at the place: import or deploy it again")
+			b.lacks("the image web has no intact copy at the destination: import or deploy it again")
 			b.importImage("web", 1)
 			b.lacks()
 		},

@@ -4,4 +4,6 @@
 // A resolver parses its arguments, makes one call and returns. The rules are in package registry, the limits in
 // graph/transport. To avoid N+1 queries, lists of children are read from memory, and the change logs of several objects
 // in one query (loaders.go).
+//
+// Loaders live for one operation, because a cache across requests would give stale answers.
 package graph

@@ -10,7 +10,7 @@ const (
 	KindAlertSilence ChangeKind = "ALERT_SILENCE"
 )
 
-// AlertsUndelivered is the condition of a cluster with a target that accepts no messages.
+// AlertsUndelivered: deliveries to an alert target have failed for 15 minutes.
 const AlertsUndelivered ConditionName = "ALERTS_UNDELIVERED"
 
 // The default and the limit of the time for which a problem must last before a message is sent.

@@ -74,20 +74,20 @@ type CheckoutFile struct {
 
 // The codes of the warnings of a ProjectPlan about checkouts and local paths.
 const (
-	// WarnVariableUnset: a variable has a value in the live version, and none now.
+	// WarnVariableUnset: an environment variable has a value in the live version, and none now.
 	WarnVariableUnset = "VARIABLE_UNSET"
 	// WarnVariableChanged: an untracked file changes or adds to the values that another checkout has deployed.
 	WarnVariableChanged = "VARIABLE_CHANGED"
-	// WarnDirectoryRenamed: a new volume has the source of another project's volume, to which services have written.
+	// WarnDirectoryRenamed: a bind mount has newer data in another project's volume, or in another directory.
 	WarnDirectoryRenamed = "DIRECTORY_RENAMED"
-	// WarnPathNotShared: two projects each have their own copy of a local path.
+	// WarnPathNotShared: two projects each have their own copy of a bind mount.
 	WarnPathNotShared = "PATH_NOT_SHARED"
-	// WarnPathInUse: another project or program writes to a local path.
+	// WarnPathInUse: another project or program writes to the source of a bind mount.
 	WarnPathInUse = "PATH_IN_USE"
-	// WarnDirectoryReplaced: a local path was replaced after the removal of its project, and the live data stays.
+	// WarnDirectoryReplaced: the source of a bind mount is missing, empty or replaced, and the live data stays.
 	WarnDirectoryReplaced = "DIRECTORY_REPLACED"
-	// WarnFilesSetAside: a rollback replaces or removes files in the volume of a local path.
+	// WarnFilesSetAside: a rollback replaces or removes files of a bind mount. `muster volume export --kept` gets them.
 	WarnFilesSetAside = "FILES_SET_ASIDE"
-	// WarnFilesStay: a rollback leaves files in the volume of a local path as they are.
+	// WarnFilesStay: a rollback does not undo some files of a bind mount, because services have written there.
 	WarnFilesStay = "FILES_STAY"
 )

@@ -80,7 +80,7 @@ type ConditionName string
 
 // Conditions that the server sets and acts on. The change log has the changes of conditions with the kind CLUSTER.
 const (
-	// Brake: so many nodes became silent at once that the server or its network is the likely cause.
+	// Brake: more than half of the nodes became silent at once, so partition protection stops pruning.
 	Brake ConditionName = "BRAKE"
 	// ExpiryPostponed: silent nodes do not expire, because this server could not have received their heartbeats.
 	ExpiryPostponed ConditionName = "EXPIRY_POSTPONED"
@@ -90,17 +90,18 @@ const (
 
 // Conditions that the server observes. The change log has all but STARTUP_GRACE.
 const (
-	// StartupGrace: the server started recently.
+	// StartupGrace: the server started or took over less than 30 s ago, so no node expires. This is not a problem.
 	StartupGrace ConditionName = "STARTUP_GRACE"
-	// ReadOnly: mutations are refused.
+	// ReadOnly: mutations are refused while the server reloads its state from the database.
 	ReadOnly ConditionName = "READ_ONLY"
 	// FeedUnreachable: the server cannot write to or read from the discovery feed.
 	FeedUnreachable ConditionName = "FEED_UNREACHABLE"
 	// FeedFlawed: the discovery feed rejects some entries or has too few replicas.
 	FeedFlawed ConditionName = "FEED_FLAWED"
-	// BackupLate: scheduled backups fail.
+	// BackupLate: a scheduled backup of the server has failed.
 	BackupLate ConditionName = "BACKUP_LATE"
-	// VolumeBackupLate: scheduled backups of a volume fail.
+	// VolumeBackupLate: a volume's last scheduled backup has failed, or its newest is older than two intervals plus 10
+	// minutes.
 	VolumeBackupLate ConditionName = "VOLUME_BACKUP_LATE"
 	// VolumeBackupUnverified: the last test restore of a volume has failed.
 	VolumeBackupUnverified ConditionName = "VOLUME_BACKUP_UNVERIFIED"
@@ -112,7 +113,7 @@ const (
 	ServersAtRisk ConditionName = "SERVERS_AT_RISK"
 	// AuthorityExpiring: the certificate authority of the cluster expires within a year.
 	AuthorityExpiring ConditionName = "AUTHORITY_EXPIRING"
-	// DiskLow: the disk of the server's data is almost full; everything still works.
+	// DiskLow: less than 5 % and less than 1 GiB of the server's disk are free. Everything still works.
 	DiskLow ConditionName = "DISK_LOW"
 	// DiskFailed: the database cannot be written because its disk is full, read-only or broken.
 	DiskFailed ConditionName = "DISK_FAILED"
@@ -202,7 +203,8 @@ const (
 	PortUnreachable = "PORT_UNREACHABLE"
 	// RecordDamaged: a file of the agent about an instance is unreadable and could not be restored.
 	RecordDamaged = "RECORD_DAMAGED"
-	// DiskFull: the disk for instances is full. The node gets no new instances meanwhile.
+	// DiskFull: less than 5 % and less than 1 GiB of the node's disk are free, or too few inodes. It gets no new
+	// instances.
 	DiskFull = "DISK_FULL"
 	// MountFull: another file system to which an instance writes is full. Object is the instance.
 	MountFull = "MOUNT_FULL"
@@ -227,9 +229,10 @@ const (
 	DNSFlood = "DNS_FLOOD"
 	// CannotLaunch: the machine lacks something that every instance needs. The node gets no new instances.
 	CannotLaunch = "CANNOT_LAUNCH"
-	// FilesWithheld: the changes of a local path were not applied to its volume. Object is the instance.
+	// FilesWithheld: the changes of a bind mount were not applied, because services wrote to those files after the
+	// plan. Object is the instance.
 	FilesWithheld = "FILES_WITHHELD"
-	// Simulated: the node has SimulatedLabel. The message says why the machine runs no containers.
+	// Simulated: the machine cannot run containers, so the node only simulates its instances (notice).
 	Simulated = "SIMULATED"
 )
 
@@ -252,7 +255,8 @@ const (
 	MissingVolume = "VOLUME_MISSING"
 )
 
-// DataNotBackedUp is the code of the notice about a volume that has neither a backup nor a schedule.
+// DataNotBackedUp is the code of the notice that a volume has neither a backup nor a schedule, or a project mounts
+// paths in place.
 const DataNotBackedUp = "DATA_NOT_BACKED_UP"
 
 // MaxNodeConditions is the maximum number of conditions in a heartbeat.

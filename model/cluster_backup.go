@@ -83,15 +83,23 @@ type LeftoverBackups struct {
 
 // Codes of the notices about the backups of the whole cluster.
 const (
-	ServerNotBackedUp     = "SERVER_NOT_BACKED_UP"
-	BackupPlaceUnsafe     = "BACKUP_PLACE_UNSAFE"
+	// ServerNotBackedUp: volumes have backups, but the server has no schedule and no backup from the last 8 days
+	// (notice).
+	ServerNotBackedUp = "SERVER_NOT_BACKED_UP"
+	// BackupPlaceUnsafe: the backup destination is on the same file system as the data, or is temporary (notice).
+	BackupPlaceUnsafe = "BACKUP_PLACE_UNSAFE"
+	// BackupsOfOtherServers: the destination has backups of a previous or another server, which never expire (notice).
 	BackupsOfOtherServers = "BACKUPS_OF_OTHER_SERVERS"
 )
 
 // Codes of the problems and notices about the place of backups.
 const (
-	BackupPlaceFailing      = "BACKUP_PLACE_FAILING"
-	BackupPlaceContested    = "BACKUP_PLACE_CONTESTED"
-	BackupDamaged           = "BACKUP_DAMAGED"
+	// BackupPlaceFailing: the backup destination is unreachable or full, or refuses the credentials.
+	BackupPlaceFailing = "BACKUP_PLACE_FAILING"
+	// BackupPlaceContested: a recovered server and the one that it replaced both write to the backup destination.
+	BackupPlaceContested = "BACKUP_PLACE_CONTESTED"
+	// BackupDamaged: a file among a volume's backups has changed. The next backup repairs it from the volume.
+	BackupDamaged = "BACKUP_DAMAGED"
+	// BackupsOfRemovedVolumes: the destination has backups of removed volumes, which never expire (notice).
 	BackupsOfRemovedVolumes = "BACKUPS_OF_REMOVED_VOLUMES"
 )

@@ -14,9 +14,9 @@ const (
 
 // The conditions of the cluster that concern hosts. They are not stored.
 const (
-	// CertificateFailing: a host has no valid certificate, or its certificate is not being renewed.
+	// CertificateFailing: a domain cannot get or renew its certificate, or your own certificate expires within 14 days.
 	CertificateFailing ConditionName = "CERTIFICATE_FAILING"
-	// NoIngress: there are hosts, but no node answers for them.
+	// NoIngress: there are domains, but no node serves them.
 	NoIngress ConditionName = "NO_INGRESS"
 )
 
@@ -32,11 +32,12 @@ const MaxRequestGrace = time.Hour
 
 // The codes of the warnings about the labels of another proxy.
 const (
-	// WarnHostWithheld: a host is not served, because it would lack a protection.
+	// WarnHostWithheld: a domain is not served, because its Traefik labels have a protection that muster cannot
+	// translate.
 	WarnHostWithheld = "HOST_WITHHELD"
-	// WarnProtectionWaived: a host is served without a protection from now on.
+	// WarnProtectionWaived: a domain is served without an untranslated protection from now on.
 	WarnProtectionWaived = "PROTECTION_WAIVED"
-	// WarnProxyUnknown: a host is published by labels, and the files lack the settings of their proxy.
+	// WarnProxyUnknown: labels publish a domain, and the files lack Traefik's own settings.
 	WarnProxyUnknown = "PROXY_UNKNOWN"
 )
 

@@ -13,14 +13,17 @@ const (
 
 // The codes of the conditions of a node's ingress.
 const (
+	// IngressPortInUse: another program has a port of the ingress, or had it in the last two minutes.
 	IngressPortInUse = "INGRESS_PORT_IN_USE"
-	IngressFailed    = "INGRESS_FAILED"
+	// IngressFailed: the ingress cannot start, open a port or store its routes.
+	IngressFailed = "INGRESS_FAILED"
 )
 
-// HostNotServed is the code of the problem of a host whose requests keep failing.
+// HostNotServed is the code of the problem that requests to a domain keep failing. It is critical if probes fail on all
+// replicas.
 const HostNotServed = "HOST_NOT_SERVED"
 
-// HostInMaintenance is the code of the notice about a host whose app answers with status 503 and Retry-After.
+// HostInMaintenance is the code of the notice that a domain's app answers with status 503 and Retry-After.
 const HostInMaintenance = "HOST_IN_MAINTENANCE"
 
 // The further kinds of links from a URL to an app, where LinkRoute follows LinkIngress.

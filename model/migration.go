@@ -19,7 +19,7 @@ const InterruptMigrationField = "interruptMigration"
 const (
 	// WarnMigrationInterrupted: a request would end a running migration, or an app that it uses.
 	WarnMigrationInterrupted = "MIGRATION_INTERRUPTED"
-	// WarnNewerData: a rollback starts a former image on data that a newer one may have written.
+	// WarnNewerData: a rollback starts a previous image on data that a newer one may have written.
 	WarnNewerData = "NEWER_DATA"
 )
 

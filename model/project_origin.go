@@ -41,18 +41,19 @@ type Origin struct {
 
 // The codes of the warnings of a ProjectPlan about its inputs.
 const (
-	// WarnOverrideOpens: an untracked override file that the live version lacks opens a port or a host.
+	// WarnOverrideOpens: a new override file that git does not track opens a port or a domain. Naming it with `-f`
+	// avoids this.
 	WarnOverrideOpens = "OVERRIDE_OPENS"
-	// WarnOverrideReplaced: the untracked override file of another checkout is replaced, or is dropped with its effect on
-	// ports or hosts.
+	// WarnOverrideReplaced: another checkout's untracked override file is replaced, or dropping it changes ports or
+	// domains.
 	WarnOverrideReplaced = "OVERRIDE_REPLACED"
 	// WarnMountChanged: untracked files of another checkout replace mounted files.
 	WarnMountChanged = "MOUNT_CHANGED"
 	// WarnOtherInputs: the live version was made from other Compose files, env files or profiles.
 	WarnOtherInputs = "OTHER_INPUTS"
-	// WarnCommitMissing: the live commit is no ancestor of the new one. The client adds it.
+	// WarnCommitMissing: the commit to deploy does not contain the live one.
 	WarnCommitMissing = "COMMIT_MISSING"
-	// WarnHostLeftBehind: a host that is in no file ends with its service, while the version adds another service.
+	// WarnHostLeftBehind: a domain from `--host` is dropped with a Compose service that may only have been renamed.
 	WarnHostLeftBehind = "HOST_LEFT_BEHIND"
 )
 

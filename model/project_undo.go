@@ -95,7 +95,7 @@ type UndoVolume struct {
 
 // The codes of the warnings about undo points.
 const (
-	// WarnNotUndone: some data is in no undo point, such as that of a writable host path.
+	// WarnNotUndone: some data is in no undo point, such as that of a writable absolute bind mount.
 	WarnNotUndone = "DATA_NOT_UNDONE"
 	// WarnLaterUndoPoint: an undo goes back further than the newest backup.
 	WarnLaterUndoPoint = "LATER_UNDO_POINT"

@@ -7,22 +7,33 @@ import (
 )
 
 // ReasonCode tells programs what the sentence of a reason says. A reason on which no decision depends has the empty
-// code. Later versions add codes; docs/reference/reasons.md describes them.
+// code. Later versions add codes; docs/reference/codes.md describes them.
 type ReasonCode string
 
 // The codes of instances, services and conditions of nodes.
 const (
-	BecauseExited           ReasonCode = "EXITED"
-	BecauseStopped          ReasonCode = "STOPPED"
+	// BecauseExited: the program exited by itself; see `exitCode`.
+	BecauseExited ReasonCode = "EXITED"
+	// BecauseStopped: the program was stopped on request.
+	BecauseStopped ReasonCode = "STOPPED"
+	// BecauseKilledAfterGrace: the program was killed, because it did not exit after its stop signal.
 	BecauseKilledAfterGrace ReasonCode = "KILLED_AFTER_GRACE"
-	BecauseStartFailed      ReasonCode = "START_FAILED"
-	BecauseOutOfMemory      ReasonCode = "OUT_OF_MEMORY"
-	BecauseNodeOutOfMemory  ReasonCode = "NODE_OUT_OF_MEMORY"
-	BecauseNodeRestarted    ReasonCode = "NODE_RESTARTED"
-	BecauseLeaseExpired     ReasonCode = "LEASE_EXPIRED"
-	BecauseNoNodePort       ReasonCode = "NO_NODE_PORT"
-	BecauseNoSpace          ReasonCode = "NO_SPACE"  // subject: the directory
-	BecauseNoInodes         ReasonCode = "NO_INODES" // subject: the directory
+	// BecauseStartFailed: the program could not be started.
+	BecauseStartFailed ReasonCode = "START_FAILED"
+	// BecauseOutOfMemory: the kernel killed the program for lack of memory.
+	BecauseOutOfMemory ReasonCode = "OUT_OF_MEMORY"
+	// BecauseNodeOutOfMemory: the node ran out of memory, although the instance stayed below its limit.
+	BecauseNodeOutOfMemory ReasonCode = "NODE_OUT_OF_MEMORY"
+	// BecauseNodeRestarted: the node was rebooted.
+	BecauseNodeRestarted ReasonCode = "NODE_RESTARTED"
+	// BecauseLeaseExpired: the server did not renew the lease of an exclusive replica.
+	BecauseLeaseExpired ReasonCode = "LEASE_EXPIRED"
+	// BecauseNoNodePort: the node cannot forward the service's port.
+	BecauseNoNodePort ReasonCode = "NO_NODE_PORT"
+	// BecauseNoSpace: a disk has too few free bytes. Subject: the directory.
+	BecauseNoSpace ReasonCode = "NO_SPACE"
+	// BecauseNoInodes: a disk has too few free inodes. Subject: the directory.
+	BecauseNoInodes ReasonCode = "NO_INODES"
 )
 
 // The codes of the life cycle of instances, and of the services that wait for them.
@@ -39,20 +50,34 @@ const (
 
 // The codes of apps, of refusals by nodes, and of instances that stay in a drain.
 const (
-	BecauseNoRoom           ReasonCode = "NO_ROOM"       // subject: a node that only its cordon excludes, if any
-	BecauseImageMissing     ReasonCode = "IMAGE_MISSING" // subject: the image
-	BecauseCordoned         ReasonCode = "CORDONED"
-	BecauseVolumeMissing    ReasonCode = "VOLUME_MISSING"   // subject: the volume
-	BecauseVolumeLost       ReasonCode = "VOLUME_LOST"      // subject: the volume
-	BecauseVolumeInUse      ReasonCode = "VOLUME_IN_USE"    // subject: the instance
-	BecauseVolumeReleasing  ReasonCode = "VOLUME_RELEASING" // subject: the instance
-	BecauseVolumeOnNode     ReasonCode = "VOLUME_ON_NODE"
-	BecauseFormerReplica    ReasonCode = "FORMER_REPLICA" // subject: the instance
-	BecauseNodeLost         ReasonCode = "NODE_LOST"
-	BecausePinnedNodeLost   ReasonCode = "PINNED_NODE_LOST"
-	BecauseReleaseFailed    ReasonCode = "RELEASE_FAILED"
+	// BecauseNoRoom: no node accepts a replica. Subject: a node that only its cordon excludes, if any.
+	BecauseNoRoom ReasonCode = "NO_ROOM"
+	// BecauseImageMissing: a node refuses an instance because it lacks the image. Subject: the image.
+	BecauseImageMissing ReasonCode = "IMAGE_MISSING"
+	// BecauseCordoned: the node accepts no new instances.
+	BecauseCordoned ReasonCode = "CORDONED"
+	// BecauseVolumeMissing: a healthy node lacks its volume; a disk may not be mounted. Subject: the volume.
+	BecauseVolumeMissing ReasonCode = "VOLUME_MISSING"
+	// BecauseVolumeLost: a volume is on no healthy node. Subject: the volume.
+	BecauseVolumeLost ReasonCode = "VOLUME_LOST"
+	// BecauseVolumeInUse: another instance has a volume that the image declares. Subject: that instance.
+	BecauseVolumeInUse ReasonCode = "VOLUME_IN_USE"
+	// BecauseVolumeReleasing: an instance that is being removed still has the volume. Subject: that instance.
+	BecauseVolumeReleasing ReasonCode = "VOLUME_RELEASING"
+	// BecauseVolumeOnNode: a volume keeps the app or job on a node that is being drained.
+	BecauseVolumeOnNode ReasonCode = "VOLUME_ON_NODE"
+	// BecauseFormerReplica: an instance outside of the app may be a previous replica. Subject: that instance.
+	BecauseFormerReplica ReasonCode = "FORMER_REPLICA"
+	// BecauseNodeLost: a replica on a silent node is not replaced until its app or project is recovered.
+	BecauseNodeLost ReasonCode = "NODE_LOST"
+	// BecausePinnedNodeLost: the only node on which the app may run is silent.
+	BecausePinnedNodeLost ReasonCode = "PINNED_NODE_LOST"
+	// BecauseReleaseFailed: the latest release has failed.
+	BecauseReleaseFailed ReasonCode = "RELEASE_FAILED"
+	// BecauseMigrationOverdue: a migration still runs after the deadline. Subject: its instance.
 	BecauseMigrationOverdue ReasonCode = "MIGRATION_OVERDUE"
-	BecauseSlowStart        ReasonCode = "SLOW_START"
+	// BecauseSlowStart: a new replica may be migrating data, and gets more time than the deadline.
+	BecauseSlowStart ReasonCode = "SLOW_START"
 )
 
 // LacksRoom reports whether no node accepts a replica.

@@ -17,7 +17,7 @@ type Warning struct {
 
 // The codes of warnings.
 const (
-	// WarnFileUnmounted: a new list of mounted files lacks a path of the former one.
+	// WarnFileUnmounted: a new list of mounted files lacks a path of the previous one.
 	WarnFileUnmounted = "FILE_UNMOUNTED"
 	// WarnNoAddress: an app has no stable address.
 	WarnNoAddress = "NO_ADDRESS"
@@ -39,9 +39,9 @@ const (
 	WarnTagMoved = "TAG_MOVED"
 	// WarnVolumeShared: a volume has more than one writer, or has the data of another app.
 	WarnVolumeShared = "VOLUME_SHARED"
-	// WarnVolumeLeftBehind: a path no longer has the volume or host directory that it had.
+	// WarnVolumeLeftBehind: a path no longer has the volume or bind mount that it had.
 	WarnVolumeLeftBehind = "VOLUME_LEFT_BEHIND"
-	// WarnVolumeHidden: a new mount hides a part of a volume or host directory.
+	// WarnVolumeHidden: a new mount hides a part of a volume or bind mount.
 	WarnVolumeHidden = "VOLUME_HIDDEN"
 	// WarnVolumeNotMigrated: beforeDeploy runs without the separate volumes of the replicas.
 	WarnVolumeNotMigrated = "VOLUME_NOT_MIGRATED"
@@ -49,7 +49,7 @@ const (
 	WarnVolumeAtTmp = "VOLUME_AT_TMP"
 	// WarnVolumeNotBackedUp: an app without a schedule of backups takes over a volume that was backed up.
 	WarnVolumeNotBackedUp = "VOLUME_NOT_BACKED_UP"
-	// WarnHostDropped: a project forgets a host that was given on the command line.
+	// WarnHostDropped: a project forgets a domain that was given with `--host`.
 	WarnHostDropped = "HOST_DROPPED"
 	// WarnAnonymousVolume: an anonymous volume may hide the files of a new image.
 	WarnAnonymousVolume = "ANONYMOUS_VOLUME"

@@ -40,7 +40,7 @@ func (b *backups) CheckPlace(place string) error {
 	flag := b.s.repositories
 	if flag != nil && place != flag.String() && place != b.s.options.VolumeBackupTo {
 		return model.Errorf(model.Conflict,
-			"the server's --volume-backup-to sets the place %s: give that one, or remove the flag", flag)
+			"the server's --volume-backup-to sets the destination %s: give that one, or remove the flag", flag)
 	}
 	if filepath.IsAbs(place) {
 		return placedir.CheckUnit(filepath.Clean(place))
@@ -52,7 +52,7 @@ func (b *backups) CheckPlace(place string) error {
 func (b *backups) Write(ctx context.Context, request inventory.Request) (receipt inventory.Receipt, err error) {
 	place := b.s.volumeTarget.files()
 	if place == nil || b.s.drill {
-		return receipt, model.Errorf(model.Conflict, "the server has no place that it may write to")
+		return receipt, model.Errorf(model.Conflict, "the server has no destination that it may write to")
 	}
 	defer func() {
 		b.s.volumeTarget.noteFailure(ctx, err)
@@ -86,7 +86,7 @@ func (b *backups) markMove(ctx context.Context, present backup.Series, place str
 		err = former.SetSuccessor(ctx, place)
 	}
 	if err := errors.Join(err, present.SetSuccessor(ctx, "")); err != nil {
-		b.s.log.Warn("a place of backups was not marked as the former or the present one", "err", err)
+		b.s.log.Warn("a backup destination was not marked as the former or the present one", "err", err)
 	}
 }
 

@@ -54,7 +54,7 @@ func (v *volumeTarget) load(ctx context.Context, s *Server) error {
 		opened, err = openVolumeTarget(in)
 	}
 	if err != nil { // only a server that runs can be given another place
-		s.log.Error("the place of volume backups cannot be used: set it again", "error", err)
+		s.log.Error("the destination of volume backups cannot be used: set it again", "error", err)
 		return nil
 	}
 	v.current.Store(opened)
@@ -96,7 +96,8 @@ func (v *volumeTarget) Describe() model.VolumeBackupTarget {
 
 func (v *volumeTarget) Test(ctx context.Context, in model.SetVolumeBackupTargetInput) error {
 	if v.Describe().ByFlag && in.Place != "" {
-		return model.Errorf(model.Conflict, "the server's --volume-backup-to sets the place: change or remove the flag")
+		return model.Errorf(model.Conflict,
+			"the server's --volume-backup-to sets the destination: change or remove the flag")
 	}
 	if all := in.Place + in.AccessKeyID + in.SecretAccessKey; model.Printable(all, maxTargetText) != all {
 		return model.InvalidField("place", "with its credentials, it is not one line of up to %d bytes", maxTargetText)

@@ -5,4 +5,6 @@
 // cache contains only complete artifacts and does not exceed its limit, and artifacts in use are never evicted. The
 // package does NOT unpack artifacts: a driver does so in the instance. It does NOT know which artifacts are in use: the
 // caller lists them.
+//
+// The cache is keyed by checksum instead of URL, so a restart needs no web server and cannot pick up another program.
 package artifact

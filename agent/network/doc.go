@@ -16,4 +16,8 @@
 // that a firewall reload does not interrupt.
 //
 // Router.Repair restores all of this after other programs have changed it.
+//
+// Repair compares at every heartbeat instead of following netlink events, which are dropped under load and do not cover
+// legacy iptables. It leaves other firewalls alone, because their owners rewrite them and may have closed them on
+// purpose.
 package network

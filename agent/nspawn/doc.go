@@ -42,4 +42,8 @@
 // Users of the host cannot read the environment of a payload: no value is on a command line.
 //
 // Only one driver process may use a state directory at a time.
+//
+// Images are tested under Docker, so runc with Docker's defaults is the reference for what a container sees. An
+// entrypoint is not process 1 by default, because process 1 ignores signals without a handler and would be killed at
+// each stop. A volume is never handed to a new user by chown -R, which would take a database from its owner.
 package nspawn

@@ -10,4 +10,7 @@
 //
 // Not every change causes a render: changes are batched, and only the latest state is rendered. Annotations are not
 // validated. Once does not retry.
+//
+// Templates have no functions for dates or random values, so the same entries always give the same text and cause no
+// reload. The guard counts each lookup separately, so a large service cannot hide the loss of a small one.
 package render

@@ -1,5 +1,5 @@
 # Deploys each push to main. Copy it to .github/workflows or .forgejo/workflows, and set PROJECT.
-# docs/apps/pipeline.md lists the variables and secrets that the repository needs.
+# docs/guides/teams.md lists the variables and secrets that the repository needs.
 name: deploy
 
 on:

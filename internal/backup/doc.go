@@ -11,4 +11,7 @@
 //
 // The package does NOT know the content of a database: package store does. The checksums reveal damage, not tampering:
 // anyone with write access to a target can replace them too.
+//
+// A metadata service is asked for credentials only with credentials=instance-role. Outside a cloud, a neighbour could
+// answer at that address.
 package backup

@@ -52,7 +52,7 @@ func OpenTarget(place string) (Target, error) {
 			"backups are written to a directory or to s3://BUCKET/PREFIX, not to %s", withoutSecrets(place))
 	case place == "":
 		return nil, model.Errorf(model.Invalid,
-			"the place of the backups is empty: give a directory, or s3://BUCKET/PREFIX")
+			"the backup destination is empty: give a directory, or s3://BUCKET/PREFIX")
 	}
 	return openDirectory(place)
 }

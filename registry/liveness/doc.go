@@ -9,4 +9,7 @@
 // brake: when more than half of the nodes (of 3 or more, or both of 2) fall silent together, the cause is probably on
 // the server's side. No node is pruned until they return, an operator releases the brake, or BrakeMax has passed. A
 // fresh clock: nodes that are still silent when the brake ends are pruned only after another PruneAfter.
+//
+// Only silence that a running server has observed counts, and it adds up across restarts. The time since the last
+// heartbeat proves nothing, because a node may have been alive while the server was away.
 package liveness

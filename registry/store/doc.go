@@ -16,4 +16,6 @@
 // No guarantees:
 //   - The package does not validate objects; the registry does.
 //   - It does not support concurrent commits. There is one committer, and the counter detects a second one.
+//
+// Prepared writes are cached, so the store must never change the pragmas foreign_keys and defer_foreign_keys.
 package store

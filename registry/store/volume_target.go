@@ -9,7 +9,7 @@ const volumeTargetName = "volume-backup-target"
 func (s *Store) VolumeBackupTarget(ctx context.Context) (string, error) {
 	settings, err := s.readText(ctx, secretColumn(), volumeTargetName)
 	if err != nil {
-		return "", s.refused("read the place of volume backups", err)
+		return "", s.refused("read the destination of volume backups", err)
 	}
 	return settings, nil
 }
@@ -17,7 +17,7 @@ func (s *Store) VolumeBackupTarget(ctx context.Context) (string, error) {
 // SaveVolumeBackupTarget adds or replaces the settings. It causes no revision.
 func (s *Store) SaveVolumeBackupTarget(ctx context.Context, settings string) error {
 	if err := s.writeText(ctx, secretColumn(), volumeTargetName, settings); err != nil {
-		return s.refused("store the place of volume backups", err)
+		return s.refused("store the destination of volume backups", err)
 	}
 	return nil
 }

@@ -11,4 +11,7 @@
 // After a crash, queries get no answer until the agent or systemd has started the next one.
 //
 // Different versions exchange requests, so fields may be added but must never change their meaning.
+//
+// DNS listens inside each instance because the socket then identifies the caller, and the node's firewall cannot block
+// it. There is no cache, so one instance cannot affect the answers that another gets.
 package netd

@@ -6,4 +6,7 @@
 //
 // The memory of a route is bounded. The package never repeats a visitor's request, and sends nothing while requests
 // succeed or none arrive.
+//
+// A plain error rate would let any scanner raise an alert. Addresses are stored as hashes, because paths can contain
+// secrets.
 package outage

@@ -5,4 +5,7 @@
 //
 // The package does NOT lock repositories against each other's jobs: the server runs a backup alone. It does not make a
 // snapshot consistent either: the caller pauses the writers.
+//
+// A repair moves damaged files aside instead of deleting them, because most of their content can still be rescued by
+// hand.
 package restic

@@ -248,6 +248,6 @@ func readAnswer(ctx context.Context, body io.Reader, name string) ([]byte, error
 	if dir, file := path.Split(name); path.Base(dir) == "data" && file != "config" {
 		name = fmt.Sprintf("%s%.2s/%[2]s", dir, file) // as the place stores it
 	}
-	return nil, fmt.Errorf("the file %s cannot be read at the place (%w): check its disk. If it stays unreadable, "+
-		"move it out of the repository, and back up again", name, err)
+	return nil, fmt.Errorf("the file %s cannot be read at the destination (%w): check its disk. "+
+		"If it stays unreadable, move it out of the repository, and back up again", name, err)
 }

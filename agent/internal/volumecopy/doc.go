@@ -4,4 +4,6 @@
 // inode, size and times prove that it is unchanged. It keeps owners, modes, times, hard and symbolic links, holes,
 // special files and extended attributes, but not the flags of chattr or SELinux labels. Neither side follows a symbolic
 // link. Both may restart at any time: the next pass then compares all blocks, and sends none twice.
+//
+// rsync would need a package on each node and an unbroken connection, and trusts size and modification time alone.
 package volumecopy

@@ -16,7 +16,7 @@ import (
 
 const keyGrantLong = `Let the key of a project use something beyond what that project has:
 
-    host=NAME[/PATH]       a host and the paths below it; NAME may be *.DOMAIN
+    host=NAME[/PATH]       a domain and the paths below it; NAME may be *.DOMAIN
     port=PORT[-LAST]       published ports, also as ADDRESS:PORT or PORT/udp; port=any lets the node choose
     network=NAME           an external network
     volume=NAME            a volume that is not named PROJECT.NAME
@@ -26,7 +26,7 @@ const keyGrantLong = `Let the key of a project use something beyond what that pr
     auth=PROJECT/APP       another project's app for forward authentication
 
 These can make the key root on a node: capability=NAME, path=HOST_PATH, device=PATH, deploy-url, and system-images for
-file trees and booting images. A refused deployment prints the grants that it needs.
+images that boot or have no layers. A refused deployment prints the grants that it needs.
 
 The key of a node takes feed=CLUSTER/SERVICE for the services that its agent registers, and address=IP if its requests
 reach the server from another address than its own.`

@@ -128,9 +128,9 @@ func appScaleCommand(cli *kit.CLI) *cobra.Command {
 	return c
 }
 
-const appRollbackLong = `Roll an earlier release out again, with its image, settings and variables, but without
-its --before-deploy. Without RELEASE, a rollout in progress is undone; otherwise the app
-returns to the release before the current one. The number of replicas stays.`
+const appRollbackLong = `Roll an earlier release out again, with its image, settings and environment variables, but
+without its --before-deploy. Without RELEASE, a rollout in progress is undone; otherwise
+the app returns to the release before the current one. The number of replicas stays.`
 
 func appRollbackCommand(cli *kit.CLI) *cobra.Command {
 	var w kit.WaitFlags

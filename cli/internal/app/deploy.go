@@ -22,9 +22,9 @@ import (
 const appDeployLong = `Create an app, or roll out a change to it. An app is a number of equal replicas,
 each a service in an instance of its own. APP is NAME, or PROJECT/NAME.
 
-Omitted settings keep their values. --env and --remove-env change single variables, and
---host and --remove-host single hosts. Other flags that may be repeated replace the
-earlier list. --reset returns a setting to its default.
+Omitted settings keep their values. --env and --remove-env change single environment
+variables, and --host and --remove-host single domains. Other flags that may be repeated
+replace the earlier list. --reset returns a setting to its default.
 
 A change of what replicas run is a new release. Its rollout starts a new replica, waits
 until that has been healthy for --stable-for, sends it requests, and then drains and

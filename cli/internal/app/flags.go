@@ -87,12 +87,12 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 			"default for a new app: /tmp")
 	f.StringSliceVar(&d.acknowledge, "acknowledge", nil, "`CODE` of a warning to omit; may be repeated")
 	f.StringArrayVar(&d.hosts, "host", nil,
-		"serve HTTPS for `NAME[/PATH][,KEY=VALUE,…]`; adds or changes this host; may be repeated")
-	f.StringSliceVar(&d.removeHosts, "remove-host", nil, "`NAME[/PATH]` of a host to remove; may be repeated")
+		"serve HTTPS for `NAME[/PATH][,KEY=VALUE,…]`; adds or changes this domain; may be repeated")
+	f.StringSliceVar(&d.removeHosts, "remove-host", nil, "`NAME[/PATH]` of a domain to remove; may be repeated")
 	d.size.declare(f)
 	d.alerts.declare(f)
 	d.backup.declare(f)
-	f.StringSliceVar(&d.removeEnv, "remove-env", nil, "`NAME` of a variable to remove; may be repeated")
+	f.StringSliceVar(&d.removeEnv, "remove-env", nil, "`NAME` of an environment variable to remove; may be repeated")
 	f.StringSliceVar(&d.reset, "reset", nil,
 		"`SETTING` to return to its default, such as command or volume; may be repeated")
 	f.BoolVar(&d.plan, "plan", false, "print what would change and where replicas would run, and deploy nothing")

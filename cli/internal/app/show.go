@@ -267,7 +267,7 @@ func appHistoryCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "history APP", Short: "List the releases of an app", Args: kit.ExactArgs(1, kit.AppArgument),
 		Long: "List the last 10 releases of an app, newest first. With -o yaml, it shows all their settings, " +
-			"without the\nvalues of variables.",
+			"without the\nvalues of environment variables.",
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := cli.Connect()
 			if err != nil {

@@ -21,12 +21,12 @@ import (
 const backupListLong = `List the scheduled backups in a directory or S3 bucket, newest first. A server writes
 them there after muster backup setup, or with --backup-to.
 
-Without a place, ask the server for the newest backup of itself and of each volume.`
+Without a destination, ask the server for the newest backup of itself and of each volume.`
 
 func backupListCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "list [DIRECTORY|s3://…]", Short: "List scheduled backups", Long: backupListLong,
-		Args:        kit.MaximumArgs(1, "the place, as --backup-to of the server has it"),
+		Args:        kit.MaximumArgs(1, "the destination, as --backup-to of the server has it"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 0 {

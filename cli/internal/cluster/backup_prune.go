@@ -33,7 +33,7 @@ func backupPruneCommand(cli *kit.CLI) *cobra.Command {
 	p := &backupPruning{cli: cli}
 	c := &cobra.Command{
 		Use:         "prune [VOLUME...]",
-		Short:       "Delete the backups of removed volumes and former servers",
+		Short:       "Delete the backups of removed volumes and previous servers",
 		Long:        backupPruneLong,
 		Example:     "  muster backup prune\n  muster backup prune shop.old-data --yes",
 		Annotations: kit.Ignores("no-color"),
@@ -74,7 +74,7 @@ func (p *backupPruning) run(ctx context.Context, names []string) error {
 func leftoversOf(all []model.LeftoverBackups, names []string) ([]model.LeftoverBackups, error) {
 	for _, name := range names {
 		if name == "" || !slices.ContainsFunc(all, func(o model.LeftoverBackups) bool { return o.Volume == name }) {
-			return nil, model.Errorf(model.NotFound, "the place has no leftover backups of %s: "+
+			return nil, model.Errorf(model.NotFound, "the destination has no leftover backups of %s: "+
 				"see muster backup prune --plan", output.Quote(name))
 		}
 	}
@@ -120,7 +120,7 @@ func sizeOfLeftovers(all []model.LeftoverBackups) string {
 
 func printLeftovers(w io.Writer, all []model.LeftoverBackups) {
 	if len(all) == 0 {
-		_, _ = fmt.Fprintln(w, "the place has no backups of removed volumes or former servers")
+		_, _ = fmt.Fprintln(w, "the destination has no backups of removed volumes or previous servers")
 		return
 	}
 	t := &output.Table{Whole: []int{0, 3}}

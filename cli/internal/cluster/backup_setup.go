@@ -22,14 +22,14 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const backupSetupLong = `Back up the cluster to one place from now on: the server with its settings, images
+const backupSetupLong = `Back up the cluster to one destination from now on: the server with its settings, images
 and files after each change, and all volumes daily, unless they have their own schedule.
 The command makes the first backup, and prints what to keep outside of the cluster.
-It can be repeated, also without PLACE, and keeps the key.
+It can be repeated, also without DESTINATION, and keeps the key.
 
 Files outside of volumes have no backup: the disks of instances, and absolute bind mounts.
 
-PLACE is a directory of the server, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME. For a
+DESTINATION is a directory of the server, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME. For a
 bucket, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: the server stores them. Each
 machine with volumes needs restic.`
 
@@ -42,7 +42,7 @@ const statusPoll = 500 * time.Millisecond
 func backupSetupCommand(cli *kit.CLI) *cobra.Command {
 	var at string
 	c := &cobra.Command{
-		Use: "setup [PLACE]", Short: "Back up the server and all volumes from now on",
+		Use: "setup [DESTINATION]", Short: "Back up the server and all volumes from now on",
 		Long: backupSetupLong, Example: backupSetupExamples,
 		Args:        kit.MaximumArgs(1, "a directory or an s3:// URL"),
 		Annotations: kit.Ignores("no-color"),
@@ -135,7 +135,7 @@ func setUpBackups(ctx context.Context, cli *kit.CLI, place, at string) error {
 }
 
 func errNoPlace() error {
-	return exit.UsageError("this cluster has no place for backups yet: name a directory or an s3:// URL")
+	return exit.UsageError("this cluster has no backup destination yet: name a directory or an s3:// URL")
 }
 
 // printCommandsOf prints an error whose further lines are commands, so that they can be copied. It returns others.
@@ -199,10 +199,10 @@ func (r setupResult) print(w io.Writer) {
 	_, _ = fmt.Fprintln(w, "Left out: the disks of instances, and absolute bind mounts.")
 	r.printSchedule(w)
 	if r.Room != nil {
-		_, _ = fmt.Fprintf(w, "The place has %s free.\n", output.FormatSize(*r.Room))
+		_, _ = fmt.Fprintf(w, "The destination has %s free.\n", output.FormatSize(*r.Room))
 	}
 	_, _ = fmt.Fprintf(w, "\nKeep these outside of the cluster. Without the key, nobody can read the backups.\n"+
-		"  place: %s\n  key:   %s\n", r.Place, output.OneLine(r.Key))
+		"  destination: %s\n  key:         %s\n", r.Place, output.OneLine(r.Key))
 	if !filepath.IsAbs(r.Place) {
 		_, _ = fmt.Fprintln(w, "  and the credentials of the bucket")
 	}
@@ -225,7 +225,8 @@ func (r setupResult) printSchedule(w io.Writer) {
 		_, _ = fmt.Fprintln(w, "Volumes are backed up every 24 h, which pauses their apps; --at sets a time.")
 	}
 	if r.TestsDownload > 0 {
-		_, _ = fmt.Fprintf(w, "Test restores download about %s a day from the place; verify_every changes how often.\n",
+		_, _ = fmt.Fprintf(w,
+			"Test restores download about %s a day from the destination; verify_every changes how often.\n",
 			output.FormatSize(r.TestsDownload))
 	}
 }

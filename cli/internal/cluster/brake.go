@@ -11,13 +11,14 @@ import (
 	"github.com/muster-cloud/muster/client"
 )
 
-const brakeReleaseLong = `Release the brake, so that silent nodes are pruned. Each node is pruned once it has been
-silent for the server's --prune-after, counted from now. Do this only if the nodes are
-really gone. If they are only disconnected, wait or repair the connection.`
+const brakeReleaseLong = `Release the brake (partition protection), so that silent nodes are pruned. Each node is
+pruned once it has been silent for the server's --prune-after, counted from now. Do this
+only if the nodes are really gone. If they are only disconnected, wait or repair the
+connection.`
 
 // BrakeCommand returns `muster brake`.
 func BrakeCommand(cli *kit.CLI) *cobra.Command {
-	return kit.NewGroup("brake", "The brake, which stops pruning when many nodes fall silent at once",
+	return kit.NewGroup("brake", "Partition protection, which stops pruning when many nodes fall silent at once",
 		brakeReleaseCommand(cli))
 }
 
@@ -25,7 +26,7 @@ func brakeReleaseCommand(cli *kit.CLI) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use:   "release",
-		Short: "Release the brake, so that silent nodes are pruned",
+		Short: "Release the brake (partition protection), so that silent nodes are pruned",
 		Long:  brakeReleaseLong,
 		Args:  kit.ExactArgs(0, "no arguments"),
 		RunE:  func(c *cobra.Command, _ []string) error { return releaseBrake(c.Context(), cli, reason) },

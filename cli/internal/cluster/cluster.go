@@ -25,7 +25,7 @@ pruning while so many nodes are silent that the cause is probably the network or
 server.
 
 The exit code is 0 when the cluster is HEALTHY and 8 when it is DEGRADED. All problems
-are listed, but those of apps and their hosts make the exit code 8 only with --apps.`
+are listed, but those of apps and their domains make the exit code 8 only with --apps.`
 
 // Command returns `muster cluster`.
 func Command(cli *kit.CLI) *cobra.Command {

@@ -22,15 +22,16 @@ import (
 	"github.com/muster-cloud/muster/server"
 )
 
-const backupRecoverLong = `Bring a cluster back on this blank machine, from the place of muster backup setup. The
+const backupRecoverLong = `Bring a cluster back on this blank machine, from its backup destination. The
 command asks for the key, or reads it from standard input, and shows what it has found.
 It then restores the server, starts its unit and the agent's, and waits for volumes and
 apps. After an interruption, run it again. It exits with 1 if something has not come back.
 
-All former machines are given up. If some still run, use muster backup restore instead.
+All previous machines are given up. If some still run, use muster backup restore instead.
 
-From another computer, muster init USER@HOST --recover PLACE installs muster and runs this.
-The machine needs restic. A bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.`
+From another computer, muster init USER@HOST --recover DESTINATION installs muster and
+runs this. The machine needs restic. A bucket needs AWS_ACCESS_KEY_ID and
+AWS_SECRET_ACCESS_KEY.`
 
 const backupRecoverExamples = `  muster backup recover /mnt/backups/muster
   muster backup recover /mnt/backups/muster --drill <key.txt`
@@ -50,17 +51,18 @@ type recovery struct {
 func backupRecoverCommand(cli *kit.CLI) *cobra.Command {
 	r := &recovery{cli: cli}
 	c := &cobra.Command{
-		Use: "recover PLACE", Short: "Bring the whole cluster back on a blank machine",
+		Use: "recover DESTINATION", Short: "Bring the whole cluster back on a blank machine",
 		Long: backupRecoverLong, Example: backupRecoverExamples,
-		Args:        kit.ExactArgs(1, "the place that muster backup setup has printed"),
+		Args:        kit.ExactArgs(1, "the destination that muster backup setup has printed"),
 		Annotations: kit.UsesOnly("output"),
 		RunE:        func(c *cobra.Command, args []string) error { return r.run(c.Context(), args[0]) },
 	}
 	f := c.Flags()
-	f.BoolVar(&r.drill, "drill", false, "practise beside the running cluster: only read the place, and isolate all apps")
+	f.BoolVar(&r.drill, "drill", false,
+		"practise beside the running cluster: only read the destination, and isolate all apps")
 	f.StringVar(&r.from, "from", "",
 		"`NAME` of the server's backup, from muster backup list; default: the newest of the last server")
-	f.BoolVarP(&r.yes, "yes", "y", false, "don't ask whether the former cluster is gone")
+	f.BoolVarP(&r.yes, "yes", "y", false, "don't ask whether the previous cluster is gone")
 	f.BoolVar(&r.detach, "detach", false, "don't wait for volumes and apps")
 	f.BoolVar(&r.onlyPlan, "plan", false, "show and check what would be recovered, and change nothing")
 	kit.DeclareSettings(f, func(f *pflag.FlagSet) {

@@ -230,9 +230,9 @@ func (r recoveryResult) print(w io.Writer) {
 	}
 	if r.BackupFailure != "" {
 		say("New backups fail: %s", r.BackupFailure)
-		say("Correct that, or run muster backup setup with another place or other credentials.")
+		say("Correct that, or run muster backup setup with another destination or other credentials.")
 	} else if len(r.Missing) == 0 { // otherwise the place may be away
-		say("Backups continue, with the same place and key.")
+		say("Backups continue, with the same destination and key.")
 	}
 	if len(r.Machines) > 1 {
 		_, _ = fmt.Fprintf(w, survivorSteps, output.OneLine(formatNames(r.Machines)))

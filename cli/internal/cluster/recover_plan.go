@@ -84,9 +84,9 @@ func (r *recovery) listBackups(ctx context.Context) ([]backup.Stored, error) {
 	} else if err != nil || len(all) > 0 {
 		return all, err
 	}
-	advice := "give the place that it has printed, and check that its disk is mounted"
+	advice := "give the destination that it has printed, and check that its disk is mounted"
 	if single, _ := backup.List(ctx, r.place, ""); path.Base(r.place.String()) == backup.ServerFolder {
-		advice = "give the place without /" + backup.ServerFolder
+		advice = "give the destination without /" + backup.ServerFolder
 	} else if len(single) > 0 {
 		advice = "for those of --backup-to, such as " + single[0].Name + ", use muster backup restore"
 	}
@@ -165,7 +165,7 @@ func (r *recovery) confirmPlan(ctx context.Context, p *recoveryPlan) error {
 	} else if p.successor != "" && r.from == "" {
 		doubt = "the cluster has newer backups at " + p.successor
 	} else if p.hasRival || len(p.choice.Candidates) > 1 && !r.yes && !r.drill {
-		doubt = "several servers have written to this place"
+		doubt = "several servers have written to this destination"
 	}
 	if doubt != "" {
 		err := r.ask(ctx, doubt, "Use the backup of "+formatMoment(p.At)+"?", "to use the backup above, add --from "+p.Name)

@@ -121,7 +121,7 @@ func AgentCommand(cli *kit.CLI) *cobra.Command {
 // addressFlags declares the addresses on which the agent listens and with which it registers.
 func addressFlags(f *pflag.FlagSet, flags *agentFlags) {
 	f.StringVar(&flags.listen, "listen", agent.DefaultListen,
-		"`ADDRESS` to receive nudges from the server on; a node that joined uses its own address by default")
+		"`ADDRESS` to receive notifications from the server on; a node that joined uses its own address by default")
 	f.StringVar(&flags.advertise, "advertise-addr", "",
 		"IP `ADDRESS` at which the server reaches this node; if unset, that of --listen")
 	f.IntVar(&flags.advertisePort, "advertise-port", 0,

@@ -129,12 +129,12 @@ func livenessFlags(f *pflag.FlagSet, o *server.Options) {
 	f.DurationVar(&o.UnhealthyAfter, "unhealthy-after", o.UnhealthyAfter,
 		"time without a heartbeat after which a node is UNHEALTHY")
 	f.StringVar(&o.VolumeBackupTo, "volume-backup-to", "",
-		"`PLACE` for the backups of volumes: a directory or s3://BUCKET/PREFIX; overrides muster volume target")
+		"`DESTINATION` for the backups of volumes: a directory or s3://BUCKET/PREFIX; overrides muster volume target")
 	f.DurationVar(&o.ReplaceAfter, "replace-after", o.ReplaceAfter,
 		"time that a node is UNHEALTHY before its replicas are started on other nodes")
 	f.DurationVar(&o.PruneAfter, "prune-after", o.PruneAfter, "time without a heartbeat after which a node is pruned")
 	f.DurationVar(&o.BrakeMax, "brake-max", o.BrakeMax,
-		"maximum time that the brake stops pruning after many nodes fell silent at once")
+		"maximum time that the brake (partition protection) stops pruning after many nodes fell silent at once")
 	f.DurationVar(&o.TombstoneTTL, "tombstone-ttl", o.TombstoneTTL,
 		"time during which a pruned node can return with its old identity")
 	f.DurationVar(&o.SweepInterval, "sweep-interval", o.SweepInterval, "interval between checks for silent nodes")
@@ -257,7 +257,7 @@ func serveWithSmallHeap(ctx context.Context, s *server.Server) error {
 // backupFlags declares the settings of scheduled backups.
 func backupFlags(f *pflag.FlagSet, o *server.BackupOptions) {
 	f.StringVar(&o.To, "backup-to", "",
-		"`PLACE` for scheduled backups: a directory or s3://BUCKET/PREFIX; if unset, there are none")
+		"`DESTINATION` for scheduled backups: a directory or s3://BUCKET/PREFIX; if unset, there are none")
 	f.DurationVar(&o.Every, "backup-every", o.Every, "interval between scheduled backups")
 	f.IntVar(&o.Keep, "backup-keep", o.Keep, "number of scheduled backups to keep; older ones are deleted")
 	f.StringVar(&o.EncryptTo, "backup-encrypt-to", "",

@@ -52,7 +52,7 @@ type flagGroup struct {
 
 // groupFlags divides the flags of a command by subject. The first group has those without one. Groups may be empty.
 func groupFlags(c *cobra.Command) []flagGroup {
-	localPaths := subject{"local paths", "in-place prune-files *-data"}
+	localPaths := subject{"bind mounts", "in-place prune-files *-data"}
 	questions := subject{"questions", "yes acknowledge"}
 	var subjects []subject
 	switch c.Name() {

@@ -18,7 +18,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const addLong = `Store a certificate of your own, which may be a wildcard. Each host that it covers uses it
+const addLong = `Store a certificate of your own, which may be a wildcard. Each domain that it covers uses it
 instead of an ordered one. The first file has the certificate and then its intermediates,
 the second its private key, both as PEM. To renew it, add the new one. Or run
 muster cert renew NAME: it then serves only until the server has ordered its successors.`
@@ -28,10 +28,10 @@ names that end in .localhost or .internal. It is valid for no other name.`
 
 // CertCommand returns `muster cert`.
 func CertCommand(cli *kit.CLI) *cobra.Command {
-	return kit.NewGroup("cert", "Certificates of hosts",
+	return kit.NewGroup("cert", "Certificates of domains",
 		&cobra.Command{
 			Use:   "list",
-			Short: "List the certificates of hosts",
+			Short: "List the certificates of domains",
 			Args:  kit.ExactArgs(0, "no arguments"),
 			RunE: func(c *cobra.Command, args []string) error {
 				return printQuery(cli, listCertificates, printCertificates)(c, args)
@@ -40,7 +40,7 @@ func CertCommand(cli *kit.CLI) *cobra.Command {
 		addCommand(cli),
 		verbCommand(cli, "renew", "Order a certificate now, with a new key", "is being ordered; see muster cert list",
 			(*client.Client).RenewHostCertificate),
-		verbCommand(cli, "remove", "Delete a certificate; hosts that used it get another one", "was removed",
+		verbCommand(cli, "remove", "Delete a certificate; domains that used it get another one", "was removed",
 			(*client.Client).RemoveHostCertificate),
 		&cobra.Command{
 			Use:         "root",

@@ -16,19 +16,19 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const consoleLong = `Serve the console and the API under a host name, through the ingress of the nodes. The
+const consoleLong = `Serve the console and the API under a domain, through the ingress of the nodes. The
 name none ends that. It needs an ADMIN key, and a server without --keyless. Failed logins
 are counted by the address of the client.`
 
-const nodesLong = `List the nodes, and whether each answers for hosts. All do, from the first host on.
+const nodesLong = `List the nodes, and whether each answers for domains. All do, from the first domain on.
 muster node label NODE ingress=off makes a node free ports 80 and 443.`
 
 // Command returns `muster host`.
 func Command(cli *kit.CLI) *cobra.Command {
-	return kit.NewGroup("host", "Hosts: the names under which apps answer HTTPS; see --host of deploy",
+	return kit.NewGroup("host", "Domains that apps serve by HTTPS; add one with --host of up or deploy",
 		&cobra.Command{
 			Use:   "list",
-			Short: "List the hosts of all apps",
+			Short: "List the domains of all apps",
 			Args:  kit.ExactArgs(0, "no arguments"),
 			RunE: func(c *cobra.Command, args []string) error {
 				return printQuery(cli, listHosts, PrintHosts)(c, args)
@@ -36,7 +36,7 @@ func Command(cli *kit.CLI) *cobra.Command {
 		},
 		&cobra.Command{
 			Use:   "nodes",
-			Short: "List the nodes that answer for hosts",
+			Short: "List the nodes that answer for domains",
 			Long:  nodesLong,
 			Args:  kit.ExactArgs(0, "no arguments"),
 			RunE: func(c *cobra.Command, args []string) error {
@@ -89,7 +89,7 @@ func consoleCommand(cli *kit.CLI) *cobra.Command {
 	var allowFrom []string
 	command := &cobra.Command{
 		Use:     "console NAME",
-		Short:   "Serve the console and the API under a host name",
+		Short:   "Serve the console and the API under a domain",
 		Long:    consoleLong,
 		Example: "  muster host console cloud.shop.example --allow-from 203.0.113.0/24\n  muster host console none",
 		Args:    kit.ExactArgs(1, "a host name or none"),

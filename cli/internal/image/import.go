@@ -30,7 +30,7 @@ const imageImportLong = `Import an image to the server. The source is a tar file
 or zstd), a directory with a root file system, the URL of a tar file, which this command
 downloads, or - for a tar file on standard input.
 
-Its content may be a file tree, as of docker export, or an image with layers and its
+Its content may be a system image, as of docker export, or an image with layers and its
 configuration: the result of docker save, or an OCI layout.
 
 If the name exists already, it refers to the new image from now on. Existing instances

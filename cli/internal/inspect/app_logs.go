@@ -23,7 +23,7 @@ import (
 )
 
 const appLogsLong = `Print the log of an app, merged by time. Each line starts with the name of its replica.
-The log includes former replicas and failed releases: by default, each node keeps 100 MiB
+The log includes previous replicas and failed releases: by default, each node keeps 100 MiB
 of an app for 7 days. If a node does not answer, a message on standard error says so.
 
 --tail counts the lines of each replica, or with a filter such as --grep the matching

@@ -19,7 +19,7 @@ import (
 
 const logsLong = `Print the log of an app, a service or an instance.
 
-The log of an app has the lines of its present and former replicas, merged by time; see
+The log of an app has the lines of its present and previous replicas, merged by time; see
 muster app logs --help. Only apps and replicas support --since, --until, --release,
 --stream, --grep and --timestamps.
 
@@ -76,7 +76,7 @@ func LogsCommand(cli *kit.CLI, of string) *cobra.Command {
 	f.BoolVarP(&flags.follow, "follow", "f", false, "continue with new output")
 	f.IntVarP(&flags.tail, "tail", "n", 0,
 		"start `LINES` before the end; if unset, with the oldest output that is kept")
-	f.StringVar(&flags.after, "after", "", "continue after this `PLACE`, the value of place in -o json")
+	f.StringVar(&flags.after, "after", "", "continue after this `POSITION`, the value of place in -o json")
 	f.BoolVar(&flags.raw, "raw", false, "print control characters unchanged on a terminal")
 	if of != "INSTANCE" {
 		flags.declare(f)

@@ -21,7 +21,7 @@ there.
 
 After its time, each line says how well the object is: OK, IDLE, BUSY, WARNING or CRITICAL.
 
-With --all, it also follows apps, projects and hosts, and prints the beginning and the end
+With --all, it also follows apps, projects and domains, and prints the beginning and the end
 of every problem that muster why lists. --kind problem prints only the problems.
 
 With -o json each event is one line of JSON; with -o yaml, one document.`
@@ -64,7 +64,7 @@ func WatchCommand(cli *kit.CLI) *cobra.Command {
 		"leave stopped, failed and terminated instances out of the current state")
 	f.StringSliceVar(&flags.kinds, "kind", nil,
 		"only objects of this `KIND`: "+watchKinds+"; may be repeated")
-	f.BoolVar(&flags.all, "all", false, "also apps, projects, hosts and all problems")
+	f.BoolVar(&flags.all, "all", false, "also apps, projects, domains and all problems")
 	f.StringVar(&flags.project, "project", "", "only this `PROJECT`, with its problems")
 	f.StringVar(&flags.node, "node", "", "only this `NODE` and everything on it, by id or uid")
 	f.StringVar(&flags.instance, "instance", "", "only this `INSTANCE`, its services and its node")

@@ -28,7 +28,7 @@ such an image; a command after -- replaces the image's command.
 
 --file reads the settings from YAML, with the field names of LaunchInstanceInput in the
 GraphQL schema, and with cpus, memory and disk as the flags take them. Flags override the
-file; volumes, labels and variables are added to those in the file.`
+file; volumes, labels and environment variables are added to those in the file.`
 
 const launchExamples = `  muster instance launch --type NANO --wait
   muster instance launch --image debian --name dev --ssh-key ~/.ssh/id_ed25519.pub --wait

@@ -24,9 +24,9 @@ import (
 )
 
 const createLong = `Create a job, and print its next three times. Each run gets a new instance. With --app,
-that has the image, variables, secrets, volumes and networks of the app's newest release
-that has neither failed nor been rolled back. COMMAND runs without the image's entrypoint;
-without COMMAND, the job runs what the app or the image does.
+that has the image, environment variables, secrets, volumes and networks of the app's
+newest release that has neither failed nor been rolled back. COMMAND runs without the
+image's entrypoint; without COMMAND, the job runs what the app or the image does.
 
 A schedule has the five fields of cron: minute, hour, day, month and weekday. It can also
 be @hourly, @daily, @weekly, @monthly, @yearly, or an interval such as '@every 10m'.
@@ -94,7 +94,7 @@ func (o *createFlags) declare(f *pflag.FlagSet) {
 	f.StringArrayVarP(&o.volumes, "volume", "v", nil, "with --image: volume to mount, as `NAME:/PATH`; may be repeated")
 	f.StringArrayVar(&o.in.Secrets, "secret", nil, "with --image: `SECRET` to mount in /run/secrets; may be repeated")
 	f.StringArrayVar(&o.secretEnv, "secret-env", nil,
-		"with --image: variable with the value of a secret, as `VAR=NAME`; may be repeated")
+		"with --image: environment variable with the value of a secret, as `VAR=NAME`; may be repeated")
 }
 
 func (o *createFlags) buildInput(cli *kit.CLI, c *cobra.Command, args []string) (in model.JobInput, err error) {

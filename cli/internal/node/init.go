@@ -28,8 +28,8 @@ if a throwaway instance does not run there. Later commands use ssh too, so the m
 only the ports 22, 80 and 443.
 
 The login is root's, or that of a user with sudo that asks for no password. The machine needs
-systemd 252 or later, as in Debian 12. Without --package, it gets this program if that has
-server and agent for it, and else the package of the same version beside this program.
+systemd 252 or later, as in Debian 12. Without --package, it gets this binary if that has
+server and agent for it, and else the package of the same version beside this binary.
 
 You can interrupt and repeat the command. An existing cluster keeps its settings, and without
 --upgrade its version. Arguments after -- are options for ssh, which the context keeps.`
@@ -43,8 +43,8 @@ const initNextSteps = `
 Deploy a Compose file, with a name whose DNS record points to the machine:
   muster up --host SERVICE=NAME
 Before you rely on it:
-  muster backup setup PLACE    back up everything to a bucket or a directory
-  muster alert add NAME URL    get a message when something fails
+  muster backup setup DESTINATION  back up everything to a bucket or a directory
+  muster alert add NAME URL        get a message when something fails
 `
 
 // firstMachine is the machine of `muster init`.

@@ -36,9 +36,9 @@ type recoveryFlags struct {
 func (r *recoveryFlags) declare(f *pflag.FlagSet) {
 	r.set = f
 	f.StringVar(&r.place, "recover", "",
-		"bring back the cluster from the `PLACE` of muster backup setup, on a blank machine")
+		"bring back the cluster from the `DESTINATION` of muster backup setup, on a blank machine")
 	f.StringVar(&r.from, "from", "", "with --recover: `NAME` of the server's backup, in place of the proposed one")
-	f.BoolVarP(&r.yes, "yes", "y", false, "with --recover: don't ask whether the former cluster is gone")
+	f.BoolVarP(&r.yes, "yes", "y", false, "with --recover: don't ask whether the previous cluster is gone")
 }
 
 func (m *firstMachine) nextSteps() string {
@@ -52,7 +52,7 @@ func (m *firstMachine) nextSteps() string {
 func (m *firstMachine) startOrRecover(ctx context.Context) error {
 	switch r := m.recovery; {
 	case r.place == "" && (r.set.Changed("recover") || r.from != ""):
-		return exit.UsageError("give --recover the place that muster backup setup has printed")
+		return exit.UsageError("give --recover the destination that muster backup setup has printed")
 	case r.place == "":
 		return m.run(ctx)
 	case m.wantsUpgrade:

@@ -29,7 +29,7 @@ const machineAddLong = `Install muster on other machines with ssh, and join them
 login is root's, or that of a user with sudo that asks for no password. The machines need
 systemd 252 or later, as in Debian 12.
 
-Without --package, this program is copied to /usr/local, with its units; the client sends the
+Without --package, this binary is copied to /usr/local, with its units; the client sends the
 package beside it. A machine that has joined this cluster before is upgraded and stays the
 same node. If a step fails, the machine is left as it was.
 

@@ -35,7 +35,7 @@ func followCommand(cli *kit.CLI) *cobra.Command {
 	var f followFlags
 	c := &cobra.Command{
 		Use:   "follow PROJECT",
-		Short: "Rehearse and apply new images on a schedule",
+		Short: "Automatic updates: rehearse and apply new images on a schedule",
 		Long:  followLong,
 		Example: "  muster project follow shop --schedule '0 4 * * *' --apply\n  muster project follow shop --now\n" +
 			"  muster project follow shop\n  muster project follow shop --stop",
@@ -53,7 +53,7 @@ func followCommand(cli *kit.CLI) *cobra.Command {
 	c.Flags().StringVar(&f.in.TimeZone, "time-zone", "", "time `ZONE` of the schedule, such as Europe/Berlin (default UTC)")
 	c.Flags().BoolVar(&f.in.Apply, "apply", false, "apply an update that passes its rehearsal")
 	c.Flags().BoolVar(&f.now, "now", false, "look once, and wait for the result")
-	c.Flags().BoolVar(&f.stop, "stop", false, "end the schedule, and a look that is under way")
+	c.Flags().BoolVar(&f.stop, "stop", false, "end the schedule, and a check for updates that is in progress")
 	return c
 }
 

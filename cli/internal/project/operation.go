@@ -18,9 +18,9 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const operationsLong = `List the operations that are under way: rollouts, migrations, backups, restores, moves, undos,
-copies, rehearsals, drains and recoveries. Each has its step, and what it waits for.
-Give an id or a project to see only those.
+const operationsLong = `List the operations that are in progress: rollouts, migrations, backups, restores, moves,
+undos, copies, rehearsals, drains and recoveries. Each has its step, and what it waits
+for. Give an id or a project to see only those.
 
 --wait returns when they have ended, whatever their result. --cancel ends one, and starts
 the apps again that it has stopped. A rollout is cancelled by a rollback.`
@@ -34,7 +34,7 @@ func OperationsCommand(cli *kit.CLI) *cobra.Command {
 	var waits, cancels bool
 	c := &cobra.Command{
 		Use:     "operations [OPERATION|PROJECT]",
-		Short:   "List the work that is under way, wait for it, or cancel it",
+		Short:   "List the work that is in progress, wait for it, or cancel it",
 		Long:    operationsLong,
 		Example: operationsExamples,
 		RunE: func(c *cobra.Command, args []string) error {

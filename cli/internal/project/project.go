@@ -21,13 +21,14 @@ import (
 const closeLong = `Close a project: its instances accept connections only from apps in the same network of the
 project, and from the callers that muster project allow has named. Nodes and
 published ports still get through, and open connections continue. Nothing is restarted.
-A project can be closed before its first app is deployed. For machines outside the cluster,
-see muster cluster forwarding.`
+A project can be closed (private) before its first app is deployed. For machines outside
+the cluster, see muster cluster forwarding.`
 
-const allowLong = `Let other projects or single apps connect to all apps of a project while it is closed.
-A caller is PROJECT or PROJECT/APP, and need not exist yet. It uses full names, such as
-db.shop.internal. Services and instances outside of apps belong to the project main.
-An IPv4 address or network, such as 192.168.1.0/24, admits machines outside the cluster.`
+const allowLong = `Let other projects or single apps connect to all apps of a project while it is closed
+(private). A caller is PROJECT or PROJECT/APP, and need not exist yet. It uses full names,
+such as db.shop.internal. Services and instances outside of apps belong to the project
+main. An IPv4 address or network, such as 192.168.1.0/24, admits machines outside the
+cluster.`
 
 // Command returns `muster project`.
 func Command(cli *kit.CLI) *cobra.Command {
@@ -120,7 +121,7 @@ func allowCommand(cli *kit.CLI) *cobra.Command {
 	var remove bool
 	c := &cobra.Command{
 		Use:     "allow PROJECT CALLER...",
-		Short:   "Let other projects, apps or networks connect to a closed project",
+		Short:   "Let other projects, apps or networks connect to a closed (private) project",
 		Long:    allowLong,
 		Example: "  muster project allow shop monitoring blog/web\n  muster project allow shop blog/web --remove",
 		Args:    kit.MinimumArgs(2, "a project, and the projects or apps that may connect to it"),

@@ -45,7 +45,7 @@ func rollbackCommand(cli *kit.CLI) *cobra.Command {
 	r := &rollback{CLI: cli}
 	c := &cobra.Command{
 		Use:   "rollback PROJECT",
-		Short: "Return all apps of a project to its former version",
+		Short: "Return all apps of a project to its previous version",
 		Long:  rollbackLong,
 		Example: "  muster project rollback shop --wait\n  muster project rollback shop --to 3 --plan\n" +
 			"  muster project rollback shop --with-data --wait",

@@ -19,9 +19,10 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const envSetLong = `Store variables for a project, which need not exist yet. They are encrypted, and no command
-prints them again. The next muster up uses them, in place of those of .env and the shell.
-They serve environment, env_file: .env and secrets; other keys cannot use them.
+const envSetLong = `Store environment variables for a project, which need not exist yet. They are encrypted,
+and no command prints them again. The next muster up uses them, in place of those of .env
+and the shell. They serve environment, env_file: .env and secrets; other keys cannot use
+them.
 
 --apply deploys all pending values at once, with the live files, and waits for the result.
 
@@ -33,7 +34,7 @@ const envSetExamples = `  muster project env set shop --file .env
   muster project env set shop TLS_KEY <tls.key`
 
 func envCommand(cli *kit.CLI) *cobra.Command {
-	return kit.NewGroup("env", "Variables on the server, so that a clone needs no .env",
+	return kit.NewGroup("env", "Environment variables on the server, so that a clone needs no .env",
 		envListCommand(cli), envSetCommand(cli), envUnsetCommand(cli))
 }
 
@@ -42,7 +43,7 @@ func envSetCommand(cli *kit.CLI) *cobra.Command {
 	var apply bool
 	c := &cobra.Command{
 		Use:         "set PROJECT [NAME[=VALUE]...]",
-		Short:       "Store variables for the next deployment, or apply them now",
+		Short:       "Store environment variables for the next deployment, or apply them now",
 		Long:        envSetLong,
 		Example:     envSetExamples,
 		Annotations: kit.Ignores("no-color"),
@@ -131,7 +132,7 @@ func envUnsetCommand(cli *kit.CLI) *cobra.Command {
 	var apply bool
 	c := &cobra.Command{
 		Use:         "unset PROJECT NAME...",
-		Short:       "Remove variables; apps keep them until the next deployment",
+		Short:       "Remove environment variables; apps keep them until the next deployment",
 		Annotations: kit.Ignores("no-color"),
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) < 2 {
@@ -216,7 +217,7 @@ func explainMissingVariables(err error) error {
 func envListCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list PROJECT",
-		Short: "List the variables of a project, without their values",
+		Short: "List the environment variables of a project, without their values",
 		Args:  kit.ExactArgs(1, "the name of a project"),
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := cli.Connect()

@@ -5,4 +5,6 @@
 // never contain a token or a key.
 //
 // A Tunnel connects to the API of a server that listens on the loopback of its machine.
+// It uses ssh -W, because ssh -L would outlive a killed command. Connections share one login, which avoids repeated
+// passphrases and the rate limits of firewalls.
 package remote

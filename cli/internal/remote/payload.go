@@ -73,7 +73,7 @@ func checkSystem(f Facts) error {
 	switch {
 	case f.Systemd == 0:
 		return model.Errorf(model.Conflict,
-			"%s is not run by systemd; install muster there as docs/reference/nodes.md says", f.System)
+			"%s is not run by systemd; install muster there as docs/guides/install.md says", f.System)
 	case f.Systemd < minSystemd:
 		return model.Errorf(model.Conflict,
 			"%s has systemd %d, and muster needs %d or later; upgrade the machine", f.System, f.Systemd, minSystemd)

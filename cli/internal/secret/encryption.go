@@ -12,9 +12,10 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const enableLong = `Encrypt variables, registry passwords and private keys in the database, as secrets always
-are, and erase their plain form from the database and the replicated log of each server.
-All servers must run and be upgraded. The command lists the earlier copies that it finds.
+const enableLong = `Encrypt environment variables, registry passwords and private keys in the database, as
+secrets always are, and erase their plain form from the database and the replicated log of
+each server. All servers must run and be upgraded. The command lists the earlier copies
+that it finds.
 
 It cannot be undone. Afterwards a copy of muster.db is useless without encryption.key from
 the data directory. muster backup create includes that key.`
@@ -48,7 +49,7 @@ func enableCommand(cli *kit.CLI) *cobra.Command {
 	var plan bool
 	c := &cobra.Command{
 		Use:         "enable",
-		Short:       "Encrypt variables, registry passwords and private keys too",
+		Short:       "Encrypt environment variables, registry passwords and private keys too",
 		Long:        enableLong,
 		Args:        kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),

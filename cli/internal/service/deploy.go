@@ -37,7 +37,7 @@ annotation.KEY=.
 --file reads all of this from YAML, with the field names of DeployServiceInput in the
 GraphQL schema. There, --url is deployUrl, and the restart policy is an object; cpus,
 memory, disk and upload are written as for the flags. Flags override the file; checks,
-entries, volumes, labels and variables are added to those in the file.`
+entries, volumes, labels and environment variables are added to those in the file.`
 
 const deployExamples = `  muster service deploy web --type NANO --url https://example.org/web.tar.gz --sha256 9f86d0… \
     --port 8080 --publish any --check 'kind=http path=/healthz interval=5s' --wait -- ./web -listen :8080

@@ -7,10 +7,11 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 )
 
-const execLong = `Run a command in a replica of an app, with the app's variables, user and directory, and
-within the replica's limits. APP is NAME, or PROJECT/NAME. The exit code is that of the
-command; 125 means that muster failed, 126 that the command could not be run, and 127
-that it was not found. Without --, flags after the command's first word belong to it.
+const execLong = `Run a command in a replica of an app, with the app's environment variables, user and
+directory, and within the replica's limits. APP is NAME, or PROJECT/NAME. The exit code is
+that of the command; 125 means that muster failed, 126 that the command could not be run,
+and 127 that it was not found. Without --, flags after the command's first word belong to
+it.
 
 In a service, the command has the service's user, directory and PATH, and its variables
 only with --inherit-env. In an instance, it runs as root. If a service or an instance has
@@ -68,6 +69,6 @@ func ExecCommand(cli *kit.CLI) *cobra.Command {
 	e.declare(c.Flags())
 	declareReplica(c.Flags(), &replica)
 	c.Flags().BoolVar(&inheritEnv, "inherit-env", false,
-		"give the command the variables of the app or service; if unset, only those of an app")
+		"give the command the environment variables of the app or service; if unset, only those of an app")
 	return c
 }

@@ -15,9 +15,9 @@ import (
 )
 
 const runLong = `Run a command in a new instance of an app's current release, and remove the instance
-afterwards. It has the app's image, files, variables, user, size and volumes, like the
-instance of --before-deploy. It gets no requests, and the image's entrypoint does not run.
-The app may be stopped. If no release has ever succeeded, the latest one is used.
+afterwards. It has the app's image, files, environment variables, user, size and volumes,
+like the instance of --before-deploy. It gets no requests, and the image's entrypoint does
+not run. The app may be stopped. If no release has ever succeeded, the latest one is used.
 
 Terminal, input and exit codes work as in muster exec. The command is killed if the
 connection is lost, but not by a deployment. Its output is not kept in the app's log.`

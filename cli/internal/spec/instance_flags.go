@@ -41,7 +41,7 @@ func (n *InstanceFlags) Declare(f *pflag.FlagSet) {
 	f.StringToStringVar(&n.Labels, "label", nil, "label `KEY=VALUE` of the new instance; may be repeated")
 	f.StringToStringVar(&n.Selector, "selector", nil, "label `KEY=VALUE` that the node must have; may be repeated")
 	f.StringVar(&n.Node, "node", "", "`NODE` to launch the instance on, by id or uid")
-	f.BoolVar(&n.queue, "queue", false, "if no node has room, wait for one instead of failing")
+	f.BoolVar(&n.queue, "queue", false, "if no node has capacity, wait for one instead of failing")
 	f.StringVar(&n.entrypoint, "entrypoint", "", "`PROGRAM` that replaces the image's entrypoint and command; '': none")
 	f.StringSliceVar(&n.Capabilities, "capability", nil,
 		"Linux capability to add to the new instance, a `NAME` such as NET_ADMIN; may be repeated")

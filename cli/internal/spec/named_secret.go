@@ -20,7 +20,7 @@ func secretSettings() []runtimeSetting {
 		{
 			field:   "secretEnv",
 			flag:    "secret-env",
-			usage:   "variable with the value of a secret, as `VAR=NAME`; may be repeated",
+			usage:   "environment variable with the value of a secret, as `VAR=NAME`; may be repeated",
 			example: "DB_PASSWORD=password",
 			syntax:  syntaxOf("stringArray", parseSecretVariable, model.SecretVariable.String),
 		},

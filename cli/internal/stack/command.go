@@ -98,7 +98,7 @@ func UpCommand(cli *kit.CLI) *cobra.Command {
 func (flags *upFlags) declareHosts(f *pflag.FlagSet) {
 	f.StringArrayVar(&flags.hosts, "host", nil,
 		"serve `SERVICE=NAME[/PATH]` by HTTPS from now on, as muster deploy --host does; may be repeated")
-	f.StringArrayVar(&flags.removeHosts, "remove-host", nil, "forget the host `SERVICE=NAME[/PATH]`; may be repeated")
+	f.StringArrayVar(&flags.removeHosts, "remove-host", nil, "forget the domain `SERVICE=NAME[/PATH]`; may be repeated")
 }
 
 func (flags *upFlags) declareQuestions(f *pflag.FlagSet) {
@@ -106,7 +106,7 @@ func (flags *upFlags) declareQuestions(f *pflag.FlagSet) {
 	f.StringArrayVar(&flags.keepData, "keep-data", nil,
 		"from now on, withhold the changes of this local `PATH` that endanger its live data; may be repeated")
 	f.StringArrayVar(&flags.replaceData, "replace-data", nil,
-		"replace all live data of this local `PATH` by the local copy, and keep the former; may be repeated")
+		"replace all live data of this local `PATH` by the local copy, and keep the old data; may be repeated")
 	f.StringArrayVar(&flags.pruneFiles, "prune-files", nil,
 		"set aside the live files that are deleted from this local `PATH`, if that is safe; may be repeated")
 }

@@ -20,10 +20,10 @@ import (
 )
 
 const composeDownLong = `Remove the services, as muster down does. Volumes stay. --volumes deletes those that the
-active services mount, but never an external one or the live copy of a local path.
+active services mount, but never an external one or the live copy of a relative bind mount.
 
 Services of other profiles and files stay, as in Compose. While one stays, the removed
-ones remain as apps without replicas, with their hosts, jobs and backups.`
+ones remain as apps without replicas, with their domains, jobs and backups.`
 
 const volumesWayRound = "use muster compose up -V for anonymous volumes, and muster volume remove for others"
 

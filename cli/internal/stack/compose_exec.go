@@ -26,7 +26,8 @@ func (e *commandFlags) declare(f *pflag.FlagSet) {
 	f.SetNormalizeFunc(renameFlags("no-TTY", "no-tty", "volumes", "volume", "labels", "label"))
 	f.StringVarP(&e.user, "user", "u", "", "`USER` to run as, with an optional :GROUP")
 	f.StringVarP(&e.dir, "workdir", "w", "", "absolute `PATH` of the working directory")
-	f.StringArrayVarP(&e.env, "env", "e", nil, "variable `KEY=VALUE`; KEY alone copies it from here; may be repeated")
+	f.StringArrayVarP(&e.env, "env", "e", nil,
+		"environment variable `KEY=VALUE`; KEY alone copies it from here; may be repeated")
 	f.BoolVarP(&e.stdin, "interactive", "i", true, "pass standard input to the command")
 	f.BoolVarP(&e.noTTY, "no-tty", "T", false, "give the command no terminal")
 	refuseFlags(f, "detach,d", "a command ends with its connection; end the line with &, or use muster job create")

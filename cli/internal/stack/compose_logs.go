@@ -89,7 +89,7 @@ func logsCommand(cc *composeCLI) *cobra.Command {
 	l := &composeLogs{}
 	c := &cobra.Command{
 		Use:         "logs [SERVICE...]",
-		Short:       "Print the log of services, with that of their former replicas",
+		Short:       "Print the log of services, with that of their previous replicas",
 		Annotations: kit.Ignores("no-color"),
 		RunE:        func(c *cobra.Command, args []string) error { return l.run(c.Context(), cc, args) },
 	}

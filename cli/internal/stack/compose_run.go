@@ -56,9 +56,9 @@ func runCommand(cc *composeCLI) *cobra.Command {
 	r.declareFlags(f)
 	f.BoolVarP(&r.tty, "tty", "t", false, "give the command a terminal; if unset, it gets one when this command has one")
 	f.StringVar(&r.entrypoint, "entrypoint", "", "`COMMAND` in place of the entrypoint")
-	f.StringArrayVar(&r.envFiles, "env-from-file", nil, "`FILE` with further variables; may be repeated")
+	f.StringArrayVar(&r.envFiles, "env-from-file", nil, "`FILE` with further environment variables; may be repeated")
 	f.StringArrayVarP(&r.volumes, "volume", "v", nil,
-		"also mount `VOLUME:PATH[:ro]`, a local path or one of the node; may be repeated")
+		"also mount `VOLUME:PATH[:ro]`, or a relative or absolute bind mount; may be repeated")
 	f.StringArrayVarP(&r.labels, "label", "l", nil, "label `KEY=VALUE`; may be repeated")
 	f.StringSliceVar(&r.add, "cap-add", nil, "add this `CAPABILITY`; may be repeated")
 	f.StringSliceVar(&r.drop, "cap-drop", nil, "drop this `CAPABILITY`; may be repeated")

@@ -173,7 +173,8 @@ func (cc *composeCLI) openStartable(ctx context.Context, services []string) (*li
 }
 
 const restartLong = `Stop and start services. All their files stay, and edits of the local files that they mount
-arrive. Other changes of the Compose file, such as variables, need muster compose up.`
+arrive. Other changes of the Compose file, such as environment variables, need
+muster compose up.`
 
 type composeRestart struct {
 	deployment

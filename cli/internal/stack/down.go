@@ -25,7 +25,7 @@ const downLong = `Remove the apps that muster up has deployed for a project. Oth
 Volumes stay too, so the next muster up has the same data. --volumes deletes those that
 the services of the files mount; with --project and no --file, all that the project has
 created. It never deletes one that is external, is shared with others, or has the live
-copy of a local path. It also forgets the hosts of muster up --host.
+copy of a relative bind mount. It also forgets the domains of muster up --host.
 A copy of a project is always deleted with its data.`
 
 const downYesUsage = "do not ask before deleting volumes, or removing a project from another directory"

@@ -25,7 +25,7 @@ const agentSettings = "/etc/default/muster-agent"
 
 func (flags *upFlags) declareInPlace(f *pflag.FlagSet) {
 	f.Var(&flags.inPlace, "in-place",
-		"on the node itself, mount local paths from now on instead of copies, without backups; =false copies them again")
+		"on the node itself, mount relative paths directly from now on, without backups; =false copies them again")
 	f.Lookup("in-place").NoOptDefVal = "true"
 }
 

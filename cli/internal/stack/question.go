@@ -18,11 +18,17 @@ import (
 
 // The codes of the questions that are no warnings of the server.
 const (
-	codeTakeOver     = "TAKE_OVER"
+	// codeTakeOver: apps from `muster deploy`, or from another repository or directory, would be replaced.
+	codeTakeOver = "TAKE_OVER"
+	// codeTakeOverCopy: the apps of a project copy would be replaced. A copy expires, and the keys of its original can
+	// read it.
 	codeTakeOverCopy = "TAKE_OVER_COPY"
-	codeClose        = "CLOSE_PROJECT"
-	codeLargeCopy    = "LARGE_COPY"
-	codeIgnoredFile  = "IGNORED_FILE"
+	// codeClose: a project that is in use would become private.
+	codeClose = "CLOSE_PROJECT"
+	// codeLargeCopy: more than 100 MB of local files would be copied.
+	codeLargeCopy = "LARGE_COPY"
+	// codeIgnoredFile: a text file that git ignores would be put beside live data.
+	codeIgnoredFile = "IGNORED_FILE"
 )
 
 // Question is an effect that needs the consent of the user.
@@ -61,7 +67,7 @@ type consent struct {
 
 func (c *consent) declare(f *pflag.FlagSet, yesUsage string) {
 	f.BoolVarP(&c.yes, "yes", "y", false, yesUsage)
-	f.StringSliceVar(&c.codes, "acknowledge", nil, "answer the questions with this `CODE` with yes; may be repeated")
+	f.StringSliceVar(&c.codes, "acknowledge", nil, "give the confirmation with this `CODE`; may be repeated")
 }
 
 // normalizeCodes accepts lower case and hyphens, and refuses unknown codes.

@@ -19,7 +19,7 @@ import (
 
 const aVolume = "the name of a volume"
 
-const volumeBackupLong = `Back a volume up to the place of backups, and wait for the result. Instances
+const volumeBackupLong = `Back a volume up to the backup destination, and wait for the result. Instances
 that write to it are paused at the end, usually for a second or two. A volume of an app
 is backed up together with the other volumes of its replica, with the app's settings.`
 

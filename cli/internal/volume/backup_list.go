@@ -45,7 +45,7 @@ func volumeListBackupsCommand(cli *kit.CLI) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&l.scan, "scan", false, "read the repositories first, for backups that this server does not know")
-	c.Flags().StringVar(&l.line, "line", "", "also list another server's backups in the line with this `ID`")
+	c.Flags().StringVar(&l.line, "line", "", "also list another server's backups in the backup history with this `ID`")
 	return c
 }
 
@@ -54,7 +54,7 @@ func (l *backupListing) readLines(ctx context.Context) {
 	if found, err := l.api.VolumeBackupPlace(ctx); err == nil {
 		l.lines = found.Lines
 	} else if model.CodeOf(err) != model.Forbidden {
-		l.cli.Notify("the place was not searched for further backups: %v", err)
+		l.cli.Notify("the destination was not searched for further backups: %v", err)
 	}
 }
 
@@ -73,7 +73,7 @@ func (l *backupListing) scanAll(ctx context.Context, records []*model.VolumeReco
 		names = append(names, line.Volumes...)
 	}
 	if len(names) == 0 { // a scan would make the server forget all backups
-		return model.Errorf(model.NotFound, "no backups were found at their place: is it mounted?")
+		return model.Errorf(model.NotFound, "no backups were found at their destination: is it mounted?")
 	}
 	for _, o := range records {
 		if len(o.Backups) > 0 {
@@ -125,7 +125,7 @@ func (l *backupListing) listVolume(ctx context.Context, name string) error {
 			"the server knows no backup of a volume %s: see muster volume list-backups", output.Quote(name))
 	}
 	if l.scan && len(o.Backups) == 0 {
-		l.cli.Notify("the place of backups has no backup of %s; if it is not mounted, mount it and scan again",
+		l.cli.Notify("the destination has no backup of %s; if it is not mounted, mount it and scan again",
 			name)
 	}
 	return l.cli.PrintResult(WithTextDurations(o), func(w io.Writer) {
@@ -148,11 +148,11 @@ func (l *backupListing) printBackups(w io.Writer, backups []model.VolumeBackup) 
 		isAncestor := func(line model.VolumeBackupLine) bool { return line.Ancestor && line.ID == b.Line }
 		switch {
 		case b.Foreign:
-			note = "by another server, in line " + b.Line
+			note = "by another server, in history " + b.Line
 		case b.Former:
 			note = "of a former volume"
 		case slices.ContainsFunc(l.lines, isAncestor):
-			note = "inherited from line " + b.Line
+			note = "inherited from history " + b.Line
 		}
 		t.AddRow(b.ID, output.FormatTime(b.At), phrase.Ago(time.Now(), b.At), size, withMarks(note, b))
 	}
@@ -182,7 +182,7 @@ func (l *backupListing) printUnlisted(w io.Writer, records []*model.VolumeRecord
 		}
 	}
 	t, example := &output.Table{Whole: []int{0, 1}}, ""
-	t.AddRow("VOLUME", "LINE", "MADE BY", "LAST WRITE TO THE LINE")
+	t.AddRow("VOLUME", "HISTORY", "MADE BY", "LAST WRITE")
 	for _, line := range l.lines {
 		by := "another server"
 		if line.Own || line.Ancestor {
@@ -196,7 +196,7 @@ func (l *backupListing) printUnlisted(w io.Writer, records []*model.VolumeRecord
 		}
 	}
 	if example != "" {
-		_, _ = fmt.Fprintf(w, "\nThe place has further backups; see muster volume list-backups %s\n", example)
+		_, _ = fmt.Fprintf(w, "\nThe destination has more backups; see muster volume list-backups %s\n", example)
 		t.Print(w)
 	}
 }

@@ -31,7 +31,7 @@ from standard input; gzip and zstd are recognised. Owners, modes, times, links, 
 extended attributes are kept. The volume NAME of a Compose project is PROJECT.NAME.
 
 Stop the apps of the volume first, and whatever writes to the source. Nothing changes
-unless all files arrive. The former volume is kept under another name.`
+unless all files arrive. The previous volume is kept under another name.`
 
 const importExamples = `  muster volume import shop.uploads ./uploads
   docker run --rm -v shop_db:/v busybox tar -c -C /v . | muster volume import shop.db -`

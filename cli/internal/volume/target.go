@@ -12,18 +12,18 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-const targetSetLong = `Set the place for the backups of volumes: a directory of the server, or
+const targetSetLong = `Set the destination for the backups of volumes: a directory of the server, or
 s3://BUCKET/PREFIX?endpoint=URL&region=NAME. The server tests it first. Existing backups
 are not copied. Without --access-key, a bucket uses the server's own credentials.`
 
 func volumeTargetCommand(cli *kit.CLI) *cobra.Command {
-	return kit.NewGroup("target", "The place for the backups of volumes",
+	return kit.NewGroup("target", "The destination for the backups of volumes",
 		targetShowCommand(cli), targetSetCommand(cli), targetRemoveCommand(cli))
 }
 
 func targetShowCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "show", Short: "Print the place", Args: kit.ExactArgs(0, "no arguments"),
+		Use: "show", Short: "Print the destination", Args: kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			api, err := cli.Connect()
@@ -42,7 +42,8 @@ func targetShowCommand(cli *kit.CLI) *cobra.Command {
 func targetSetCommand(cli *kit.CLI) *cobra.Command {
 	var in model.SetVolumeBackupTargetInput
 	c := &cobra.Command{
-		Use: "set PLACE", Short: "Test a place, and use it", Args: kit.ExactArgs(1, "a directory or an s3:// URL"),
+		Use: "set DESTINATION", Short: "Test a destination, and use it",
+		Args:        kit.ExactArgs(1, "a directory or an s3:// URL"),
 		Long:        targetSetLong,
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, args []string) (err error) {
@@ -64,7 +65,7 @@ func targetSetCommand(cli *kit.CLI) *cobra.Command {
 
 func targetRemoveCommand(cli *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "remove", Short: "Stop using the place; its files stay", Args: kit.ExactArgs(0, "no arguments"),
+		Use: "remove", Short: "Stop using the destination; its files stay", Args: kit.ExactArgs(0, "no arguments"),
 		Annotations: kit.Ignores("no-color"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return setTarget(c.Context(), cli, model.SetVolumeBackupTargetInput{})
@@ -86,7 +87,7 @@ func setTarget(ctx context.Context, cli *kit.CLI, in model.SetVolumeBackupTarget
 
 func printTarget(cli *kit.CLI, target *model.VolumeBackupTarget) error {
 	if target.ByFlag {
-		cli.Notify("the server's --volume-backup-to sets the place")
+		cli.Notify("the server's --volume-backup-to sets the destination")
 	}
 	if target.Place != "" && !target.HasKey {
 		cli.Notify("backups also need a key: run muster volume key create")

@@ -122,7 +122,7 @@ func volumeRemoveCommand(cli *kit.CLI) *cobra.Command {
 const volumeAcceptLong = `Accept the directory that is in the place of a volume, after you have replaced it on
 purpose, such as by a copy on a larger disk. Apps that wait for the volume start with
 that directory, and later backups are made of it. If a disk is just not mounted, mount it
-instead. Stop what still runs with the former directory first.`
+instead. Stop what still runs with the previous directory first.`
 
 func volumeAcceptCommand(cli *kit.CLI) *cobra.Command {
 	var node string

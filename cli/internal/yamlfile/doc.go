@@ -4,4 +4,7 @@
 // Decoding is strict: unknown keys, duplicate keys and further documents are errors. The Go type decides how a value is
 // read, so 007 and 1.50 stay as written in a string. Null is an empty list or map, and is refused elsewhere. Errors
 // name the file, the line and the key, and never contain a value, because files may hold secrets.
+//
+// The YAML library only builds the syntax tree, because decoding has to tell zero, null and a missing key apart, and
+// know the line of each key.
 package yamlfile

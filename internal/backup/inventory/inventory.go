@@ -88,5 +88,5 @@ type Recovery struct {
 
 // DescribeLoss returns the sentence for something that a recovery lacks, such as "the image web".
 func DescribeLoss(name string) string {
-	return name + " has no intact copy at the place: import or deploy it again"
+	return name + " has no intact copy at the destination: import or deploy it again"
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrNoRepository is the error for a volume without a repository.
-var ErrNoRepository = errors.New("the place of backups has no repository")
+var ErrNoRepository = errors.New("the backup destination has no repository")
 
 // ErrParentDiffers is the error for a snapshot that has not taken Source.Unchanged files from its parent.
 var ErrParentDiffers = errors.New("the last backup lacks files that it should have")

@@ -151,7 +151,7 @@ func TestTarget_SaysWhatToDo(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "")
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", filepath.Join(t.TempDir(), "none"))
 	for place, want := range map[string]string{
-		"":                                          "the place of the backups is empty",
+		"":                                          "the backup destination is empty",
 		"ftp://me:secret@nas/backups":               "not to ftp://nas/backups",
 		"s3://me:secret@bucket/x":                   "AWS_ACCESS_KEY_ID",
 		"s3://bucket/x?endpont=http://":             `the setting "endpont"`,

@@ -63,6 +63,9 @@ func (d *declarationSet) codeTables() (string, error) {
 		if heading == "" {
 			continue
 		}
+		if cells == "" {
+			return "", fmt.Errorf("the code %s needs a comment that says what it means", c.name)
+		}
 		if givenBy := d.confirmedBy(c); givenBy != "" || heading == confirmations {
 			heading = confirmations
 			cells += " | " + cmp.Or(givenBy, "`--acknowledge`")

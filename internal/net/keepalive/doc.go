@@ -5,4 +5,7 @@
 // time in which our own process was suspended. Options.Suspended gives a paused peer more time.
 //
 // The package does NOT send pings. The protocol on top of the connection must do that.
+//
+// Deadlines cannot tell a paused peer from a dead one, and TCP_USER_TIMEOUT also ends a connection whose peer answers
+// but has a full buffer.
 package keepalive

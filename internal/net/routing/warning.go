@@ -1,10 +1,14 @@
 package routing
 
+// ProblemAuthMissing is the code of the problem that a domain answers 503, because the app of its forward
+// authentication is missing or stopped.
+const ProblemAuthMissing = "AUTH_APP_MISSING"
+
 // The codes of the warnings about changes of hosts that need consent.
 const (
-	// WarnAuthMissing: a served host loses the app of its forward authentication.
+	// WarnAuthMissing: a served domain loses the app of its forward authentication, and would answer 503.
 	WarnAuthMissing = "AUTH_APP_MISSING"
-	// WarnRuleInvalid: a service loses a host, and has a router without a valid one.
+	// WarnRuleInvalid: a Compose service loses a domain, and has a Traefik router without a valid `Host`.
 	WarnRuleInvalid = "HOST_RULE_INVALID"
 )
 

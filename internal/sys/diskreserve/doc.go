@@ -5,4 +5,7 @@
 // writing takes whatever becomes free. There is none in memory (tmpfs), or where fallocate is not supported.
 //
 // The functions have no state beside these files, and may be called concurrently.
+//
+// Quotas would need mount options that most machines lack. Stopping the largest app would often hit the database
+// instead of the cause.
 package diskreserve

@@ -259,14 +259,7 @@ func TestDocs_NamedPagesExist(t *testing.T) {
 }
 
 func TestDocs_AppFileHasEverySetting(t *testing.T) {
-	var text string
-	for _, page := range []string{"docs/reference/app-file.md", "docs/reference/containers.md"} {
-		data, err := os.ReadFile(filepath.Join(root, page))
-		if err != nil {
-			t.Fatal(err)
-		}
-		text += strings.ReplaceAll(string(data), "`runtime.", "`")
-	}
+	text := strings.ReplaceAll(readText(t, "docs/reference/app-file.md"), "`runtime.", "`")
 	ofRequest := []string{"removeEnv", "removeHosts", "reset", "replace", "requestId", "acknowledge", "ifVersion"}
 	types := loadSchema(t).Types
 	for _, field := range slices.Concat(types["DeployAppInput"].Fields, types["RuntimeInput"].Fields) {

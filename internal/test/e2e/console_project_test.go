@@ -78,8 +78,8 @@ func (u projectUser) pasteStack() {
 }
 
 func (u projectUser) openByHTTPS() {
-	u.press("Add host")
-	u.fill("Host", "guests.example")
+	u.press("Add domain")
+	u.fill("Domain", "guests.example")
 	u.focus("App")
 	u.shows(".modal select", "web")
 	u.do(chromedp.KeyEvent("guests/web"))

@@ -98,7 +98,7 @@ func (c resourcePages) complete(opener, button string, fields ...string) {
 func (c resourcePages) addHost(b *tab) {
 	chain, key := testcert.New(c.t, "db.example")
 	c.complete("Upload certificate", "Upload", "Certificate", chain, "Private key", key)
-	c.complete("Add host", "Add", "Host", "db.example")
+	c.complete("Add domain", "Add", "Domain", "db.example")
 	b.shows("tr", "db.example Ready", "Expires soon")
 	answers := func(want string) {
 		until(c.t, "the host answers with "+want, func() bool {
@@ -111,7 +111,7 @@ func (c resourcePages) addHost(b *tab) {
 	answers("401")
 	c.complete("Edit db.example", "Save", "Allowed addresses", "192.0.2.0/24")
 	b.shows("td", "Login, 1 network")
-	c.complete("Host of the console", "Save", "Host", "console.internal")
+	c.complete("Domain of the console", "Save", "Domain", "console.internal")
 	b.shows("tr", "console.internal Valid")
 	before := c.mustCLI("cert", "list", "-o", "json")
 	b.press("Renew the certificate of console.internal")
@@ -142,7 +142,7 @@ func (c resourcePages) backUpAndRestore(b *tab) {
 		c.t.Errorf("the restored volume has %q", data)
 	}
 	b.shows("td", "2 kept") // a backup follows each restore, and needs the present place
-	b.press("Change place")
+	b.press("Change destination")
 	c.submit("Save", "Directory", dir+"-2")
 	b.press("I have stored it")
 	until(c.t, "the new place has the volume", func() bool {

@@ -101,7 +101,7 @@ func (h *hosts) mustCLI(args ...string) string {
 	return out
 }
 
-// keyReplaced gives a node another key, as docs/cluster/access.md says. An instance of its runs on.
+// keyReplaced gives a node another key, as docs/guides/security.md says. An instance of its runs on.
 func (h *hosts) keyReplaced(t *testing.T, i *client.Instance) {
 	l := h.light[1]
 	node, had := h.await(l, 1), l.credentials(t)

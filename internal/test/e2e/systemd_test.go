@@ -11,7 +11,7 @@ import (
 	"github.com/muster-cloud/muster/internal/test/testhost"
 )
 
-// node is a host of systemd's with a server and an agent, installed as docs/reference/install.md says.
+// node is a host of systemd's with a server and an agent, installed as docs/guides/install.md says.
 type node struct {
 	*testhost.Host
 }

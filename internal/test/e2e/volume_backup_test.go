@@ -143,7 +143,7 @@ func (s *backupSite) troubles() {
 
 	command(s.t, "mv", s.target+"/notes", s.target+"/unmounted")
 	s.fails("is it mounted?", "volume", "backup", "notes")
-	s.fails("that the place is mounted", "volume", "restore", "notes", "--as", "copy")
+	s.fails("that the destination is mounted", "volume", "restore", "notes", "--as", "copy")
 	command(s.t, "mv", s.target+"/unmounted", s.target+"/notes")
 	if isWhole() { // it is retried for 20 s
 		command(s.t, "mv", s.target, s.target+".away")

@@ -14,7 +14,7 @@ import (
 )
 
 // Go reuses a result if the test binary, its flags, and the variables and files of the module that its tests have read
-// are the same. This file covers the inputs that Go does not see (decision 0104).
+// are the same. This file covers the inputs that Go does not see.
 
 // startsPrograms reports whether an import lets a package or its tests start other programs.
 func startsPrograms(importPath string) bool {

@@ -2,4 +2,6 @@
 //
 // Values are literal. Errors and notes give line numbers and no text, not even a name: a line of a private key looks
 // like one.
+//
+// Quotes stay a part of a value, because removing them would change passwords that work today.
 package envfile

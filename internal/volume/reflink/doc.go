@@ -7,4 +7,7 @@
 //
 // The package does NOT stop writers, and never falls back to copying bytes by itself: NewPlain is for other file
 // systems.
+//
+// Snapshots of Btrfs, ZFS or LVM would each need another layout of the volumes, and cp --reflink can neither update a
+// copy nor safely walk a tree that is being written.
 package reflink

@@ -7,4 +7,7 @@
 //
 // A mount is the content of one --mount-file. It keeps modes and owners, and is stored under an id instead of its
 // checksum; see MountKey.
+//
+// Directories are not compressed, because the checksum would depend on the compressor's version. .gitignore is not
+// obeyed, because it usually lists the build output that is to be deployed.
 package upload

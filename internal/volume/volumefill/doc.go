@@ -7,4 +7,7 @@
 //
 // The package does NOT copy changes back. It removes what is deleted locally only as Options say, and the journal of a
 // database that it replaces.
+//
+// A source is judged as a whole because the files of a database belong together: a merge could put a new app.db beside
+// an old app.db-wal. A missing local file is often no deletion, because a fresh clone lacks all that git ignores.
 package volumefill

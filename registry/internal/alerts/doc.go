@@ -2,4 +2,7 @@
 //
 // A message is committed before it is sent, and deleted after its target has accepted it. So it survives restarts and
 // changes of the leader, and may arrive twice, with the same id.
+//
+// The first all-clear is sent promptly, so that people know that their repair has worked. Only a problem that returns
+// is held open as flapping.
 package alerts

@@ -13,7 +13,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// codeInherited is the code of the notice that the lines before a restore take space.
+// codeInherited is the code of the notice that backups from before a restore of the server take space, and never
+// expire.
 const codeInherited = "BACKUPS_INHERITED"
 
 const (

@@ -117,7 +117,7 @@ func keepMissingBackup(record *model.VolumeRecord, known []model.VolumeBackup) {
 	}
 	newest.Damaged, newest.MayBeDeleted = true, false
 	record.Backups = slices.Insert(record.Backups, 0, newest)
-	record.Failure = "its newest backup, " + newest.ID + ", is missing or damaged at the place"
+	record.Failure = "its newest backup, " + newest.ID + ", is missing or damaged at the destination"
 }
 
 // planExaminations decides how closely a backup that begins examines each repository. j must be a clone. An older node
@@ -174,7 +174,7 @@ func damageSymptoms(v View) (found []state.Symptom) {
 		s.Because = []string{"the volume no longer had the data that these have lost: " + core.JoinFirst(ids, ", ")}
 		if newest := o.Backups[0]; newest.Damaged {
 			s.Summary = "the newest backup of the volume " + o.Name + " is damaged"
-			s.Because = []string{"the place lacks the backup " + newest.ID + ", or a part of it"}
+			s.Because = []string{"the destination lacks the backup " + newest.ID + ", or a part of it"}
 		}
 		s.Remedies = []model.Remedy{{
 			Title:   "List the backups",
@@ -199,7 +199,7 @@ func damageSymptom(v View, name, summary string) state.Symptom {
 
 func damagedFileSymptom(v View, d volumes.Damage) state.Symptom {
 	s := damageSymptom(v, d.Volume, "the backups of the volume "+d.Volume+" are damaged")
-	s.Because = []string{"the file " + d.File + " has changed at the place; check its disk"}
+	s.Because = []string{"the file " + d.File + " has changed at the destination; check its disk"}
 	switch {
 	case !volumes.Exists(v, d.Volume), d.Inherited != "" && hasTestedOutside(v, d.Volume, d.Inherited):
 		s.Notice = true

@@ -101,9 +101,9 @@ const noVolumeKey = "there is no key for volume backups: run muster volume key c
 func (r *Area) checkTarget() error {
 	switch {
 	case r.changesPlace.Load():
-		return model.Errorf(model.Unavailable, "the place for volume backups is being changed: try again")
+		return model.Errorf(model.Unavailable, "the destination for volume backups is being changed: try again")
 	case !r.HasVolumeTarget && r.describeTarget().Place == "":
-		return model.Errorf(model.Conflict, "the server has no place for volume backups: start it with "+
+		return model.Errorf(model.Conflict, "the server has no destination for volume backups: start it with "+
 			"--volume-backup-to DIRECTORY or s3://BUCKET/PREFIX, or run muster volume target set")
 	case r.volumeKey.get() == "":
 		return model.Errorf(model.Conflict, noVolumeKey)

@@ -94,13 +94,13 @@ func hasBackupsIn(v View, name, line string) bool {
 func (l leftovers) whyKept(v View, o model.LeftoverBackups) string {
 	switch {
 	case core.IsDrill(v):
-		return "this cluster is a drill, which only reads the place"
+		return "this cluster is a drill, which only reads the destination"
 	case v.Holds(model.Restored) || claims.IsRestoringCluster(v):
 		return "this server has just been restored; see muster why"
 	case o.Former && l.mayStillWrite(o):
 		return "their server has written in the last two days, and may still run"
 	case o.Volume == "" && l.servers[l.own.Epoch].Newest.IsZero():
-		return "this server has no backup of its own at the place"
+		return "this server has no backup of its own at the destination"
 	case o.Volume == "":
 		return ""
 	case !hasBackupsIn(v, o.Volume, o.Line):

@@ -145,7 +145,7 @@ func describeLines(ctx context.Context, p placeView) (lines []model.VolumeBackup
 	return lines, nil
 }
 
-// warnPlaceUnread is the code of the warning that the place could not be searched for the backups of new volumes.
+// warnPlaceUnread: the backup destination could not be searched for the backups of new volumes.
 const warnPlaceUnread = "BACKUPS_NOT_SEARCHED"
 
 // CheckNewVolumes refuses to create volumes of which only another cluster has backups: this one is probably meant to
@@ -172,7 +172,7 @@ func CheckNewVolumes(ctx context.Context, c *core.Core, names []string) ([]model
 		return []model.Warning{{
 			Code:        warnPlaceUnread,
 			Message:     "it is unknown whether the new volumes have backups of another cluster: " + err.Error(),
-			Avoid:       "repair the place, and run muster volume list-backups",
+			Avoid:       "repair the destination, and run muster volume list-backups",
 			Acknowledge: "do nothing",
 		}}, nil
 	}
@@ -195,7 +195,7 @@ func hasCounting(sources []place.Source) bool {
 // checkNoDrill refuses what would write to the place.
 func checkNoDrill(v View) error {
 	if core.IsDrill(v) {
-		return model.Errorf(model.Conflict, "this cluster is a drill, which only reads the place of the backups")
+		return model.Errorf(model.Conflict, "this cluster is a drill, which only reads the backup destination")
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func (r *Area) readPlaceDaily(ctx context.Context) time.Duration {
 		return r.readPart(ctx, p, before.ReadUpTo)
 	})
 	if err != nil && ctx.Err() == nil {
-		r.Logger.Warn("the place of backups could not be searched for damage; retrying", "err", err)
+		r.Logger.Warn("the backup destination could not be searched for damage; retrying", "err", err)
 	} else if found.upTo != "" {
 		r.noteReading(ctx, found, state.Stamp(now))
 	}
@@ -66,8 +66,8 @@ func (r *Area) readPlaceDaily(ctx context.Context) time.Duration {
 }
 
 func (r *Area) noteReading(ctx context.Context, found reading, began time.Time) {
-	r.CommitStep(ctx, "record the search for damage at the place", func(_ View, w *Writes) error {
-		volumes.ChangePlaceHealth(w, "a part of the place was read", func(_ View, h *volumes.PlaceHealth) {
+	r.CommitStep(ctx, "record the search for damage at the destination", func(_ View, w *Writes) error {
+		volumes.ChangePlaceHealth(w, "a part of the destination was read", func(_ View, h *volumes.PlaceHealth) {
 			h.ReadAt, h.ReadUpTo = began, found.upTo
 			for _, d := range found.damage {
 				isSame := func(other volumes.Damage) bool {
@@ -96,7 +96,7 @@ func (r *Area) readPart(ctx context.Context, p placeView, after string) (found r
 	for _, f := range slices.Concat(files[next:], files[:next]) {
 		isDamaged, err := r.examineFile(ctx, p, f)
 		if errors.Is(err, fs.ErrPermission) { // each retry would end here, and never reach the other files
-			r.Logger.Warn("a file at the place of backups was not searched for damage", "err", err)
+			r.Logger.Warn("a file at the backup destination was not searched for damage", "err", err)
 		} else if err != nil {
 			return reading{}, err
 		}

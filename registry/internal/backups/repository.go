@@ -50,7 +50,7 @@ func (r *Area) noteSource(ctx context.Context, at location, s place.Source) erro
 		if j := v.VolumeJob(at.job); j != nil && !j.Ended() && j.Volumes[at.index].Line != s.Line {
 			j = j.Clone()
 			j.Volumes[at.index].Line, j.Volumes[at.index].Foreign = s.Line, s.Foreign
-			w.VolumeJob(j, "it uses the backups of line "+s.Line)
+			w.VolumeJob(j, "it uses the backups of history "+s.Line)
 		}
 		return nil
 	})
@@ -139,7 +139,7 @@ func (r *Area) CheckNewRepository(volume string) error {
 }
 
 func backupsAreGone(volume string) error {
-	return model.Errorf(model.Conflict, "the backups of %s are no longer at their place: is "+
+	return model.Errorf(model.Conflict, "the backups of %s are no longer at their destination: is "+
 		"it mounted? To begin without them, run muster volume list-backups %[1]s --scan", volume)
 }
 

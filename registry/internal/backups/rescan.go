@@ -108,5 +108,5 @@ func missedRepository(j *model.VolumeJob, result *model.VolumeTaskResult) string
 	if !expectsBackups || len(result.Volumes) == 0 || len(result.Volumes[0].Backups) > 0 {
 		return ""
 	}
-	return "the backups of " + j.Volumes[0].Name + " are not at their place: is it mounted?"
+	return "the backups of " + j.Volumes[0].Name + " are not at their destination: is it mounted?"
 }

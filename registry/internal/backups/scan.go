@@ -24,8 +24,9 @@ func ScanLine(ctx context.Context, r *Area, name, line string) (*model.VolumeJob
 	}
 	sources := r.findSources(ctx, name)
 	if line != "" && !slices.ContainsFunc(sources, func(s place.Source) bool { return s.Line == line }) {
-		return nil, 0, model.Errorf(model.NotFound, "no backup of %s was found in a line %.40q: see muster volume "+
-			"list-backups", name, model.Redacted(line))
+		return nil, 0, model.Errorf(model.NotFound,
+			"no backup of %s was found in the backup history %.40q: see muster volume list-backups",
+			name, model.Redacted(line))
 	}
 	if line != "" || hasCounting(sources) {
 		sources = slices.DeleteFunc(sources, func(s place.Source) bool { return s.Foreign && s.Line != line })

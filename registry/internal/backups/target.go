@@ -33,7 +33,7 @@ func (r *Area) SetTarget(
 		return nil, 0, err
 	}
 	if r.VolumeTarget == nil {
-		return nil, 0, model.Errorf(model.Unavailable, "this server cannot store a place for backups")
+		return nil, 0, model.Errorf(model.Unavailable, "this server cannot store a backup destination")
 	}
 	if err := checkNoDrill(r.View()); err != nil { // the test writes a file
 		return nil, 0, err
@@ -64,7 +64,7 @@ func (r *Area) saveTarget(ctx context.Context, in model.SetVolumeBackupTargetInp
 		for j := range v.VolumeJobs() {
 			needsPlace := j.Status == model.JobWaiting || usesRepositories(j)
 			if isOtherPlace && needsPlace {
-				return model.Errorf(model.Conflict, "%s needs the present place: wait until muster volume jobs "+
+				return model.Errorf(model.Conflict, "%s needs the present destination: wait until muster volume jobs "+
 					"shows its end, or run muster volume cancel %[1]s", j.ID)
 			}
 		}

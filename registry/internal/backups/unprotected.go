@@ -31,7 +31,7 @@ func UnprotectedData(r *Area, v View) (found []state.Symptom) {
 			Remedies: []model.Remedy{{
 				Title:   "Set up backups",
 				Text:    "back up everything daily, to a bucket or another disk: %s",
-				Command: "muster backup setup PLACE",
+				Command: "muster backup setup DESTINATION",
 			}},
 		}
 		if len(apps) > 0 {

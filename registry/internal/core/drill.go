@@ -10,6 +10,7 @@ import (
 
 const drillSetting = state.Kind[drill.Mark](model.KindSetting)
 
+// drillCode is the code of the notice that the cluster was recovered with `--drill`, so all projects are isolated.
 const drillCode = "DRILL"
 
 func drillMark(v View) *drill.Mark {

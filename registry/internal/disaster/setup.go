@@ -44,7 +44,8 @@ func (r *Area) setPlace(ctx context.Context, in model.SetVolumeBackupTargetInput
 	case err != nil:
 		return err
 	case in.Place == "" && present.Place == "":
-		return model.Errorf(model.Conflict, "there is no place for backups yet: give a directory, or s3://BUCKET/PREFIX")
+		return model.Errorf(model.Conflict,
+			"there is no backup destination yet: give a directory, or s3://BUCKET/PREFIX")
 	case r.server() == nil:
 		return model.Errorf(model.Conflict, "this server cannot back itself up")
 	case core.IsDrill(r.core.View()):

@@ -60,30 +60,31 @@ func (r *Area) Symptoms() (found []state.Symptom) {
 	if !setup.Scheduled && r.backsUpOnlyVolumes(v) {
 		found = append(found, newNotice(model.ServerNotBackedUp,
 			"volumes are backed up, but not the server, which has the apps, secrets, hosts and built images",
-			"back up everything to the same place: %s", "muster backup setup '"+r.place()+"'"))
+			"back up everything to the same destination: %s", "muster backup setup '"+r.place()+"'"))
 	}
 	var risks []string
 	for _, dir := range slices.Sorted(maps.Keys(setup.Risks)) {
-		risks = append(risks, "the place of backups "+dir+" "+setup.Risks[dir])
+		risks = append(risks, "the backup destination "+dir+" "+setup.Risks[dir])
 	}
 	if len(risks) > 0 {
 		found = append(found, newNotice(model.BackupPlaceUnsafe, strings.Join(risks, "; "),
-			"use a bucket, or a directory on another machine or disk: %s", "muster backup setup PLACE"))
+			"use a bucket, or a directory on another machine or disk: %s", "muster backup setup DESTINATION"))
 	}
 	if size := setup.OthersSize; size > 0 {
 		notice := newNotice(model.BackupsOfOtherServers,
-			"the place of backups also has those of another or a former server, which nothing deletes",
+			"the backup destination also has backups of another or a former server, which nothing deletes",
 			"once nobody needs them, delete them from the folder _server. Keep each file and folder with "+
 				v.Meta().Epoch+" in its name, which belongs to this server; see %s",
 			"muster backup list '"+r.place()+"'")
 		if r.hasOnlyAncestors(v, setup.Writers) {
 			notice = newNotice(model.BackupsOfOtherServers,
-				"the place of backups also has those of a former server, which never expire",
+				"the backup destination also has backups of a former server, which never expire",
 				"once nobody needs them, delete them; the command lists them and asks first: %s", "muster backup prune")
 		}
 		if setup.OtherCluster {
 			notice = newNotice(model.BackupsOfOtherServers,
-				"the place of backups also has those of another cluster: keep its key, which muster backup recover needs",
+				"the backup destination also has backups of another cluster: "+
+					"keep its key, which muster backup recover needs",
 				"to bring that cluster back, give its key to this command on a blank machine: %s",
 				"muster backup recover '"+r.place()+"'")
 		}
@@ -98,12 +99,13 @@ func outageSymptom(fault string) state.Symptom {
 		Code:     model.BackupPlaceFailing,
 		Kind:     model.KindCluster,
 		Severity: model.SeverityWarning,
-		Summary:  "the place of backups cannot be used",
+		Summary:  "the backup destination cannot be used",
 		Because:  []string{fault},
 		Remedies: []model.Remedy{{
-			Title:   "Repair the place",
-			Text:    "correct that; the server retries within 10 minutes. For other credentials or another place: %s",
-			Command: "muster backup setup PLACE",
+			Title: "Repair the destination",
+			Text: "correct that; the server retries within 10 minutes. " +
+				"For other credentials or another destination: %s",
+			Command: "muster backup setup DESTINATION",
 		}},
 	}
 }
@@ -147,7 +149,7 @@ func (r *Area) rivalSymptoms(v View, writers map[string]time.Time) []state.Sympt
 		Code:     model.BackupPlaceContested,
 		Kind:     model.KindCluster,
 		Severity: model.SeverityWarning,
-		Summary:  "this cluster runs twice: another server of it writes to the place of backups",
+		Summary:  "this cluster runs twice: another server of it writes to the backup destination",
 		Because:  append(because, "both run its apps and jobs, and their data grows apart"),
 		Remedies: []model.Remedy{{
 			Title: "Turn one off",

@@ -1,2 +1,4 @@
 // Package discovery decides which services are in the discovery feed, publishes their entries, and answers lookups.
+//
+// A node's key publishes only granted names, because load balancers follow the feed and a node chooses its own address.
 package discovery

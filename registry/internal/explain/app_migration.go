@@ -10,9 +10,13 @@ import (
 
 // The codes of the problems of updates.
 const (
+	// MigrationOverdue: a migration still runs after its deadline, and is left to finish.
 	MigrationOverdue = "MIGRATION_OVERDUE"
-	SlowStart        = "SLOW_START"
-	SecretOutdated   = "SECRET_OUTDATED"
+	// SlowStart: a new image listens on no port after the default deadline, and may be migrating data.
+	SlowStart = "SLOW_START"
+	// SecretOutdated: an app runs with a secret's previous value, because the rollout of the new one failed or was
+	// rolled back.
+	SecretOutdated = "SECRET_OUTDATED"
 )
 
 // overrunOf returns the problem of an app that is left to migrate after its deadline. Its code is empty for any other.

@@ -84,7 +84,7 @@ func (e Explainer) condition(c *model.Condition) *model.Why {
 		if slices.ContainsFunc(w.Facts.ListServers(), func(s *model.Server) bool { return s.LacksBackups }) {
 			w.advise(model.Remedy{
 				Title: "Share the backups",
-				Text:  "move the backups to S3 or to a network file system, and give every server that place",
+				Text:  "move the backups to S3 or to a network file system, and give every server that destination",
 			})
 		}
 		w.advise(model.Remedy{Title: "List the servers", Text: "see their state: %s", Command: "muster server list"})

@@ -133,7 +133,7 @@ func (t tracer) traceSymptom(f *Finding, s state.Symptom) {
 		if own != nil && (own.Severity == model.SeverityCritical || own.Severity == f.Severity) {
 			f.Cause, f.Covered = own.Key, true
 		}
-		t.setCause(f, keyOf(SubjectOf(f.Key), routing.WarnAuthMissing))
+		t.setCause(f, keyOf(SubjectOf(f.Key), routing.ProblemAuthMissing))
 		t.traceDependencies(f, a)
 	}
 	t.setCause(f, t.deadNode(s.Node))

@@ -12,7 +12,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// codeFailing is the problem of a project whose looks keep failing.
+// codeFailing is the code of the problem that three scheduled checks for automatic updates have failed in a row.
 const codeFailing = "FOLLOWING_FAILED"
 
 // newMessage reports the newest update of a project.

@@ -32,7 +32,7 @@ func SettingSymptoms(r *Area, v View) []state.Symptom {
 	for _, gap := range AuthGaps(v) {
 		if !isStopped(v.App(gap.AppID)) {
 			found = append(found, state.Symptom{
-				Code:     routing.WarnAuthMissing,
+				Code:     routing.ProblemAuthMissing,
 				Kind:     model.KindHost,
 				Name:     gap.Key,
 				App:      gap.AppID,

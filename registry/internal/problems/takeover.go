@@ -78,7 +78,7 @@ func (r *Area) awaitsObservation(e explain.Explainer, p *state.Problem) bool {
 	switch name := model.ConditionName(p.Code); {
 	case name == model.Insecure, !state.IsDerived(name):
 		return false
-	case p.Code == routing.WarnAuthMissing, name == model.ServersAtRisk && hasServerReturned(e, p):
+	case p.Code == routing.ProblemAuthMissing, name == model.ServersAtRisk && hasServerReturned(e, p):
 		return false
 	case (p.Code == model.HostNotServed || name == model.NoIngress) && e.Facts.HasIngressReports():
 		return false

@@ -5,4 +5,8 @@
 //
 // Each step is stored and can be repeated, so a new leader continues. The original changes in one commit, which also
 // ends the rehearsal.
+//
+// Differences are accepted by the id of a rehearsal: a plain flag would stay in a pipeline and accept the next
+// accident. A blocked connection excuses a failure only if the old version did not try it too, because many apps check
+// for updates at each start.
 package rehearsals

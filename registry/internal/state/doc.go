@@ -8,4 +8,7 @@
 // kind.go has what is the same for all of them: writing, deleting, loading and saving objects, and the change log.
 //
 // [UsersOf] answers who needs a volume, an image, a secret or a file. user_index.go says what each kind of object uses.
+//
+// The users of volumes, images, secrets and files are a derived index. Stored reference counts would need a migration,
+// and could drift.
 package state

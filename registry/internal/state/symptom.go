@@ -12,7 +12,7 @@ import (
 
 // Symptom is a fault of one subject that an area observes now. The area problems stores its beginning and its end.
 type Symptom struct {
-	Code     string           // has a row in docs/reference/conditions.md
+	Code     string           // a constant, whose comment is its row in docs/reference/codes.md
 	Kind     model.ChangeKind // of the subject
 	Name     string           // of the subject, as users write it; empty for the cluster
 	App      model.AppID      // the app whose work it impairs, if any

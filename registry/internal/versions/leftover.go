@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
+// warnNameReused: a new project gets what a removed project of the same name has left.
 const warnNameReused = "NAME_REUSED"
 
 // noteLeftovers says what a target would get from a removed project of another source. Keys and variables need consent,

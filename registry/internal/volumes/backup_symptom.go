@@ -107,7 +107,7 @@ func whyLate(v View, o *model.VolumeRecord, now time.Time) (since time.Time, sum
 		return at.Add(o.Every), "the backup of the volume " + o.Name + " is late",
 			"its newest backup is from " + at.Format(time.RFC3339)
 	case !hasBackup(o) && o.AttemptedAt != nil && !awaitsBackup(v, o, now):
-		return *o.AttemptedAt, "the volume " + o.Name + " has no backup", "the place of backups has none of this volume"
+		return *o.AttemptedAt, "the volume " + o.Name + " has no backup", "the destination has no backup of this volume"
 	}
 	return since, "", ""
 }

@@ -88,7 +88,7 @@ func HostPaths(release *model.Release) []model.VolumeMount {
 		func(m model.VolumeMount) bool { return m.HostPath == "" || model.IsTimeZoneFile(m.HostPath) })
 }
 
-// warnHostPath is the code of the warning that a backup, recovery or move leaves out a host path.
+// warnHostPath: a backup, recovery or move leaves out an absolute bind mount.
 const warnHostPath = "HOST_PATH_LEFT_OUT"
 
 // HostPathWarnings returns a warning for each host path of the replicas. effect continues "which".

@@ -170,7 +170,7 @@ func (h *Host) follow() {
 // choose returns the plan, its NATS servers, and those of former plans.
 func (h *Host) choose() (p plan, wanted, unwanted map[string]*natsd.Server) {
 	base := h.serverOptions("")
-	base.MaxStreams = 1 // see decision 0056
+	base.MaxStreams = 1 // a move is not safe for other streams
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	wanted, unwanted = map[string]*natsd.Server{}, maps.Clone(h.servers)

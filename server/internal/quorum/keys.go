@@ -22,7 +22,7 @@ func newKey() []byte {
 }
 
 // Keys has the seeds of the keys that all members share. A key is replaced in three steps: accept the next one, present
-// it, and retire the previous one. Members that are one step apart can call each other. See decision 0089.
+// it, and retire the previous one. Members that are one step apart can call each other.
 type Keys struct {
 	Key      []byte `json:"key"` // the presented one; nil: the server has not joined yet
 	Next     []byte `json:"nextKey,omitempty"`

@@ -52,7 +52,7 @@ func (p *Part) backUp(ctx context.Context, t *volumeTask) error {
 		}
 		if len(deleted) > 0 {
 			damage = fmt.Errorf("the backups %v of %s were damaged, and have been deleted: check the disk of the "+
-				"target, and run muster volume verify %[2]s", deleted, o.Name)
+				"destination, and run muster volume verify %[2]s", deleted, o.Name)
 		}
 		copies = append(copies, c)
 	}

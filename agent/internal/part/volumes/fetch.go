@@ -20,7 +20,7 @@ func (p *Part) fetch(ctx context.Context, t *volumeTask) error {
 	for _, o := range t.Volumes {
 		list, err := t.session.Snapshots(ctx, o.Name, t.now())
 		if missing := errors.Is(err, restic.ErrNoRepository); missing && t.Kind == model.FetchTask {
-			return fmt.Errorf("%w %s: check the name, and that the place is mounted", err, o.Name)
+			return fmt.Errorf("%w %s: check the name, and that the destination is mounted", err, o.Name)
 		} else if err != nil && !missing {
 			return err
 		}

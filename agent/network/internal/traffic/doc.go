@@ -7,4 +7,7 @@
 //
 // The work for a change depends on the replicas of the changed apps, the instances of this node and the number of
 // nodes, not on the number of instances in the cluster.
+//
+// Loading br_netfilter instead would change every bridge on the machine. Replicas are in one map for each position,
+// because nft can reload a single map with a random key only through the packet mark, which other programs use.
 package traffic

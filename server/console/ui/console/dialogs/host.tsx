@@ -102,15 +102,19 @@ export function HostDialog({ host, project, app }: { host?: Host; project?: stri
   };
   if (context.cluster.all('APP').length === 0)
     return (
-      <Ask title="Add a host">
-        <p>A host leads to an app. Deploy one first.</p>
+      <Ask title="Add a domain">
+        <p>A domain leads to an app. Deploy one first.</p>
       </Ask>
     );
   return (
-    <Ask title={host ? `Edit ${host.name}${host.path}` : 'Add a host'} submit={host ? 'Save' : 'Add'} onSubmit={submit}>
+    <Ask
+      title={host ? `Edit ${host.name}${host.path}` : 'Add a domain'}
+      submit={host ? 'Save' : 'Add'}
+      onSubmit={submit}
+    >
       {!host && (
         <Input
-          label="Host"
+          label="Domain"
           name="host"
           required
           autoFocus
@@ -194,13 +198,13 @@ export function ConsoleHostDialog({ host }: { host?: Host }): ReactNode {
   const submit = async (form: FormData): Promise<undefined> => {
     const name = textOf(form, 'host');
     await client.run(api.HostSetConsole, { input: { name, allowFrom: name ? wordsOf(form, 'from') : undefined } });
-    say(name ? `Saved ${name}.` : 'The console has no host.');
+    say(name ? `Saved ${name}.` : 'The console has no domain.');
   };
   return (
-    <Ask title="Host of the console" submit="Save" onSubmit={submit}>
+    <Ask title="Domain of the console" submit="Save" onSubmit={submit}>
       {host?.name === location.hostname && <p>You are using this name now. A change may lock this page out.</p>}
       <Input
-        label="Host"
+        label="Domain"
         name="host"
         autoFocus
         defaultValue={host?.name}
@@ -220,7 +224,7 @@ export function CertificateDialog(): ReactNode {
   };
   return (
     <Ask title="Upload a certificate" submit="Upload" onSubmit={submit}>
-      <p>Each host that it covers uses it. muster replaces it before its end only if you order a successor.</p>
+      <p>Each domain that it covers uses it. muster replaces it before its end only if you order a successor.</p>
       <Field label="Certificate" hint="As PEM, followed by its intermediates.">
         <textarea name="chain" rows={5} required autoFocus spellCheck={false} />
       </Field>

@@ -70,7 +70,7 @@ export function JobDialog({ job }: { job?: Job }): ReactNode {
       {job?.applied && <p>This job is part of a Compose file. Change it there too.</p>}
       {!job && <Input label="Name" name="name" required autoFocus placeholder="nightly-report" />}
       <div className="fields">
-        <Field label="App" hint="A run gets its image, variables and volumes.">
+        <Field label="App" hint="A run gets its image, environment variables and volumes.">
           <select name="app" value={app} onChange={(e) => setApp(e.target.value)}>
             <option value="">None</option>
             <AppOptions />
@@ -109,7 +109,7 @@ function RareSettings({ job, alone }: { job?: Job; alone: boolean }): ReactNode 
   return (
     <Advanced open={hasEnv}>
       <Field
-        label="Variables"
+        label="Environment variables"
         hint={`One NAME=VALUE a line, as in an env file.${hasEnv ? ' Values cannot be read back, so enter them again.' : ''}`}
       >
         <textarea name="env" rows={2} spellCheck={false} defaultValue={job?.envNames.join('\n')} />

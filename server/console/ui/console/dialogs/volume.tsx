@@ -47,7 +47,7 @@ export function RestoreDialog({ record: { name, backups }, rows }: { record: Bac
           {backups.map((b) => (
             <option key={b.id} value={b.id}>
               {moment(b.at)}, {bytes(b.size)}
-              {b.foreign ? ', by another server' : b.former && ', of a former volume'}
+              {b.foreign ? ', by another server' : b.former && ', of a previous volume'}
             </option>
           ))}
         </select>

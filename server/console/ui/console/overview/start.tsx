@@ -69,7 +69,7 @@ export function FirstSteps(): ReactNode {
         <li>
           <span className="emblem idle">3</span>
           <div>
-            <b>Give it a host</b>
+            <b>Give it a domain</b>
             <p>Add a name in the settings of the app, and muster serves it by HTTPS.</p>
           </div>
         </li>

@@ -47,7 +47,7 @@ function Figures({ app, release, traffic }: Props): ReactNode {
         <Ago at={release.createdAt} /> · <bdi>{release.actor}</bdi>
       </Figure>
       <Figure icon={Activity} label="Requests" value={requests?.count.toLocaleString() ?? '–'}>
-        {requests ? `in 5 min, with ${counted(requests.serverErrors, 'error')}` : traffic && 'no host'}
+        {requests ? `in 5 min, with ${counted(requests.serverErrors, 'error')}` : traffic && 'no domain'}
       </Figure>
       <Figure icon={Cpu} label="Memory limit" value={memLimitMb < 0 ? 'None' : mebibytes(memLimitMb)}>
         {cpuLimit < 0 ? 'no CPU limit' : `CPU limit ${cores(cpuLimit)}`}
@@ -85,13 +85,13 @@ function Addresses({ app, release: { spec }, traffic }: Props): ReactNode {
       icon={Globe}
       actions={
         <EditLink app={app} group="network">
-          Edit hosts and ports
+          Edit domains and ports
         </EditLink>
       }
     >
       <Facts
         of={{
-          Hosts: hosts?.length === 0 ? 'None' : hosts,
+          Domains: hosts?.length === 0 ? 'None' : hosts,
           'Published ports': some(ports) || 'None',
           'In the cluster': <code>{app.domainName + (spec.port ? `:${spec.port}` : '')}</code>,
         }}

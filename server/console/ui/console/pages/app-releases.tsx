@@ -37,7 +37,7 @@ function RollbackDialog({ app, release }: { app: App; release: number }): ReactN
   return (
     <Ask title={`${title}?`} submit={plan ? 'Roll back' : undefined} danger onSubmit={rollBack}>
       <p>
-        The replicas of <bdi>{app.why.name}</bdi> are replaced by those of release {release}. Hosts and the data in
+        The replicas of <bdi>{app.why.name}</bdi> are replaced by those of release {release}. Domains and the data in
         volumes stay as they are.
       </p>
       <Trouble of={loaded} />

@@ -107,7 +107,7 @@ function ProjectNote({ app }: { app: App }): ReactNode {
   if (!app.member) return null;
   return (
     <p className="app-note">
-      Applying the Compose file of <Name kind="PROJECT" id={app.project} /> again replaces these settings. Hosts that
+      Applying the Compose file of <Name kind="PROJECT" id={app.project} /> again replaces these settings. Domains that
       you add here stay, and so do backup settings that the file lacks.
     </p>
   );

@@ -18,7 +18,7 @@ const choices: Record<string, [string, TimelineFilter]> = {
       Apps: ['APP', 'RELEASE'],
       Projects: ['PROJECT', 'PROJECT_VERSION', 'PROJECT_MOVE', 'PROJECT_VARIABLE', 'PROJECT_COPY'],
       Updates: ['REHEARSAL', 'PROJECT_FOLLOWING'],
-      Hosts: ['HOST', 'CERTIFICATE'],
+      Domains: ['HOST', 'CERTIFICATE'],
       Jobs: ['JOB', 'JOB_RUN'],
       Secrets: ['SECRET'],
       Machines: ['NODE'],

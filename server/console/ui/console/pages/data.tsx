@@ -197,7 +197,7 @@ function Actions({ row, rows }: { row: VolumeRow; rows: VolumeRow[] }): ReactNod
           variables={{ name, nodeId: volume.node?.id }}
           {...of}
           command={`muster volume accept ${quoted(name)}`}
-          affects={`apps and backups use the directory on ${volume.node?.id} in place of the former data of ${name}. A copy that was made while an app ran lacks the later writes. If its disk is just not mounted, mount it instead`}
+          affects={`apps and backups use the directory on ${volume.node?.id} in place of the previous data of ${name}. A copy that was made while an app ran lacks the later writes. If its disk is just not mounted, mount it instead`}
         />
       )}
       {record && saved > 0 && (

@@ -46,19 +46,19 @@ export function HostsPage(): ReactNode {
   const expiry = hosts.flatMap((h) => h.certificate?.notAfter ?? []).sort()[0];
   return (
     <Page
-      title="Hosts"
+      title="Domains"
       below="The names under which your apps are served by HTTPS."
       source={{ op: api.HostList, command: 'muster host list' }}
       actions={
         <>
-          <WhoCan whole what="change hosts and certificates" />
+          <WhoCan whole what="change domains and certificates" />
           <Opens
-            label="Host of the console"
+            label="Domain of the console"
             role="ADMIN"
             whole
             dialog={() => <ConsoleHostDialog host={hosts.find((h) => !h.appId)} />}
           />
-          <Opens label="Add host" icon={Plus} look="primary" whole dialog={() => <HostDialog />} />
+          <Opens label="Add domain" icon={Plus} look="primary" whole dialog={() => <HostDialog />} />
         </>
       }
     >
@@ -89,7 +89,7 @@ export function HostsPage(): ReactNode {
             columns={columns}
             id={(h) => h.name + h.path}
             empty={
-              <Empty icon={Globe} title="No hosts yet">
+              <Empty icon={Globe} title="No domains yet">
                 Give an app a name, and muster gets and renews its certificate.
               </Empty>
             }
@@ -152,7 +152,7 @@ function Access({ users, allowFrom, allowHttp, forwardAuth, withheld, waived }: 
 
 const columns: Column<Host>[] = [
   {
-    title: 'Host',
+    title: 'Domain',
     cell: (h) => (
       <Subject icon={Globe} name={<ExternalLink url={h.url} />} note={h.redirectTo && `Redirects to ${h.redirectTo}`} />
     ),
@@ -264,7 +264,7 @@ const certificateColumns: Column<Certificate>[] = [
             op={api.CertificateRemove}
             {...of}
             command={`muster cert remove ${quoted(name)}`}
-            affects="the certificate and its key are deleted. Its hosts have no HTTPS until they get another one"
+            affects="the certificate and its key are deleted. Its domains have no HTTPS until they get another one"
           />
         </Buttons>
       );

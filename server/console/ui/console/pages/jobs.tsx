@@ -52,7 +52,7 @@ export function JobsPage(): ReactNode {
             id={pathOf}
             empty={
               <Empty icon={CalendarClock} title="No jobs yet">
-                Run a report or a clean-up with the image, variables and volumes of an app.
+                Run a report or a clean-up with the image, environment variables and volumes of an app.
               </Empty>
             }
             {...table}

@@ -90,7 +90,7 @@ function Actions({ node }: { node: Node }): ReactNode {
 }
 
 const steps: Record<api.MoveAction, string> = {
-  MOVE: 'Moves without an outage',
+  MOVE: 'Moves without downtime',
   STOP_FIRST: 'Stops here, then starts there',
   STAY: 'Stays',
 };

@@ -15,7 +15,7 @@ export function MachinesPage(): ReactNode {
   return (
     <Page
       title="Machines"
-      below="The room that is reserved on each machine. An overcommitted machine offers more cores than it has."
+      below="The capacity that is reserved on each machine. An overcommitted machine offers more cores than it has."
       source={{ op: MachineList, command: 'muster node list' }}
       actions={<AddMachine />}
     >

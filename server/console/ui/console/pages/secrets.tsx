@@ -66,7 +66,7 @@ export function SecretsPage(): ReactNode {
             id={pathOf}
             empty={
               <Empty icon={KeyRound} title="No secrets yet">
-                An app gets a secret as a variable, or as a file in /run/secrets.
+                An app gets a secret as an environment variable, or as a file in /run/secrets.
               </Empty>
             }
             {...table}

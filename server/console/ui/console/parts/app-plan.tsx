@@ -32,7 +32,7 @@ const steps: Record<PlacementAction, string> = {
   REPLACE: 'Replaced without a pause',
   STOP_FIRST: 'Stops, then starts again',
   REMOVE: 'Ends',
-  WAIT: 'Waits for room',
+  WAIT: 'Waits for capacity',
 };
 
 const listed = 20; // replicas

@@ -25,7 +25,7 @@ export function BackupReport(): ReactNode {
     <>
       <p role="status">
         {activity ? `Backing up ${activity}…` : 'No backup is running.'}
-        {typeof room === 'number' && ` The place has ${bytes(room)} free.`}
+        {typeof room === 'number' && ` The destination has ${bytes(room)} free.`}
       </p>
       <ul>
         {failure && <li>Server: failed: {failure}</li>}

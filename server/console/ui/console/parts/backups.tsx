@@ -31,7 +31,7 @@ export function BackupTarget(): ReactNode {
           name="Backups are not set up"
           note={
             target.place
-              ? 'They have a place, but no key yet.'
+              ? 'They have a destination, but no key yet.'
               : 'Apps, secrets, images and volumes are lost with their machine, unless a directory or an S3 bucket has them.'
           }
         />
@@ -66,7 +66,7 @@ export function BackupTarget(): ReactNode {
         )}
         <Opens label="Find backups" look="small" whole dialog={() => <ScanDialog />} />
         <Opens label="Show key" look="small" {...admin} dialog={() => <RevealDialog />} />
-        {!target.byFlag && <Opens label="Change place" look="small" {...admin} dialog={dialog} />}
+        {!target.byFlag && <Opens label="Change destination" look="small" {...admin} dialog={dialog} />}
       </div>
     </div>
   );
@@ -91,7 +91,7 @@ function PlaceFields({ place, hasCredentials }: Target): ReactNode {
   const [kind, setKind] = useState(bucket ? 's3' : 'directory');
   return (
     <>
-      <Field label="Place">
+      <Field label="Destination">
         <select autoFocus value={kind} onChange={(e) => setKind(e.target.value)}>
           <option value="directory">Directory of the server</option>
           <option value="s3">S3 bucket</option>
@@ -153,7 +153,7 @@ function TargetDialog({ target }: { target: Target }): ReactNode {
       <p>
         Backs up the server with its images and files after each change, and all volumes daily. Apps pause briefly for
         that. Each machine needs restic.
-        {target.place && target.hasKey && ' Existing backups are not copied to a new place.'}
+        {target.place && target.hasKey && ' Existing backups are not copied to a new destination.'}
       </p>
       {!target.byFlag && <PlaceFields {...target} />}
       {!target.hasKey && (
@@ -161,7 +161,7 @@ function TargetDialog({ target }: { target: Target }): ReactNode {
           label="Key of existing backups"
           name="key"
           type="password"
-          hint="Only to read the backups of a former cluster. Leave it empty to create a key."
+          hint="Only to read the backups of a previous cluster. Leave it empty to create a key."
         />
       )}
       {commands && <Code text={commands} what="the commands" />}
@@ -212,13 +212,13 @@ function ScanDialog(): ReactNode {
   const submit = async (): Promise<undefined> => {
     const { volumeBackupPlace } = await client.run(api.DataPlace, {});
     const names = new Set(volumeBackupPlace?.lines.flatMap((line) => line.volumes));
-    if (names.size === 0) throw new Error('The place has no backups of volumes. Check that it is mounted.');
+    if (names.size === 0) throw new Error('The destination has no backups of volumes. Check that it is mounted.');
     for (const name of names) await client.run(api.DataScan, { name });
     say('Reading the backups. They appear in the list.');
   };
   return (
     <Ask title="Find backups" submit="Find" onSubmit={submit}>
-      <p>Finds the backups at the place that this server does not know, such as those of a former cluster.</p>
+      <p>Finds the backups at the destination that this server does not know, such as those of a previous cluster.</p>
     </Ask>
   );
 }

@@ -31,7 +31,7 @@ export function Operations({ project }: { project?: string }): ReactNode {
   const all = useQuery(api.OperationsUnderWay, { project }, () => true).data?.operations ?? [];
   if (at || all.length === 0) return null;
   return (
-    <Card title="Under way" icon={Hourglass}>
+    <Card title="In progress" icon={Hourglass}>
       <ul className="operations">
         {all.slice(0, shown).map((operation) => (
           <Row key={operation.id} operation={operation} />

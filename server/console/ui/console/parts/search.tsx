@@ -71,7 +71,7 @@ function listTargets(cluster: Cluster, originals: Map<string, string>, names?: S
     ...projects.map((name) => ({ noun: originals.has(name) ? 'Copy' : 'Project', page: 'projects', name, id: name })),
     ...ofLines('APP', 'App', 'apps'),
     ...ofLines('NODE', 'Machine', 'machines'),
-    ...ofList('Host', 'hosts', names?.hosts),
+    ...ofList('Domain', 'hosts', names?.hosts),
     ...ofList('Volume', 'data', names?.volumes),
     ...ofList('Image', 'images', names?.images),
     ...ofList('Job', 'jobs', names?.jobs),
@@ -128,7 +128,7 @@ function Finder({ onDone }: { onDone: () => void }): ReactNode {
           aria-controls="found"
           aria-expanded={found.length > 0}
           aria-activedescendant={found[chosen] && `found-${chosen}`}
-          placeholder="Search apps, machines, hosts, pages…"
+          placeholder="Search apps, machines, domains, pages…"
           autoComplete="off"
           spellCheck={false}
           value={typed}

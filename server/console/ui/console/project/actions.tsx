@@ -36,7 +36,7 @@ export function Actions({ project }: { project: Project }): ReactNode {
         />
       )}
       {apps.length > 0 && (
-        <Opens label="Add host" icon={Globe} dialog={() => <HostDialog project={name} app={apps[0]?.name} />} />
+        <Opens label="Add domain" icon={Globe} dialog={() => <HostDialog project={name} app={apps[0]?.name} />} />
       )}
       {!project.versions[0]?.commit && (
         <a className="button primary" href={href('new-project', name)}>

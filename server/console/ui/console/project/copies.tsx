@@ -130,7 +130,7 @@ export function CopyNotice({ copy, app }: Props & { app?: string }): ReactNode {
     >
       {app && (
         <>
-          <p>To reach it, add a host with a login, or forward its port:</p>
+          <p>To reach it, add a domain with a login, or forward its port:</p>
           <Code text={`muster forward ${copy.name}/${app}`} />
         </>
       )}

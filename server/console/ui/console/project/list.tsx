@@ -54,7 +54,7 @@ export function ProjectsPage(): ReactNode {
       <Trouble of={loaded} />
       {loaded.data && all.length === 0 && (
         <Empty icon={Layers} title="No projects yet" actions={create}>
-          A project is a group of apps with their hosts and data. Paste a Compose file to create one.
+          A project is a group of apps with their domains and data. Paste a Compose file to create one.
         </Empty>
       )}
       {(all.length > fewProjects || filter) && (
@@ -104,7 +104,7 @@ function ProjectCard({ project, reach }: { project: ProjectSummaryFragment; reac
           </h2>
           <small>
             {project.copy && `Copy of ${project.copy.copyOf} · `}
-            {url ? <ExternalLink url={url} /> : 'No host'}
+            {url ? <ExternalLink url={url} /> : 'No domain'}
             {urls.length > 1 && ` +${urls.length - 1}`}
           </small>
         </div>

@@ -152,7 +152,7 @@ function Origin({
       )}
       {closed && !copy && (
         <span>
-          <Lock /> Closed to other projects{allowed.length > 0 && `, except ${some(allowed)}`}
+          <Lock /> Private: closed to other projects{allowed.length > 0 && `, except ${some(allowed)}`}
         </span>
       )}
     </div>

@@ -104,7 +104,7 @@ export function Picture({ project, volumes }: { project: Project; volumes: Volum
     >
       <Wires wires={rows.flatMap(wiresOf)} chosen={chosen} />
       <div className="picture-row picture-titles" aria-hidden>
-        <span>Hosts</span>
+        <span>Domains</span>
         <span>Apps</span>
         <span>Volumes</span>
       </div>
@@ -122,7 +122,7 @@ export function Picture({ project, volumes }: { project: Project; volumes: Volum
                 hint={<Address {...row} />}
               />
             )}
-            {k === 0 && isPrivate && <p className="picture-none">No host or port leads here</p>}
+            {k === 0 && isPrivate && <p className="picture-none">No domain or port leads here</p>}
           </div>
           <AppBox {...row} reach={reach?.get(row.app.id)} />
           <div className="picture-volumes">
@@ -256,7 +256,7 @@ function AppBox({ app, replicas, reach }: Row & { reach?: Reach }): ReactNode {
 
 function VolumeBox({ name, path, volume, project, users }: Mount & { project: string; users: string[] }): ReactNode {
   const id = `volume ${name}`;
-  if (name.startsWith('/')) return <Tile id={id} icon={Folder} title={<bdi>{name}</bdi>} hint="Path of the machine" />;
+  if (name.startsWith('/')) return <Tile id={id} icon={Folder} title={<bdi>{name}</bdi>} hint="Bind mount" />;
   const facts = [
     users.length > 1 ? `Shared by ${some(users)}` : path,
     typeof volume?.size === 'number' && bytes(volume.size),

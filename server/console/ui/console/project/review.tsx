@@ -160,7 +160,7 @@ function Hosts({ draft }: { draft: Draft }): ReactNode {
       ))}
       {result?.plan && (
         <Opens
-          label="Add host"
+          label="Add domain"
           icon={Globe}
           look="small"
           dialog={() => <HostDialog draft={draft} services={result.services} />}
@@ -215,8 +215,8 @@ function HostDialog({ draft, services }: { draft: Draft; services: Result['servi
   };
   const outer = services.filter((s) => !services.some((other) => other.dependsOn.includes(s.app)));
   return (
-    <Ask title="Add a host" submit="Add" onSubmit={add}>
-      <Field label="Host" hint="Point this name at a machine of the cluster. It gets a certificate for HTTPS.">
+    <Ask title="Add a domain" submit="Add" onSubmit={add}>
+      <Field label="Domain" hint="Point this name at a machine of the cluster. It gets a certificate for HTTPS.">
         <input name="host" required autoFocus autoCapitalize="off" placeholder="shop.example.com" />
       </Field>
       <div className="fields">

@@ -33,7 +33,7 @@ export function Variables(props: Props): ReactNode {
   const hasRemoved = all !== undefined && all !== null && all.removed.length > 0;
   return (
     <Card
-      title="Variables on the server"
+      title="Environment variables on the server"
       icon={Lock}
       actions={
         <>

@@ -17,10 +17,10 @@ const presentOnly = (section: Section): Section => ({
 export const resourceSections: Section[] = [
   presentOnly({
     page: 'hosts',
-    title: 'Hosts',
+    title: 'Domains',
     icon: Globe,
     group: 'Resources',
-    keywords: 'domains certificates https tls ingress',
+    keywords: 'hosts certificates https tls ingress',
     render: () => <HostsPage />,
   }),
   {

@@ -22,7 +22,7 @@ const appSettings: Record<Exclude<keyof DeployAppInput, Derived | OnlyInFiles | 
   deployUrl: text('URL of the files', 'None'),
   sha256: text('SHA-256 of the files', 'From the first download'),
 
-  variables: list('Variables', rows.variable, {
+  variables: list('Environment variables', rows.variable, {
     add: 'Add a variable',
     hint: 'Stored values are never shown. Type a value to replace one.',
   }),
@@ -31,8 +31,8 @@ const appSettings: Record<Exclude<keyof DeployAppInput, Derived | OnlyInFiles | 
   }),
 
   port: limit('Port', ofImage, { hint: 'Where the program listens, or none.' }),
-  hosts: list('Hosts', rows.host, {
-    add: 'Add a host',
+  hosts: list('Domains', rows.host, {
+    add: 'Add a domain',
     initial: { pinned: 'true' },
     hint: 'Names under which the app is served by HTTPS. Certificates are automatic.',
   }),

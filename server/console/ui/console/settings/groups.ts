@@ -42,7 +42,7 @@ const placed = {
     },
   },
   network: {
-    title: 'Hosts and ports',
+    title: 'Domains and ports',
     icon: Globe,
     cards: {
       hosts: ['hosts'],
@@ -125,7 +125,7 @@ export const groupsOfNewApp: Record<string, Group> = {
       hosts: ['hosts'],
       ports: ['ports'],
       volumes: ['volumes'],
-      Variables: ['env'],
+      'Environment variables': ['env'],
     },
   },
   ...groups,

@@ -16,7 +16,7 @@ export const variable = {
 };
 
 export const host: Fields<api.HostInput, 'untranslated' | 'waive'> = {
-  host: text('Host name', 'shop.example, or shop.example/api', required),
+  host: text('Domain', 'shop.example, or shop.example/api', required),
   port: number('Leads to port', 'Same as the app'),
   protocol: choice('The app speaks', { '': 'HTTP', H2C: 'HTTP/2 without TLS', HTTPS: 'HTTPS' }, rare),
   redirectTo: text('Redirect to', 'No redirect', rare),

@@ -28,7 +28,7 @@ func (v *AcceptVolumeAcceptVolumeAcceptVolumePayload) GetVolume() *Volume { retu
 // AcceptVolumeResponse is returned by AcceptVolume on success.
 type AcceptVolumeResponse struct {
 	// Makes the directory that is in the place of a REPLACED volume the volume. Fails with CONFLICT for any other status,
-	// while an instance runs with the former directory, and for an empty directory without `empty`.
+	// while an instance runs with the previous directory, and for an empty directory without `empty`.
 	AcceptVolume *AcceptVolumeAcceptVolumeAcceptVolumePayload `json:"acceptVolume"`
 }
 
@@ -240,7 +240,7 @@ func (v *AddHostCertificateAddHostCertificateAddHostCertificatePayload) GetCerti
 
 // AddHostCertificateResponse is returned by AddHostCertificate on success.
 type AddHostCertificateResponse struct {
-	// Stores a certificate of your own. Each host that it covers uses it. It replaces one with the same first name.
+	// Stores a certificate of your own. Each domain that it covers uses it. It replaces one with the same first name.
 	AddHostCertificate *AddHostCertificateAddHostCertificateAddHostCertificatePayload `json:"addHostCertificate"`
 }
 
@@ -296,7 +296,7 @@ func (v *AllowProjectAllowProjectAllowProjectPayload) GetProject() *Project { re
 
 // AllowProjectResponse is returned by AllowProject on success.
 type AllowProjectResponse struct {
-	// Changes who may connect to a project while it is closed.
+	// Changes who may connect to a project while it is closed (private).
 	AllowProject *AllowProjectAllowProjectAllowProjectPayload `json:"allowProject"`
 }
 
@@ -351,7 +351,7 @@ type App struct {
 	ReadyReplicas int `json:"readyReplicas"`
 	// The number of ready replicas that run `targetRelease`.
 	UpdatedReplicas int `json:"updatedReplicas"`
-	// The number of replicas that cannot be started because no node has room.
+	// The number of replicas that cannot be started because no node has capacity.
 	WaitingReplicas int `json:"waitingReplicas"`
 	// The observed status.
 	Status model.AppStatus `json:"status"`
@@ -383,7 +383,7 @@ type App struct {
 	ReasonCode model.ReasonCode `json:"reasonCode"`
 	// The argument of `reasonCode`, such as the name of an image; empty if it has none.
 	ReasonSubject string `json:"reasonSubject"`
-	// Why it is in its `state`: its `statusReason`, or else why requests to its hosts fail. It may be empty.
+	// Why it is in its `state`: its `statusReason`, or else why requests to its domains fail. It may be empty.
 	StateReason string `json:"stateReason"`
 }
 
@@ -688,9 +688,9 @@ func (v *AppByIDResponse) GetApp() *App { return v.App }
 type AppHostsApp struct {
 	// The id of the app, such as `app-1`; never reused.
 	Id string `json:"id"`
-	// Its present hosts, sorted by name and path.
+	// Its present domains, sorted by name and path.
 	Hosts []model.Host `json:"-"`
-	// The requests to its hosts in the last five minutes, or since the server began to lead.
+	// The requests to its domains in the last five minutes, or since the server began to lead.
 	Requests model.RequestStats `json:"requests"`
 }
 
@@ -794,7 +794,7 @@ func (v *AppHostsResponse) GetApp() *AppHostsApp { return v.App }
 
 // AppLogsResponse is returned by AppLogs on success.
 type AppLogsResponse struct {
-	// Streams the output of an app's present and former replicas, merged by time. Each node stores its own lines. A node
+	// Streams the output of an app's present and previous replicas, merged by time. Each node stores its own lines. A node
 	// that does not answer causes a note, and no error.
 	AppLogs *model.AppLogPiece `json:"appLogs"`
 }
@@ -1182,7 +1182,7 @@ func (v *BackUpVolumeResponse) GetBackUpVolume() *BackUpVolumeBackUpVolumeBackUp
 // Prevents the pruning of silent nodes while so many are silent at once that the server or its network is the more likely
 // cause.
 type Brake struct {
-	// Whether the brake holds.
+	// Whether the brake (partition protection) holds.
 	State model.ConditionStatus `json:"state"`
 	// The reason why the brake was applied or released.
 	Reason string `json:"reason"`
@@ -1241,7 +1241,7 @@ func (v *CancelOperationCancelOperationCancelOperationPayload) GetOperation() mo
 
 // CancelOperationResponse is returned by CancelOperation on success.
 type CancelOperationResponse struct {
-	// Does what the `cancelCommand` of an operation does. NOT_FOUND: it is not under way. CONFLICT: it cannot be cancelled
+	// Does what the `cancelCommand` of an operation does. NOT_FOUND: it is not in progress. CONFLICT: it cannot be cancelled
 	// now.
 	CancelOperation *CancelOperationCancelOperationCancelOperationPayload `json:"cancelOperation"`
 }
@@ -1607,7 +1607,7 @@ func (v *CheckProjectTagsCheckProjectTagsCheckProjectTagsPayload) GetFollowing()
 // CheckProjectTagsResponse is returned by CheckProjectTags on success.
 type CheckProjectTagsResponse struct {
 	// Begins one look for tags that have moved, with or without a schedule; `projectFollowing` has its progress.
-	// CONFLICT: as for `followProject`, or a look with another `apply` is under way.
+	// CONFLICT: as for `followProject`, or a check for updates with another `apply` is in progress.
 	CheckProjectTags *CheckProjectTagsCheckProjectTagsCheckProjectTagsPayload `json:"checkProjectTags"`
 }
 
@@ -1656,13 +1656,13 @@ type ClusterHealth struct {
 	Conditions []Condition `json:"conditions"`
 	// The active conditions of all nodes, sorted by node id.
 	NodeConditions []model.NodeCondition `json:"nodeConditions"`
-	// The state of the brake, which prevents pruning while too many nodes are silent.
+	// The state of the brake: partition protection, which prevents pruning while too many nodes are silent.
 	Brake Brake `json:"brake"`
 	// The revision that this result describes.
 	Revision int64 `json:"revision"`
 	// The number of all problems, without notices.
 	ProblemCount int `json:"problemCount"`
-	// All problems, worst first, and then the notices. `status` does not count those of apps, services, hosts and jobs.
+	// All problems, worst first, and then the notices. `status` does not count those of apps, services, domains and jobs.
 	Problems []model.Problem `json:"problems"`
 }
 
@@ -2099,8 +2099,9 @@ func (v *DrainNodeResponse) GetDrainNode() *DrainNodeDrainNodeDrainNodePayload {
 
 // EnableEncryptionResponse is returned by EnableEncryption on success.
 type EnableEncryptionResponse struct {
-	// Encrypts variables, registry passwords and private keys from now on, and erases their plain form from the database and
-	// the replicated log of each server. It can be repeated, but not undone. CONFLICT: a server is away or too old.
+	// Encrypts environment variables, registry passwords and private keys from now on, and erases their plain form from the
+	// database and the replicated log of each server. It can be repeated, but not undone. CONFLICT: a server is away or too
+	// old.
 	EnableEncryption *model.EnableEncryptionPayload `json:"enableEncryption"`
 }
 
@@ -2169,7 +2170,7 @@ type Entry struct {
 	Owners []string `json:"owners"`
 	// The status of the entry.
 	Status model.EntryStatus `json:"status"`
-	// Whether the entry may be out of date: its node is silent while the brake holds.
+	// Whether the entry may be out of date: its node is silent while the brake (partition protection) holds.
 	Stale bool `json:"stale"`
 	// The time at which the entry was first registered.
 	RegisteredAt time.Time `json:"registeredAt"`
@@ -2605,9 +2606,9 @@ type GetBackupStatusBackupStatus struct {
 	Failure string `json:"failure"`
 	// The bytes of the images and files that belong to that backup.
 	FilesSize int64 `json:"filesSize"`
-	// How many of those bytes the place did not have before.
+	// How many of those bytes the destination did not have before.
 	FilesSent int64 `json:"filesSent"`
-	// The free bytes of the place; null for a bucket.
+	// The free bytes of the destination; null for a bucket.
 	Room *int64 `json:"room"`
 	// What weakens the backups, in a sentence each.
 	Warnings []string `json:"warnings"`
@@ -2814,7 +2815,7 @@ func (v *GetForwardingResponse) GetForwarding() *model.Forwarding { return v.For
 
 // GetIngressResponse is returned by GetIngress on success.
 type GetIngressResponse struct {
-	// Returns the nodes that answer for hosts, and where certificates come from.
+	// Returns the nodes that answer for domains, and where certificates come from.
 	Ingress *model.Ingress `json:"ingress"`
 }
 
@@ -2906,7 +2907,7 @@ func (v *GetProjectResponse) GetProject() *Project { return v.Project }
 
 // GetVolumeBackupPlaceResponse is returned by GetVolumeBackupPlace on success.
 type GetVolumeBackupPlaceResponse struct {
-	// Reads whose backups of volumes are at the place. FORBIDDEN for a key that is limited to some nodes.
+	// Reads whose backups of volumes are at the destination. FORBIDDEN for a key that is limited to some nodes.
 	VolumeBackupPlace *model.VolumeBackupPlace `json:"volumeBackupPlace"`
 }
 
@@ -3034,7 +3035,7 @@ func (v *HeartbeatResponse) __premarshalJSON() (*__premarshalHeartbeatResponse, 
 type Image struct {
 	// The name of the image. A later import can assign it to another archive.
 	Name string `json:"name"`
-	// The SHA-256 digest: of the index or manifest of an OCI image, or of the archive of a file tree in its canonical form.
+	// The SHA-256 digest: of the index or manifest of an OCI image, or of a system image's canonical archive.
 	Digest string `json:"digest"`
 	// The size of the compressed archive, or of all layers, in bytes.
 	Size int64 `json:"size"`
@@ -3052,7 +3053,7 @@ type Image struct {
 	Revision int64 `json:"revision"`
 	// The part of `size` that the server stores for other images too.
 	SharedSize int64 `json:"sharedSize"`
-	// The layers and the configuration of an OCI image; null for a file tree.
+	// The layers and the configuration of an OCI image; null for a system image without layers.
 	OCI *OCIImage `json:"oci"`
 }
 
@@ -3420,7 +3421,7 @@ func (v *ImportVolumeImportVolumeImportVolumePayload) __premarshalJSON() (*__pre
 // ImportVolumeResponse is returned by ImportVolume on success.
 type ImportVolumeResponse struct {
 	// Starts to replace a volume by a tar file, or to create it. Send the file through `/exec/volumes/NAME` within a minute.
-	// Nothing changes unless all of it arrives, and the former volume is renamed and kept. Fails with CONFLICT while an
+	// Nothing changes unless all of it arrives, and the previous volume is renamed and kept. Fails with CONFLICT while an
 	// instance uses the volume.
 	ImportVolume *ImportVolumeImportVolumeImportVolumePayload `json:"importVolume"`
 }
@@ -3465,7 +3466,7 @@ type Instance struct {
 	Labels model.Map `json:"labels"`
 	// The labels that the node of the instance must have.
 	NodeSelector model.Map `json:"nodeSelector"`
-	// The volumes and host directories that are mounted into the instance.
+	// The volumes and bind mounts of the instance.
 	Volumes []model.VolumeMount `json:"volumes"`
 	// The limit of the instance's own disk, in MiB; 0 for no limit.
 	DiskLimitMB int `json:"diskLimitMb"`
@@ -4328,10 +4329,10 @@ func (v *LaunchInstanceResponse) GetLaunchInstance() *LaunchInstanceLaunchInstan
 
 // LaunchOneOffAfterBackupResponse is returned by LaunchOneOffAfterBackup on success.
 type LaunchOneOffAfterBackupResponse struct {
-	// Launches an instance for one-off commands, with the image, files, variables and volumes of an app's current release.
-	// Its service starts no process and gets no requests. When that is RUNNING, run commands with the WebSocket
-	// `GET /exec/services/ID`, and then call `removeService`. The server removes it after a minute without a command.
-	// Beside a running replica with the same anonymous volumes, that replica's own command is refused as CONFLICT.
+	// Launches an instance for one-off commands, with the image, files, environment variables and volumes of an app's
+	// current release. Its service starts no process and gets no requests. When that is RUNNING, run commands with the
+	// WebSocket `GET /exec/services/ID`, and then call `removeService`. The server removes it after a minute without a
+	// command. Beside a running replica with the same anonymous volumes, that replica's own command is refused as CONFLICT.
 	LaunchOneOff *OneOffLaunch `json:"launchOneOff"`
 }
 
@@ -4357,10 +4358,10 @@ func (v *LaunchOneOffLaunchOneOffLaunchOneOffPayload) GetRevision() int64 { retu
 
 // LaunchOneOffResponse is returned by LaunchOneOff on success.
 type LaunchOneOffResponse struct {
-	// Launches an instance for one-off commands, with the image, files, variables and volumes of an app's current release.
-	// Its service starts no process and gets no requests. When that is RUNNING, run commands with the WebSocket
-	// `GET /exec/services/ID`, and then call `removeService`. The server removes it after a minute without a command.
-	// Beside a running replica with the same anonymous volumes, that replica's own command is refused as CONFLICT.
+	// Launches an instance for one-off commands, with the image, files, environment variables and volumes of an app's
+	// current release. Its service starts no process and gets no requests. When that is RUNNING, run commands with the
+	// WebSocket `GET /exec/services/ID`, and then call `removeService`. The server removes it after a minute without a
+	// command. Beside a running replica with the same anonymous volumes, that replica's own command is refused as CONFLICT.
 	LaunchOneOff *LaunchOneOffLaunchOneOffLaunchOneOffPayload `json:"launchOneOff"`
 }
 
@@ -4388,10 +4389,10 @@ func (v *LaunchOneOffWithLaunchOneOffLaunchOneOffPayload) GetRevision() int64 { 
 
 // LaunchOneOffWithResponse is returned by LaunchOneOffWith on success.
 type LaunchOneOffWithResponse struct {
-	// Launches an instance for one-off commands, with the image, files, variables and volumes of an app's current release.
-	// Its service starts no process and gets no requests. When that is RUNNING, run commands with the WebSocket
-	// `GET /exec/services/ID`, and then call `removeService`. The server removes it after a minute without a command.
-	// Beside a running replica with the same anonymous volumes, that replica's own command is refused as CONFLICT.
+	// Launches an instance for one-off commands, with the image, files, environment variables and volumes of an app's
+	// current release. Its service starts no process and gets no requests. When that is RUNNING, run commands with the
+	// WebSocket `GET /exec/services/ID`, and then call `removeService`. The server removes it after a minute without a
+	// command. Beside a running replica with the same anonymous volumes, that replica's own command is refused as CONFLICT.
 	LaunchOneOff *LaunchOneOffWithLaunchOneOffLaunchOneOffPayload `json:"launchOneOff"`
 }
 
@@ -4492,7 +4493,7 @@ func (v *ListDifferingProjectVariablesResponse) GetDifferingProjectVariables() [
 
 // ListHostCertificatesResponse is returned by ListHostCertificates on success.
 type ListHostCertificatesResponse struct {
-	// Lists the certificates of hosts, sorted by name. No query returns their keys.
+	// Lists the certificates of domains, sorted by name. No query returns their keys.
 	HostCertificates *model.HostCertificateConnection `json:"hostCertificates"`
 }
 
@@ -4503,7 +4504,7 @@ func (v *ListHostCertificatesResponse) GetHostCertificates() *model.HostCertific
 
 // ListHostsResponse is returned by ListHosts on success.
 type ListHostsResponse struct {
-	// Lists the hosts of all apps and of the console, sorted by name and path.
+	// Lists the domains of all apps and of the console, sorted by name and path.
 	Hosts *model.HostConnection `json:"-"`
 }
 
@@ -4834,7 +4835,7 @@ func (v *ListNodesResponse) GetNodes() *NodeConnection { return v.Nodes }
 
 // ListOperationsResponse is returned by ListOperations on success.
 type ListOperationsResponse struct {
-	// Returns the operations that are under way, oldest first; at most 1,000. A key for some nodes sees none.
+	// Returns the operations that are in progress, oldest first; at most 1,000. A key for some nodes sees none.
 	Operations []model.Operation `json:"operations"`
 }
 
@@ -4843,7 +4844,7 @@ func (v *ListOperationsResponse) GetOperations() []model.Operation { return v.Op
 
 // ListProjectVariablesResponse is returned by ListProjectVariables on success.
 type ListProjectVariablesResponse struct {
-	// Lists the variables that the server stores for a project, sorted by name. The project need not exist.
+	// Lists the environment variables that the server stores for a project, sorted by name. The project need not exist.
 	ProjectVariables *model.ProjectVariables `json:"projectVariables"`
 }
 
@@ -5417,7 +5418,7 @@ type Node struct {
 	Images []string `json:"images"`
 	// The volumes on the node, sorted by name.
 	Volumes []VolumeState `json:"volumes"`
-	// The host directories that instances may mount, including everything below them.
+	// The node's directories that instances may bind-mount, including everything below them.
 	HostPaths []string `json:"hostPaths"`
 	// Whether the node can enforce disk limits of instances.
 	DiskLimits bool `json:"diskLimits"`
@@ -5742,7 +5743,7 @@ func (v *NodeUsageEdge) GetNode() *NodeUsage { return v.Node }
 // OCIImage includes the requested fields of the GraphQL type OCIImage.
 // The GraphQL type's documentation follows.
 //
-// What an OCI image has in addition to a file tree.
+// The layers and the configuration of an OCI image.
 type OCIImage struct {
 	// The reference from which it was pulled, with its registry; empty if it was imported.
 	Reference string `json:"reference"`
@@ -5969,7 +5970,7 @@ type Project struct {
 	// The ways in that closing the project leaves open at present, as text for people.
 	Exceptions []string `json:"exceptions"`
 	// Whether its instances connect only to each other, whatever `closed` and `allowed` say. Their DNS forwards nothing, and
-	// only commands, forwarded ports and the hosts of a copy reach them. In a drill, every project is isolated.
+	// only commands, forwarded ports and the domains of a copy reach them. In a drill, every project is isolated.
 	Isolated bool `json:"isolated"`
 	// What it is a copy of; null unless it is one.
 	Copy *model.ProjectCopy `json:"copy"`
@@ -6273,13 +6274,14 @@ func (v *PruneBackupsPruneBackupsPruneBackupsPayload) GetBackups() []PruneBackup
 // PruneBackupsPruneBackupsPruneBackupsPayloadBackupsLeftoverBackups includes the requested fields of the GraphQL type LeftoverBackups.
 // The GraphQL type's documentation follows.
 //
-// Backups at the place that nothing renews or expires: those of one volume in one line, or those of a former server.
+// Backups at the destination that nothing renews or expires: those of one volume in one backup history, or those of a
+// previous server.
 type PruneBackupsPruneBackupsPruneBackupsPayloadBackupsLeftoverBackups struct {
 	// Selects them in `pruneBackups`.
 	Id string `json:"id"`
-	// The name of the volume; empty for the backups of a former server, with its images and files.
+	// The name of the volume; empty for the backups of a previous server, with its images and files.
 	Volume string `json:"volume"`
-	// The id of their line, or the epoch of that server.
+	// The id of their backup history, or the epoch of that server.
 	Line string `json:"line"`
 	// Whether a server from which this one was restored has made them. Otherwise their volume was removed.
 	Former bool `json:"former"`
@@ -6322,7 +6324,7 @@ func (v *PruneBackupsPruneBackupsPruneBackupsPayloadBackupsLeftoverBackups) GetK
 // PruneBackupsResponse is returned by PruneBackups on success.
 type PruneBackupsResponse struct {
 	// Deletes backups of removed volumes, and of the servers from which this one was restored, for good. It skips ids that
-	// are gone, and continues if the caller leaves. CONFLICT: some have to stay, or the place cannot be used.
+	// are gone, and continues if the caller leaves. CONFLICT: some have to stay, or the destination cannot be used.
 	PruneBackups *PruneBackupsPruneBackupsPruneBackupsPayload `json:"pruneBackups"`
 }
 
@@ -6390,7 +6392,7 @@ func (v *ReachResponse) GetReach() *model.Reach { return v.Reach }
 // ReachURLResponse is returned by ReachURL on success.
 type ReachURLResponse struct {
 	// Follows a URL through DNS, certificate, ingress, route, replica and check, to the first broken link. The server
-	// resolves and contacts only the names of hosts.
+	// resolves and contacts only the cluster's domains.
 	ReachUrl *model.Reach `json:"reachUrl"`
 }
 
@@ -6897,7 +6899,7 @@ type Registration struct {
 	Node *Node `json:"node"`
 	// The identity and settings of the server, including the heartbeat interval.
 	Server *ServerInfo `json:"server"`
-	// The reported machines that belong to terminated instances and have to be removed.
+	// The reported containers that belong to terminated instances and have to be removed.
 	Remove []string `json:"remove"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
@@ -7135,7 +7137,7 @@ func (v *ReleaseBrakeReleaseBrakeReleaseBrakePayload) GetBrake() *Brake { return
 
 // ReleaseBrakeResponse is returned by ReleaseBrake on success.
 type ReleaseBrakeResponse struct {
-	// Releases the brake. Nodes that remain silent are pruned after another full `pruneAfter`.
+	// Releases the brake (partition protection). Nodes that remain silent are pruned after another full `pruneAfter`.
 	ReleaseBrake *ReleaseBrakeReleaseBrakeReleaseBrakePayload `json:"releaseBrake"`
 }
 
@@ -7157,7 +7159,7 @@ type ReleaseSpec struct {
 	MemLimitMB int `json:"memLimitMb"`
 	// The disk limit in MiB; 0 for none.
 	DiskLimitMB int `json:"diskLimitMb"`
-	// The requested volumes and host directories.
+	// The requested volumes and bind mounts.
 	Volumes []model.VolumeMount `json:"volumes"`
 	// The added Linux capabilities.
 	Capabilities []string `json:"capabilities"`
@@ -7613,7 +7615,7 @@ func (v *RemoveHostCertificateRemoveHostCertificateRemoveHostCertificatePayload)
 
 // RemoveHostCertificateResponse is returned by RemoveHostCertificate on success.
 type RemoveHostCertificateResponse struct {
-	// Deletes a certificate and its key. Hosts that used it get another one.
+	// Deletes a certificate and its key. Domains that used it get another one.
 	RemoveHostCertificate *RemoveHostCertificateRemoveHostCertificateRemoveHostCertificatePayload `json:"removeHostCertificate"`
 }
 
@@ -7926,7 +7928,7 @@ func (v *RenewHostCertificateRenewHostCertificateRenewHostCertificatePayload) Ge
 // RenewHostCertificateResponse is returned by RenewHostCertificate on success.
 type RenewHostCertificateResponse struct {
 	// Orders a certificate now, with a new key. LIMIT: too many orders have failed, or the authority has asked to wait.
-	// A certificate of your own serves each of its hosts until that has an ordered one.
+	// A certificate of your own serves each of its domains until that has an ordered one.
 	RenewHostCertificate *RenewHostCertificateRenewHostCertificateRenewHostCertificatePayload `json:"renewHostCertificate"`
 }
 
@@ -7940,7 +7942,7 @@ func (v *RenewHostCertificateResponse) GetRenewHostCertificate() *RenewHostCerti
 //
 // The response to a report.
 type ReportAnswer struct {
-	// The reported machines that belong to terminated instances and have to be removed.
+	// The reported containers that belong to terminated instances and have to be removed.
 	Remove []string `json:"remove"`
 	// The latest revision after the report was applied.
 	Revision int64 `json:"revision"`
@@ -9874,7 +9876,7 @@ func (v *ServiceNode) GetPublishAddress() string { return v.PublishAddress }
 
 // SetConsoleHostResponse is returned by SetConsoleHost on success.
 type SetConsoleHostResponse struct {
-	// Serves console and API under a host name, or ends that. CONFLICT: the server runs without access keys.
+	// Serves console and API under a domain, or ends that. CONFLICT: the server runs without access keys.
 	SetConsoleHost *SetConsoleHostSetConsoleHostSetConsoleHostPayload `json:"setConsoleHost"`
 }
 
@@ -9888,7 +9890,7 @@ func (v *SetConsoleHostResponse) GetSetConsoleHost() *SetConsoleHostSetConsoleHo
 //
 // The result of `setConsoleHost`.
 type SetConsoleHostSetConsoleHostSetConsoleHostPayload struct {
-	// The host; null if there is none now.
+	// The domain; null if there is none now.
 	Host *model.Host `json:"-"`
 }
 
@@ -9988,8 +9990,8 @@ func (v *SetForwardingSetForwardingSetForwardingPayload) GetForwarding() *model.
 
 // SetProjectVariablesResponse is returned by SetProjectVariables on success.
 type SetProjectVariablesResponse struct {
-	// Sets and removes variables of a project, which need not exist yet. Apps get them with `applyProjectVariables` or the
-	// next deployment. NOT_FOUND: a variable to remove is not set.
+	// Sets and removes environment variables of a project, which need not exist yet. Apps get them with
+	// `applyProjectVariables` or the next deployment. NOT_FOUND: a variable to remove is not set.
 	SetProjectVariables *model.SetProjectVariablesPayload `json:"setProjectVariables"`
 }
 
@@ -10011,7 +10013,7 @@ func (v *SetSecretResponse) GetSetSecret() *model.SetSecretPayload { return v.Se
 type SetUpBackupsAtResponse struct {
 	// Backs up the server with its settings, images and files, and all volumes, from now on. It creates the key of volume
 	// backups unless there is one, and starts a backup of everything, which `backupStatus` follows. It can be repeated.
-	// INVALID: the server cannot use the place. If the message has further lines, they are commands that correct this.
+	// INVALID: the server cannot use the destination. If the message has further lines, they are commands that correct this.
 	SetUpBackups *SetUpBackupsAtSetUpBackupsSetUpBackupsPayload `json:"setUpBackups"`
 }
 
@@ -10036,7 +10038,7 @@ func (v *SetUpBackupsAtSetUpBackupsSetUpBackupsPayload) GetKey() *string { retur
 type SetUpBackupsResponse struct {
 	// Backs up the server with its settings, images and files, and all volumes, from now on. It creates the key of volume
 	// backups unless there is one, and starts a backup of everything, which `backupStatus` follows. It can be repeated.
-	// INVALID: the server cannot use the place. If the message has further lines, they are commands that correct this.
+	// INVALID: the server cannot use the destination. If the message has further lines, they are commands that correct this.
 	SetUpBackups *SetUpBackupsSetUpBackupsSetUpBackupsPayload `json:"setUpBackups"`
 }
 
@@ -10084,8 +10086,8 @@ func (v *SetVolumeBackupKeySetVolumeBackupKeySetVolumeBackupKeyPayload) GetKey()
 
 // SetVolumeBackupTargetResponse is returned by SetVolumeBackupTarget on success.
 type SetVolumeBackupTargetResponse struct {
-	// Tests a place for the backups of volumes, and uses it from then on. Existing backups are not copied. CONFLICT: the
-	// server has `--volume-backup-to`, or a job needs the present place.
+	// Tests a destination for the backups of volumes, and uses it from then on. Existing backups are not copied. CONFLICT:
+	// the server has `--volume-backup-to`, or a job needs the present destination.
 	SetVolumeBackupTarget *SetVolumeBackupTargetSetVolumeBackupTargetSetVolumeBackupTargetPayload `json:"setVolumeBackupTarget"`
 }
 
@@ -10496,7 +10498,7 @@ func (v *UncordonNodeUncordonNodeUncordonNodePayload) GetNode() *Node { return v
 
 // UnfollowProjectResponse is returned by UnfollowProject on success.
 type UnfollowProjectResponse struct {
-	// Ends the schedule of `followProject`, and a look that is under way. The apps keep their images.
+	// Ends the schedule of `followProject`, and a check for updates that is in progress. The apps keep their images.
 	UnfollowProject *UnfollowProjectUnfollowProjectUnfollowProjectPayload `json:"unfollowProject"`
 }
 

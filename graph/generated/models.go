@@ -502,7 +502,7 @@ type OpenProjectPayload struct {
 
 // An event of the subscription `operations`.
 type OperationList struct {
-	// All that are under way, oldest first.
+	// All that are in progress, oldest first.
 	Operations []*model.Operation `json:"operations"`
 }
 
@@ -578,7 +578,7 @@ type RegisterNodePayload struct {
 	Node *model.Node `json:"node,omitempty"`
 	// The identity and settings of the server, including the heartbeat interval.
 	Server *model.ServerInfo `json:"server,omitempty"`
-	// The reported machines that belong to terminated instances and have to be removed.
+	// The reported containers that belong to terminated instances and have to be removed.
 	Remove []string `json:"remove"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
@@ -827,7 +827,7 @@ type ReportIngressPayload struct {
 
 // The response to a report.
 type ReportInstancesPayload struct {
-	// The reported machines that belong to terminated instances and have to be removed.
+	// The reported containers that belong to terminated instances and have to be removed.
 	Remove []string `json:"remove"`
 	// The latest revision after the report was applied.
 	Revision int64 `json:"revision"`
@@ -1066,7 +1066,8 @@ type ScanVolumeBackupsInput struct {
 	Name string `json:"name"`
 	// An idempotency key of at most 128 bytes: within 24 hours, a repeated request has no second effect.
 	RequestID *string `json:"requestId,omitempty"`
-	// A line whose foreign backups are listed too. By default, those of all lines are if the volume has no others.
+	// A backup history whose foreign backups are listed too. By default, those of all backup histories are if the volume has
+	// no others.
 	Line *string `json:"line,omitempty"`
 }
 
@@ -1104,7 +1105,7 @@ type SetConsoleHostInput struct {
 
 // The result of `setConsoleHost`.
 type SetConsoleHostPayload struct {
-	// The host; null if there is none now.
+	// The domain; null if there is none now.
 	Host *model.Host `json:"host,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`

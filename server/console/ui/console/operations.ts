@@ -127,6 +127,18 @@ export type LabelInstanceInput = {
   remove?: InputMaybe<Array<Scalars['String']['input']>>;
 };
 
+export type UpdateInstanceInput = {
+  id: Scalars['ID']['input'];
+  type?: InputMaybe<InstanceType>;
+  cpuLimit?: InputMaybe<Scalars['Int']['input']>;
+  memLimitMb?: InputMaybe<Scalars['Int']['input']>;
+  setLabels?: InputMaybe<Scalars['Map']['input']>;
+  removeLabels?: InputMaybe<Array<Scalars['String']['input']>>;
+  restart?: InputMaybe<RestartWhen>;
+  stopGrace?: InputMaybe<Scalars['Duration']['input']>;
+  protected?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
 export type LaunchInstanceInput = {
   type?: InputMaybe<InstanceType>;
   cpuLimit?: InputMaybe<Scalars['Int']['input']>;
@@ -145,6 +157,11 @@ export type LaunchInstanceInput = {
   requestId?: InputMaybe<Scalars['String']['input']>;
   entrypoint?: InputMaybe<Array<Scalars['String']['input']>>;
   capabilities?: InputMaybe<Array<Scalars['String']['input']>>;
+  restart?: InputMaybe<RestartWhen>;
+  stopGrace?: InputMaybe<Scalars['Duration']['input']>;
+  protected?: InputMaybe<Scalars['Boolean']['input']>;
+  sshKeys?: InputMaybe<Array<Scalars['String']['input']>>;
+  userData?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type StartInstanceInput = {
@@ -158,6 +175,7 @@ export type StopInstanceInput = {
 export type RestartInstanceInput = {
   id: Scalars['ID']['input'];
   requestId?: InputMaybe<Scalars['String']['input']>;
+  rescue?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type AdoptInstanceInput = {
@@ -1107,6 +1125,7 @@ export type ImportVolumeInput = {
   name: Scalars['String']['input'];
   nodeId?: InputMaybe<Scalars['ID']['input']>;
   requestId?: InputMaybe<Scalars['String']['input']>;
+  evenIfServing?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type VolumeFillInput = {
@@ -1152,6 +1171,7 @@ export type RestoreVolumeInput = {
   alone?: InputMaybe<Scalars['Boolean']['input']>;
   requestId?: InputMaybe<Scalars['String']['input']>;
   stopApps?: InputMaybe<Scalars['Boolean']['input']>;
+  evenIfServing?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type VerifyVolumeBackupInput = {
@@ -1179,6 +1199,7 @@ export type RecoverAppInput = {
   backup?: InputMaybe<Scalars['String']['input']>;
   nodeId?: InputMaybe<Scalars['ID']['input']>;
   empty?: InputMaybe<Scalars['Boolean']['input']>;
+  evenIfServing?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type SetVolumeBackupTargetInput = {
@@ -1207,6 +1228,7 @@ export type RecoverProjectInput = {
   backup?: InputMaybe<Scalars['String']['input']>;
   nodeId?: InputMaybe<Scalars['ID']['input']>;
   allowEmpty?: InputMaybe<Scalars['Boolean']['input']>;
+  evenIfServing?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type SetUpBackupsInput = {
@@ -1536,6 +1558,7 @@ export type ServiceReportInput = {
   checks?: InputMaybe<Array<CheckResultInput>>;
   forwarded?: InputMaybe<Scalars['Boolean']['input']>;
   reasonCode?: InputMaybe<Scalars['ReasonCode']['input']>;
+  reasonOutput?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type CheckResultInput = {
@@ -1635,6 +1658,7 @@ export type VolumeTaskResultInput = {
   failure: Scalars['String']['input'];
   pausedMs: Scalars['Int']['input'];
   volumes?: InputMaybe<Array<VolumeResultInput>>;
+  failureOutput?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type VolumeResultInput = {
@@ -2097,9 +2121,16 @@ export type InstancePageQuery = {
     cpuLimit: number;
     memLimitMb: number;
     diskLimitMb: number;
+    restart: RestartWhen;
+    stopGrace?: string | null;
+    protected: boolean;
+    rescue: boolean;
+    sshKeys: Array<string>;
+    reasonCode: string;
     labels: Record<string, string>;
     envNames: Array<string>;
     createdAt: string;
+    nextSize?: { cpuLimit: number; memLimitMb: number } | null;
     usage?: { diskMb?: number | null } | null;
     volumes: Array<{ name: string; hostPath: string; path: string; readOnly: boolean }>;
     why: {
@@ -2537,6 +2568,18 @@ export type RestartInstanceMutationVariables = Exact<{
 }>;
 
 export type RestartInstanceMutation = { restartInstance?: { revision: number } | null };
+
+export type RescueInstanceMutationVariables = Exact<{
+  id: Scalars['ID']['input'];
+}>;
+
+export type RescueInstanceMutation = { restartInstance?: { revision: number } | null };
+
+export type UpdateInstanceMutationVariables = Exact<{
+  input: UpdateInstanceInput;
+}>;
+
+export type UpdateInstanceMutation = { updateInstance?: { revision: number } | null };
 
 export type TerminateInstanceMutationVariables = Exact<{
   id: Scalars['ID']['input'];
@@ -4067,8 +4110,8 @@ export const MachinePage: Operation<MachinePageQuery, MachinePageQueryVariables>
   role: 'VIEWER',
 };
 export const InstancePage: Operation<InstancePageQuery, InstancePageQueryVariables> = {
-  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}',
-  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
+  text: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($id: ID!) {\n  instance(id: $id) {\n    id\n    name\n    status\n    desired\n    baseImage\n    command\n    addr\n    cpuLimit\n    memLimitMb\n    diskLimitMb\n    nextSize {\n      cpuLimit\n      memLimitMb\n    }\n    restart\n    stopGrace\n    protected\n    rescue\n    sshKeys\n    reasonCode\n    usage {\n      diskMb\n    }\n    labels\n    envNames\n    createdAt\n    volumes {\n      name\n      hostPath\n      path\n      readOnly\n    }\n    why {\n      ...Account\n    }\n  }\n}',
+  past: 'fragment Entry on Change {\n  revision\n  at\n  kind\n  objectId\n  objectName\n  previousStatus\n  status\n  reason\n  actor\n  deleted\n}\n\nfragment Explanation on Why {\n  code\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Account on Why {\n  ...Explanation\n  cause {\n    ...Entry\n  }\n}\n\nquery InstancePage($at: Time!, $id: ID!) {\n  stateAt(time: $at) {\n    instance(id: $id) {\n      id\n      name\n      status\n      desired\n      baseImage\n      command\n      addr\n      cpuLimit\n      memLimitMb\n      diskLimitMb\n      nextSize {\n        cpuLimit\n        memLimitMb\n      }\n      restart\n      stopGrace\n      protected\n      rescue\n      sshKeys\n      reasonCode\n      usage {\n        diskMb\n      }\n      labels\n      envNames\n      createdAt\n      volumes {\n        name\n        hostPath\n        path\n        readOnly\n      }\n      why {\n        ...Account\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables> = {
@@ -4223,6 +4266,16 @@ export const StopInstance: Operation<StopInstanceMutation, StopInstanceMutationV
 };
 export const RestartInstance: Operation<RestartInstanceMutation, RestartInstanceMutationVariables> = {
   text: 'mutation RestartInstance($id: ID!) {\n  restartInstance(input: {id: $id}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const RescueInstance: Operation<RescueInstanceMutation, RescueInstanceMutationVariables> = {
+  text: 'mutation RescueInstance($id: ID!) {\n  restartInstance(input: {id: $id, rescue: true}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const UpdateInstance: Operation<UpdateInstanceMutation, UpdateInstanceMutationVariables> = {
+  text: 'mutation UpdateInstance($input: UpdateInstanceInput!) {\n  updateInstance(input: $input) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };

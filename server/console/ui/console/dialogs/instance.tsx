@@ -30,7 +30,15 @@ export function InstanceSettings({ of }: { of: NonNullable<api.InstancePageQuery
       <p>A new size applies at the next start.</p>
       <div className="fields">
         <Field label="CPU cores">
-          <input name="cores" type="number" min={0.05} step={0.01} required autoFocus defaultValue={size.cpuLimit / 100} />
+          <input
+            name="cores"
+            type="number"
+            min={0.05}
+            step={0.01}
+            required
+            autoFocus
+            defaultValue={size.cpuLimit / 100}
+          />
         </Field>
         <Field label="Memory in MiB">
           <input name="memory" type="number" min={32} required defaultValue={size.memLimitMb} />
@@ -45,7 +53,12 @@ export function InstanceSettings({ of }: { of: NonNullable<api.InstancePageQuery
           </select>
         </Field>
         <Field label="Stop grace" hint="The time until it is killed, such as 5m.">
-          <input name="grace" required={Boolean(of.stopGrace)} defaultValue={of.stopGrace ?? ''} placeholder="the default" />
+          <input
+            name="grace"
+            required={Boolean(of.stopGrace)}
+            defaultValue={of.stopGrace ?? ''}
+            placeholder="the default"
+          />
         </Field>
       </div>
       <Check label="Protect it from termination" name="protected" defaultChecked={of.protected} />

@@ -91,7 +91,9 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
   });
   return (
     <>
-      {!replica && <Opens label="Settings" sends={api.UpdateInstance.text} dialog={() => <InstanceSettings of={of} />} />}
+      {!replica && (
+        <Opens label="Settings" sends={api.UpdateInstance.text} dialog={() => <InstanceSettings of={of} />} />
+      )}
       {isUp(of) && !replica && (
         <>
           <Action
@@ -116,12 +118,14 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
           affects={`${both} is stopped, and started once without its init, command and services`}
         />
       )}
-      {!of.protected && <Action
-        label="Terminate"
-        op={api.TerminateInstance}
-        {...common('terminate')}
-        affects={`${both} ends, and its disk is deleted; volumes stay${replica ? '. Its app starts another replica' : ''}`}
-      />}
+      {!of.protected && (
+        <Action
+          label="Terminate"
+          op={api.TerminateInstance}
+          {...common('terminate')}
+          affects={`${both} ends, and its disk is deleted; volumes stay${replica ? '. Its app starts another replica' : ''}`}
+        />
+      )}
       <WhoCan what="start, stop and terminate instances" />
     </>
   );

@@ -23,7 +23,7 @@ const (
 	WarnNoAddress = "NO_ADDRESS"
 	// WarnPathOpened: a path stays served, and loses a restriction of access.
 	WarnPathOpened = "PATH_OPENED"
-	// WarnPathPublic: a path below a restricted domain or path has a host of its own, without any restriction.
+	// WarnPathPublic: a path below a restricted domain or path has its own route, without any restriction.
 	WarnPathPublic = "PATH_PUBLIC"
 	// WarnAppStillServes: a recovery would give up a silent node that still serves. It needs a confirmation.
 	WarnAppStillServes = "APP_STILL_SERVES"

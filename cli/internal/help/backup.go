@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const backupLong = `Back up the whole cluster to a directory or an S3 bucket, and recover it from there.
+const backupLong = `Back up the server and all volumes to a directory or an S3 bucket, and recover from there.
 
   turn on daily backups        muster backup setup DESTINATION
   back up a project now        muster project backup PROJECT

@@ -36,7 +36,7 @@ func confirmationLists() []confirmationList {
 		{"stack.codesOfYes", "`--acknowledge` or `--yes`"},
 		{"stack.doubtfulWarnings", "`--acknowledge` or `--yes`; only a warning without a terminal"},
 		{"stack.askedWarnings", "`--acknowledge`"},
-		{"stack.normalizeCodes", "`--acknowledge`"},
+		{"stack.interruption", "`--acknowledge`"},
 		{"compose.AccessRiskCodes", "`--acknowledge`"},
 	}
 }

@@ -87,7 +87,7 @@ func installScript(root machine.Rootfs, script string) error {
 		return nil
 	}
 	if !strings.HasPrefix(script, "#!") {
-		return errors.New("the image has no cloud-init, so user data must be a script that begins with #!")
+		return errors.New("the image has no cloud-init, so user data must be a script with a #! line")
 	}
 	const units = "/etc/systemd/system/"
 	const dependency = "[Unit]\nWants=muster-user-data.service\n"

@@ -77,6 +77,8 @@ func (v *view) coming(p *place, doing step) *model.InstanceReportInput {
 	switch reason := v.failed[w.Machine]; {
 	case starting && doing.machine == w.Machine:
 		r.Reason = v.notes[w.Machine]
+	case doing.verb == stop && w.Desired == model.WantRunning && p.stopsSlowly():
+		r.Reason = "waiting until its previous run has shut down"
 	case reason != "":
 		r.Status, r.Reason = model.Failed, reason
 	case w.Desired == model.WantStopped && p.lives():

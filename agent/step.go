@@ -214,6 +214,9 @@ func (p *place) stopsFirst(machine string) bool {
 	})
 }
 
+// stopsSlowly reports whether the newest machine needs more than the usual time to stop.
+func (p *place) stopsSlowly() bool { return len(p.machines) > 0 && p.newest().StopGrace > 0 }
+
 // lives reports whether at least one generation has not ended.
 func (p *place) lives() bool {
 	return slices.ContainsFunc(p.machines, func(m driver.Status) bool { return m.State != driver.Exited })

@@ -99,7 +99,7 @@ type Instance struct {
 	// RestartAt is the time at which an instance that ended by itself starts again; nil: it does not. Until then, it
 	// keeps its reservation.
 	RestartAt *time.Time `gorm:"column:restart_at" json:"restartAt,omitempty"`
-	// Restarts counts the automatic starts since the instance last ran for a minute or was started on request.
+	// Restarts counts the automatic starts since the instance last ran steadily or was started on request.
 	Restarts int `gorm:"column:restarts" json:"restarts,omitempty"`
 	// StopGrace is the time between the request to stop and the kill; nil: the default of its node.
 	StopGrace *time.Duration `gorm:"column:stop_grace;serializer:json" json:"stopGrace,omitempty"`

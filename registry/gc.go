@@ -26,6 +26,7 @@ func (r *Registry) collectGarbage(ctx context.Context) error {
 			sweep = delay.Tick(r.core.Opts.SweepInterval)
 			r.expireObjects(ctx)
 			fleet.RestartDueInstances(ctx, r.fleet)
+			fleet.EndOverduePauses(ctx, r.fleet)
 			r.fleet.PlaceOnFreedMemory(ctx)
 		case <-flush.C:
 			r.flushAndCompact(ctx)

@@ -62,7 +62,7 @@ func rebootAndRescue(t *testing.T, h *host, d *nspawn.Driver, spec driver.Spec) 
 func TestPayload_OfASystemImage(t *testing.T) {
 	h := newHost(t)
 	d := h.open()
-	if got := outputOf(t, d, h.spec("a", "echo one; echo two >/dev/stdout; echo $HOME")); got != "one\ntwo\n/root\n" {
+	if got := outputOf(t, d, h.spec("a", "echo one; kill 1; sleep 0.2; echo two >/dev/stdout; echo $HOME")); got != "one\ntwo\n/root\n" {
 		t.Errorf("its log is %q", got)
 	}
 	name := run(t, d, h.spec("b", "trap '' TERM; touch /deaf; sleep 600")).Spec.Machine

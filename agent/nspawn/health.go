@@ -3,6 +3,7 @@ package nspawn
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -30,7 +31,15 @@ func (d *Driver) FailedUnits(ctx context.Context) (found []model.NodeConditionIn
 		if !r.Boot {
 			continue
 		}
-		if failed := d.failedUnits(ctx, m.Name); len(failed) > 0 {
+		failed := d.failedUnits(ctx, m.Name)
+		if r.Spec.FirstBoot != nil && slices.ContainsFunc(failed, runsUserData) {
+			found = append(found, model.NodeConditionInput{
+				Code:   model.UnitsFailed,
+				Object: r.Spec.Instance,
+				Message: fmt.Sprintf("the user data of instance %s has failed; see muster logs %[1]s, "+
+					"and after the repair run muster exec %[1]s -- systemctl reset-failed", r.Spec.Instance),
+			})
+		} else if len(failed) > 0 {
 			found = append(found, model.NodeConditionInput{
 				Code: model.UnitsFailed, Object: r.Spec.Instance, Notice: true,
 				Message: "systemd inside instance " + r.Spec.Instance + " is degraded: " +
@@ -40,6 +49,10 @@ func (d *Driver) FailedUnits(ctx context.Context) (found []model.NodeConditionIn
 		}
 	}
 	return found
+}
+
+func runsUserData(unit string) bool {
+	return unit == "muster-user-data.service" || unit == "cloud-final.service"
 }
 
 // failedUnits returns the names of the failed units of a machine.

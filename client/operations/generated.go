@@ -3512,7 +3512,7 @@ type Instance struct {
 	Restart model.RestartWhen `json:"restart"`
 	// The time at which the STOPPED or FAILED instance starts again by itself; null if it does not.
 	RestartAt *time.Time `json:"restartAt"`
-	// The number of automatic starts since the instance last ran for a minute or was started on request.
+	// The number of automatic starts since the instance last ran steadily or was started on request.
 	Restarts int `json:"restarts"`
 	// The time between the request to stop and the kill; null for the default. See `LaunchInstanceInput.stopGrace`.
 	StopGrace *time.Duration `json:"-"`

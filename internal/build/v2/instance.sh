@@ -42,7 +42,9 @@ instance launch --image debian --name dev --ssh-key key.pub --user-data user-dat
 "$MUSTER" ssh dev --config >config
 scp -F config "${options[@]}" key.pub dev:/root/copied
 id=$(login cat /etc/machine-id)
-"$MUSTER" service deploy clock --instance dev --wait -- sleep 9999
+"$MUSTER" service deploy clock --instance dev --user root --wait -- sh -c 'echo start >>/starts; exec sleep 9999'
+# This one delays the end of the shutdown, during which the first must not be started again.
+"$MUSTER" service deploy slow --instance dev --wait -- sh -c 'trap "sleep 5; exit" TERM; sleep 9999 & wait'
 
 "$MUSTER" instance update dev --memory 640M
 login sudo reboot || [ $? = 255 ]
@@ -50,7 +52,8 @@ prints 'status: +RUNNING.*640 MiB.*generation: +2' instance show dev
 [ "$(login sudo cat /root/ran /etc/machine-id)" = "ran"$'\n'"$id" ] # and ssh has accepted the same host key
 grep -rqx $((640 << 20)) --include=memory.max --include=memory.limit_in_bytes /sys/fs/cgroup
 
-prints HEALTHY service list
+prints 'clock +RUNNING +HEALTHY' service list
+[ "$(login wc -l /starts)" = "2 /starts" ]
 instance rescue dev
 [ "$("$MUSTER" exec dev -- sh -c 'cat /proc/1/comm; pgrep sleep; ls /root/copied')" = $'muster-init\n/root/copied' ]
 instance restart dev

@@ -8,18 +8,18 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/muster-cloud/muster/model"
 )
 
-// payloads counts the payloads that run, by the command line and by being their machine's process 2.
+// payloads counts the payloads that run, by the command line and by leading a session, which their forks don't.
 func (k *killer) payloads() int {
 	return len(slices.DeleteFunc(pidsOf(func(words []string) bool {
 		return words[0] == "/bin/sh" && strings.Contains(words[len(words)-1], k.marker+";")
 	}), func(pid int) bool {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-		_, line, _ := strings.Cut(string(text), "\nNSpid:")
-		line, _, _ = strings.Cut(line, "\n")
-		return !strings.HasSuffix(line, "\t2")
+		session, _ := unix.Getsid(pid)
+		return session != pid
 	}))
 }
 

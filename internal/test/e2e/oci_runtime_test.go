@@ -198,7 +198,6 @@ func (h *harboured) confined(t *testing.T) {
 	h.sh(victim.ID, "echo secret >/private/file")
 	intruder := h.start("intruder", "--volume", "own:/own")
 	admin, raw := h.start("intruder", "--capability", "sys_admin"), h.start("intruder", "--capability", "CAP_NET_RAW")
-	legacy := h.start("tree")
 	// The control on the node is in a mount namespace, with /dev/shm as the instances' /dev: devices work there.
 	onNode := func(args ...string) error {
 		script := `mount -t tmpfs none /dev/shm && exec "$@"`
@@ -233,7 +232,7 @@ func (h *harboured) confined(t *testing.T) {
 		{"remount", in(admin)},
 		{"user-namespace", in(admin)},
 		{"packet-socket", in(raw)},
-		{"descriptor " + deviceOf(t, "/dev/null"), in(legacy)},
+		{"descriptor " + deviceOf(t, "/dev/null"), onNode},
 	} {
 		args := strings.Fields(a.attempt)
 		if err := in(intruder)(args...); err == nil || !strings.Contains(err.Error(), "exit status 1:") {
@@ -244,6 +243,9 @@ func (h *harboured) confined(t *testing.T) {
 				t.Errorf("%s fails without the protection too: %v", a.attempt, err)
 			}
 		}
+	}
+	if in(h.start("tree"))("descriptor", deviceOf(t, "/dev/null")) == nil {
+		t.Error("an instance of a system image has a descriptor of the node")
 	}
 	if in(intruder)("handle", "/own") == nil || onNode("handle", h.dir+"/agent/volumes/own") != nil {
 		t.Error("a handle opens files in the instance, or does not on the node")

@@ -13,17 +13,17 @@ import (
 
 // networkTests look for a server of the runner's network, and for the capability that has brought loopback up.
 const networkTests = `package a
-import ("net"; "os"; "syscall"; "testing")
-func reaches(address string) bool { _, err := net.Dial("tcp", address); return err == nil }
-func TestDownloads(t *testing.T) { if !reaches(os.Getenv("OUTSIDE")) { t.Error("it has no network") } }
-func TestConfined(t *testing.T) {
-	if reaches(os.Getenv("OUTSIDE")) { t.Error("it has the runner's network") }
-	own, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil || !reaches(own.Addr().String()) { t.Error("it has no loopback") }
-	socket, _ := syscall.Socket(syscall.AF_INET, syscall.SOCK_DGRAM, 0)
-	isAdmin := syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_MARK, 1) == nil
-	if isAdmin != (os.Geteuid() == 0) { t.Error("CAP_NET_ADMIN:", isAdmin) }
-}`
+	import ("net"; "os"; "syscall"; "testing")
+	func reaches(address string) bool { _, err := net.Dial("tcp", address); return err == nil }
+	func TestDownloads(t *testing.T) { if !reaches(os.Getenv("OUTSIDE")) { t.Error("it has no network") } }
+	func TestConfined(t *testing.T) {
+		if reaches(os.Getenv("OUTSIDE")) { t.Error("it has the runner's network") }
+		own, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil || !reaches(own.Addr().String()) { t.Error("it has no loopback") }
+		socket, _ := syscall.Socket(syscall.AF_INET, syscall.SOCK_DGRAM, 0)
+		isAdmin := syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_MARK, 1) == nil
+		if isAdmin != (os.Geteuid() == 0) { t.Error("CAP_NET_ADMIN:", isAdmin) }
+	}`
 
 func TestLanes_OnlyLoopback(t *testing.T) {
 	t.Chdir(t.TempDir())

@@ -1,6 +1,12 @@
 package catalog
 
 import (
+	"errors"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/muster-cloud/muster/internal/text/lazy"
 	"github.com/muster-cloud/muster/internal/text/sshkeys"
 	"github.com/muster-cloud/muster/internal/text/textfile"
 	"github.com/muster-cloud/muster/model"
@@ -25,11 +31,28 @@ func SealFirstBoot(w *Writes, i *model.Instance, in *model.LaunchInstanceInput) 
 		return nil
 	}
 	data, err := textfile.Decode([]byte(in.UserData))
+	if err == nil {
+		err = checkUserData(string(data))
+	}
 	if err != nil {
 		return model.InvalidField("userData", "%v", err)
 	}
 	i.FirstBoot.UserDataID, err = storeValue(w, "", data, "stored as the user data of "+string(i.ID))
 	return err
+}
+
+// userDataStart matches the beginnings by which cloud-init recognises a text format.
+var userDataStart = lazy.Regexp(`^(?i)(#!|\s*(#cloud-|#include|#part-handler|## *template:|content-type:|mime-version:))`)
+
+// checkUserData refuses what cloud-init would skip with only a line in its log.
+func checkUserData(data string) error {
+	if !userDataStart().MatchString(data) {
+		return errors.New("it must begin with #! or #cloud-config; give the text itself, not base64 or a file name")
+	}
+	if !strings.HasPrefix(strings.TrimSpace(data), "#cloud-config") {
+		return nil
+	}
+	return yaml.Unmarshal([]byte(data), new(yaml.Node)) // a node expands no aliases
 }
 
 // checkBoots refuses ssh keys and user data that would have no effect. image is nil for a local image of a node.

@@ -216,7 +216,7 @@ func (w answer) ended(i *model.Instance) {
 	if i.ExitCode != nil && i.ReasonCode() != model.BecauseExited {
 		w.because("its process exited with status %d", *i.ExitCode)
 	}
-	if last := lastLines(i.Output); last != "" {
+	if last := lastLines(terminalCode().ReplaceAllString(i.Output, "")); last != "" {
 		w.because("its last output:\n%s", last)
 		w.noteOutputs(last)
 	}
@@ -237,7 +237,7 @@ func (w answer) ended(i *model.Instance) {
 	w.output("read all of its output: %s", string(i.ID))
 	start.Text = "start it again: %s"
 	w.advise(start)
-	if i.Restarts > 0 {
+	if mayHaveABrokenDisk(i) {
 		w.adviseRescue(i)
 	}
 	if i.Status == model.Failed && w.Kind == model.KindInstance {

@@ -4,8 +4,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/text/lazy"
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
+
+// terminalCode matches the colours and cursor movements in the console of systemd.
+var terminalCode = lazy.Regexp(`\x1b(\[[0-9;?]*[A-Za-z]|M)|\r`)
 
 // explainBoot explains an instance whose systemd has not completed the boot.
 func (w answer) explainBoot(i *model.Instance) {
@@ -18,6 +23,12 @@ func (w answer) explainBoot(i *model.Instance) {
 	if w.Severity.IsProblem() && i.AppPath == "" {
 		w.adviseRescue(i)
 	}
+}
+
+// mayHaveABrokenDisk reports whether an instance that is no replica fails after its first generation.
+func mayHaveABrokenDisk(i *model.Instance) bool {
+	fails := state.InstanceSeverity(i).IsProblem() && !i.ReasonCode().LacksMemory()
+	return fails && i.Generation > 1 && i.AppPath == ""
 }
 
 func (w answer) adviseRescue(i *model.Instance) {

@@ -164,9 +164,11 @@ func (e Explainer) serviceVerdict(s *model.Service, i *model.Instance, n *model.
 	return e.runningVerdict(s, n)
 }
 
-// hasLostItsInstance reports whether a service should run in an instance that has ended by itself without an error.
+// hasLostItsInstance reports whether a service is down although its instance has not failed: that has exited with 0, or
+// its boot hangs.
 func hasLostItsInstance(s *model.Service, i *model.Instance) bool {
-	return i.Status == model.Stopped && i.Desired == model.WantRunning && serviceSeverity(s).IsProblem()
+	hasExited := i.Status == model.Stopped && i.Desired == model.WantRunning
+	return (hasExited || i.IsBooting()) && serviceSeverity(s).IsProblem()
 }
 
 // runningVerdict judges a service whose process runs on a node that is heard.

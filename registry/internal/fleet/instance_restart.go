@@ -11,6 +11,8 @@ import (
 const (
 	// steadyRun is the length of a run after which the pauses between restarts begin anew.
 	steadyRun = time.Minute
+	// steadyRunBeforeCrash is longer, so that a slow crash loop also stays down long enough to raise an alert.
+	steadyRunBeforeCrash = 10 * time.Minute
 	// longestRestartPause limits the pause, which doubles with each restart.
 	longestRestartPause = 5 * time.Minute
 )
@@ -20,7 +22,11 @@ func PlanRestart(i *model.Instance, now time.Time) {
 	if !restartsByItself(i) {
 		return
 	}
-	if i.StartedAt != nil && now.Sub(*i.StartedAt) >= steadyRun {
+	steady := steadyRun
+	if i.Status == model.Failed {
+		steady = steadyRunBeforeCrash
+	}
+	if i.StartedAt != nil && now.Sub(*i.StartedAt) >= steady {
 		i.Restarts = 0
 	}
 	pause := min(time.Second<<min(i.Restarts, 16), longestRestartPause)

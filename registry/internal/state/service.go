@@ -190,8 +190,7 @@ func followed(s *model.Service, i *model.Instance) string {
 		s.Status = model.ServiceStopped
 	}
 	isInterrupted := s.Status == model.ServicePending && s.StartedAt != nil
-	hasOtherCause := isInterrupted && s.ReasonCode() != pauseCode(i)
-	if s.Status == before && !hasOtherCause {
+	if s.Status == before && !isInterrupted {
 		return ""
 	}
 	reason := "its instance is " + string(i.Status)

@@ -61,6 +61,9 @@ func (s *server) forward(sig syscall.Signal) {
 	if sig == syscall.SIGPIPE || stops && s.stopping {
 		return
 	}
+	if !stops && s.policy.IgnoresSignals {
+		return
+	}
 	to := s.leading()
 	for pid, c := range s.children {
 		switch {

@@ -93,6 +93,9 @@ func inMemory(text []byte) (*os.File, error) {
 // Start starts the order in a machine, in a group inside the machine's, and moves the caller to aside. stdio returns
 // the command with its input and output.
 func (o Order) Start(leader Process, group, aside cgroup.Group, stdio func() (*exec.Cmd, error)) (Child, error) {
+	if o.Kind == pid1.Service && isShuttingDown(leader) { // it would miss the stop signal, and be killed
+		return nil, ErrMachineEnded
+	}
 	if o.Busybox != "" {
 		t, err := readTools(o.Busybox)
 		if err == nil {

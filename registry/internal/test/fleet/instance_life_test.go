@@ -55,6 +55,15 @@ func (g guest) wait(seconds int) {
 	}
 }
 
+func (g guest) reportConditions(all ...model.NodeConditionInput) {
+	for range 20 {
+		conditions := append([]model.NodeConditionInput{}, all...)
+		_, err := g.Heartbeat(Ctx, model.HeartbeatInput{UID: g.TheNode.UID, Incarnation: 1, Conditions: &conditions})
+		WantCode(g.t, err, "")
+		time.Sleep(time.Second)
+	}
+}
+
 func (g guest) request(do func(context.Context, model.InstanceID) (*model.Instance, int64, error), want model.Code) {
 	g.t.Helper()
 	_, _, err := do(Ctx, g.id)
@@ -130,6 +139,18 @@ func TestInstanceRestart_ALoopBacksOffAndIsCritical(t *testing.T) {
 	})
 }
 
+func TestInstanceRestart_ASlowCrashLoopBacksOff(t *testing.T) {
+	withGuest(t, model.RestartOnFailure, func(t *testing.T, g guest) {
+		for _, pause := range []time.Duration{time.Second, 2 * time.Second, 4 * time.Second} {
+			g.wait(62)
+			g.report(model.Failed, model.BecauseExited)
+			Same(t, "the pause", pause, time.Until(*g.Instance(g.id).RestartAt))
+			g.wait(6)
+			g.report(model.Running, "")
+		}
+	})
+}
+
 func TestUpdateInstance_ReservesAtOnceAndAppliesAtTheNextStart(t *testing.T) {
 	withGuest(t, "", func(t *testing.T, g guest) {
 		sizes := func() []int { return []int{g.Instance(g.id).MemLimitMB, g.reservedMB()} }
@@ -176,6 +197,8 @@ func TestFirstBoot_IsCheckedAndKeptSecret(t *testing.T) {
 			{Image: "debian", SSHKeys: []string{"ssh-ed25519 AAAA"}},
 			{Image: "debian", UserData: strings.Repeat("#", model.MaxUserDataBytes+1)},
 			{Image: "debian", UserData: "#!/bin/sh", Command: []string{"sh"}},
+			{Image: "debian", UserData: "IyEvYmluL3No"},
+			{Image: "debian", UserData: "#cloud-config\nruncmd:\n\t- ls"},
 			{Image: "minimal", UserData: "#!/bin/sh"},
 		} {
 			in.Type = model.Nano
@@ -207,9 +230,7 @@ func TestSeverity_OnlyFailuresAreCritical(t *testing.T) {
 		want := func(step, severities string) {
 			t.Helper()
 			for _, e := range events() {
-				if e.Problem() == nil {
-					last[e.ObjectID] = *g.EventSeverity(Ctx, e)
-				}
+				last[e.ObjectID] = *g.EventSeverity(Ctx, e)
 			}
 			Same(t, "events of "+step, severities, fmt.Sprintf("%s %s", last["i-1"], last["svc-1"]))
 			Same(t, "why after "+step, severities, fmt.Sprintf("%s %s", g.severity("i-1"), g.severity("svc-1")))
@@ -236,6 +257,11 @@ func TestSeverity_OnlyFailuresAreCritical(t *testing.T) {
 		g.report(model.Failed, model.BecauseRebooted)
 		want("a reboot", "BUSY BUSY")
 		g.wait(3)
+		g.report(model.Provisioning, model.BecauseBooting)
+		want("a boot", "BUSY BUSY")
+		g.reportConditions(model.NodeConditionInput{Code: model.SlowBoot, Object: "i-1", Message: "it waits"})
+		want("a boot that hangs", "WARNING CRITICAL")
+		g.reportConditions()
 		serve()
 		g.report(model.Stopped, model.BecauseExited)
 		want("an exit under a service", "IDLE CRITICAL")

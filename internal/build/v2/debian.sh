@@ -7,7 +7,7 @@ archive=${XDG_CACHE_HOME:-$HOME/.cache}/muster-build/debian/$(sha256sum <cli/int
 echo "$archive"
 [ ! -f "$archive" ] || exit 0
 exec >&2
-internal/build/setup.sh run mmdebstrap
+internal/build/setup.sh run mmdebstrap zstd
 data=$(mktemp -d /var/tmp/muster-debian.XXXXXX)
 export MUSTER_RUN_DIR=$data/run XDG_CONFIG_HOME=$data
 "$MUSTER" server --data-dir "$data/server" --listen 127.0.0.1:0 --acme-directory none 2>"$data/log" &

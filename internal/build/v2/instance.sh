@@ -1,8 +1,14 @@
 #!/usr/bin/env bash
 # For run.sh and the proof "instance": a booted Debian with ssh, sudo, user data, a reboot, a resize and a rescue.
-# It needs the binary in $MUSTER, and the result of debian.sh in $DEBIAN.
+# It needs the binary in $MUSTER, and the result of debian.sh in $DEBIAN or unpacked in /v2/debian.
 set -euxo pipefail
-data=$(mktemp -d /var/tmp/muster-instance.XXXXXX)
+if [ -n "${DEBIAN:-}" ]; then
+	data=$(mktemp -d /var/tmp/muster-instance.XXXXXX)
+else
+	data=/v2/instance
+	mkdir -p $data/dev/agent/images
+	mv /v2/debian $data/dev/agent/images/
+fi
 cd "$data"
 export MUSTER_RUN_DIR=$data/run HOME=$data
 "$MUSTER" dev --data-dir dev --ephemeral --cgroup-prefix "instance$$" --default-registry none --acme-directory none \
@@ -11,7 +17,7 @@ finish() {
 	[ $? = 0 ] || { "$MUSTER" logs dev | tail -n 40 && tail -n 30 log events; } || true
 	jobs -p | xargs kill
 	wait
-	rm -rf "$data"
+	[ -z "${DEBIAN:-}" ] || rm -rf "$data"
 }
 trap finish EXIT
 prints() { # pattern, arguments
@@ -28,7 +34,7 @@ options=(-i key -o UserKnownHostsFile=known -o BatchMode=yes)
 login() { "$MUSTER" ssh debian@dev -- "${options[@]}" "$@"; }
 
 prints ' HEALTHY' node list
-"$MUSTER" image import debian "${DEBIAN:-/v2/debian}" --timeout 10m
+[ -z "${DEBIAN:-}" ] || "$MUSTER" image import debian "$DEBIAN"
 printf 'Authorization: Bearer %s' "$(find dev -name admin.key -exec cat {} +)" >header
 curl -sN -H @header -H 'Accept: text/event-stream' -H 'Content-Type: application/json' http://127.0.0.1:9000/graphql \
 	-d '{"query": "subscription { healthChanges(all: true) { name status severity reason } }"}' >events &

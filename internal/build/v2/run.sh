@@ -47,7 +47,8 @@ if [ $# -gt 0 ]; then
 fi
 if [ -e "$work/v2/scripts/instance.sh" ]; then
 	debian=$(MUSTER=$work/v2/muster "$here/debian.sh")
-	cp "$debian" "$work/v2/debian"
+	mkdir "$work/v2/debian"
+	tar --numeric-owner -xf "$debian" -C "$work/v2/debian" # in the emulator, this takes ten minutes
 fi
 mke2fs -q -t ext4 -d "$work/v2" "$work/disk" 4G >/dev/null
 

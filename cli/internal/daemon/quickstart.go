@@ -255,6 +255,7 @@ func (t *quickstart) endInstances(ctx context.Context) (string, error) {
 	if !t.flags.ephemeral {
 		return fmt.Sprintf("%s kept, data in %s", output.FormatCount(len(instances), "instance"), t.flags.dir), nil
 	}
+	instances = t.withoutProtected(instances)
 	for _, i := range instances {
 		if _, err := t.api.TerminateInstance(ctx, i.ID); err != nil {
 			return "", err
@@ -272,6 +273,18 @@ func (t *quickstart) endInstances(ctx context.Context) (string, error) {
 		}
 	}
 	return fmt.Sprintf("%s terminated, data in %s", output.FormatCount(len(instances), "instance"), t.flags.dir), nil
+}
+
+// withoutProtected returns the instances that can be terminated, and names the others.
+func (t *quickstart) withoutProtected(instances []*client.Instance) (unprotected []*client.Instance) {
+	for _, i := range instances {
+		if i.Protected {
+			t.line("instance", "%s %q is protected, and stays %s", i.ID, i.Name, i.Status)
+			continue
+		}
+		unprotected = append(unprotected, i)
+	}
+	return unprotected
 }
 
 // liveInstances returns the instances that are not terminated.

@@ -232,6 +232,9 @@ func reportedStatus(i *model.Instance, m *model.InstanceReportInput) model.Insta
 	if m.Generation != i.Generation || i.Status == model.Terminating || i.Status == model.Unknown {
 		return ""
 	}
+	if i.Status == model.Running && m.Status == model.Provisioning && m.ReasonCode == model.BecauseBooting {
+		return model.Provisioning // its node has rebooted, and no service runs until the boot completes
+	}
 	reported := m.Status
 	if m.ReasonCode == model.BecauseRebooted && i.AppPath == "" && i.Status != model.Failed {
 		reported = model.Stopped // agents say FAILED, because older servers leave the instance down

@@ -74,13 +74,11 @@ func sessionInstance(v View, id model.InstanceID, request model.ExecRequest) (*m
 	if request.Process != "" || request.Port != 0 {
 		features = append(features, model.FeatureAppSessions)
 	}
-	if n := v.NodeByUID(i.NodeUID); n != nil {
-		if core.IsSimulated(n) {
-			return nil, core.SimulatedNodeError(model.Conflict, n, "run commands, copy files or forward ports")
-		}
-		if reason := core.MissingFeature(n, features); reason != "" {
-			return nil, model.Errorf(model.Conflict, "instance %s is on node %s, and %s", id, n.ID, reason)
-		}
+	if n := v.NodeByUID(i.NodeUID); n != nil && core.IsSimulated(n) {
+		return nil, core.SimulatedNodeError(model.Conflict, n, "run commands, copy files or forward ports")
+	}
+	if err := core.RequireFeatures(v, i, features...); err != nil {
+		return nil, err
 	}
 	return i, nil
 }

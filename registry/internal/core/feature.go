@@ -85,7 +85,16 @@ func CheckFeatures(v View, i *model.Instance, s *model.Service) error {
 	if need := ContainerNeed(s); need != "" && IsSimulated(n) {
 		return SimulatedNodeError(model.Conflict, n, need)
 	}
-	if reason := MissingFeature(n, RequiredFeatures(i, s)); reason != "" {
+	return RequireFeatures(v, i, RequiredFeatures(i, s)...)
+}
+
+// RequireFeatures returns CONFLICT if the agent of an instance lacks one of the features.
+func RequireFeatures(v View, i *model.Instance, features ...string) error {
+	n := v.NodeByUID(i.NodeUID)
+	if n == nil {
+		return nil // placement checks a waiting instance
+	}
+	if reason := MissingFeature(n, features); reason != "" {
 		return model.Errorf(model.Conflict, "instance %s is on node %s, and %s", i.ID, n.ID, reason)
 	}
 	return nil

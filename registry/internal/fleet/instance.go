@@ -318,7 +318,7 @@ func (r *Area) stop(v View, w *Writes, i *model.Instance, reason string) *model.
 // of it is left.
 func (r *Area) TerminateInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
 	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
-		if err := CheckUnprotected(i); err != nil {
+		if err := checkUnprotected(i); err != nil {
 			return nil, err
 		}
 		return r.BeginTermination(v, w, i, "termination was requested"), nil
@@ -396,10 +396,12 @@ func (r *Area) changeInstance(
 }
 
 func refused(i *model.Instance, verb string) *model.Error {
-	if i.Status == model.Unknown {
-		return model.Errorf(model.Conflict,
-			"instance %s is UNKNOWN and cannot be %s: run muster instance adopt %s first", i.ID, verb, i.ID)
+	advice := fmt.Sprintf("muster why %s shows what it waits for", i.ID)
+	switch i.Status {
+	case model.Unknown:
+		advice = fmt.Sprintf("run muster instance adopt %s first", i.ID)
+	case model.Terminating, model.Terminated:
+		advice = "launch a new one"
 	}
-	return model.Errorf(model.Conflict,
-		"instance %s is %s and cannot be %s: wait until its status changes", i.ID, i.Status, verb)
+	return model.Errorf(model.Conflict, "instance %s is %s and cannot be %s: %s", i.ID, i.Status, verb, advice)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
 )
 
 const (
@@ -103,7 +104,7 @@ func RescueInstance(ctx context.Context, r *Area, id model.InstanceID) (*model.I
 		default:
 			return nil, refused(i, "rescued")
 		}
-		if err := cmp.Or(checkStandalone(v, i), checkFeatures(v, i, model.FeatureRescue)); err != nil {
+		if err := cmp.Or(checkStandalone(v, i), core.RequireFeatures(v, i, model.FeatureRescue)); err != nil {
 			return nil, err
 		}
 		next, err := r.nextGeneration(v, i)

@@ -47,7 +47,7 @@ func checkUpdatable(v View, i *model.Instance, in model.UpdateInstanceInput) err
 		return model.Errorf(model.Conflict, "instance %s is terminated, or about to be: launch a new one", i.ID)
 	}
 	features := model.Runtime{StopGrace: in.StopGrace}.RequiredFeatures()
-	return cmp.Or(checkStandalone(v, i), checkFeatures(v, i, features...))
+	return cmp.Or(checkStandalone(v, i), core.RequireFeatures(v, i, features...))
 }
 
 // checkStandalone refuses an instance that an app or a job launches and replaces.
@@ -59,20 +59,8 @@ func checkStandalone(v View, i *model.Instance) error {
 		"instance %s belongs to an app or a job, which replaces it: change that app or job instead", i.ID)
 }
 
-// checkFeatures refuses a setting that the agent of an instance would ignore.
-func checkFeatures(v View, i *model.Instance, features ...string) error {
-	n := v.NodeByUID(i.NodeUID)
-	if n == nil {
-		return nil // placement checks a waiting instance
-	}
-	if reason := core.MissingFeature(n, features); reason != "" {
-		return model.Errorf(model.Conflict, "instance %s is on node %s, and %s", i.ID, n.ID, reason)
-	}
-	return nil
-}
-
-// CheckUnprotected returns CONFLICT for an instance that must not be terminated. i may be nil.
-func CheckUnprotected(i *model.Instance) error {
+// checkUnprotected returns CONFLICT for an instance that must not be terminated. i may be nil.
+func checkUnprotected(i *model.Instance) error {
 	if i == nil || !i.Protected || i.Status == model.Terminated {
 		return nil
 	}

@@ -347,7 +347,7 @@ func (r *Area) RemoveService(ctx context.Context, id model.ServiceID) (*model.Se
 			return nil, err
 		}
 		if s.OwnsInstance {
-			if err := CheckUnprotected(v.AnyInstance(s.InstanceID)); err != nil {
+			if err := checkUnprotected(v.AnyInstance(s.InstanceID)); err != nil {
 				return nil, err
 			}
 		}

@@ -100,7 +100,7 @@ func noteDependencies(v View, needed map[model.AppID]bool, a *model.App) {
 func StopInstances(f *fleet.Area, v View, w *Writes, action Action, reason string) {
 	for _, i := range action.due {
 		s := core.ReplicaIn(v, i)
-		if i.Protected { // it was protected after the operation began, which waits for it
+		if i.Protected { // the operation waits until a person ends it
 			continue
 		}
 		if s == nil {

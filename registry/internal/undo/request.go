@@ -13,7 +13,6 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/catalog"
 	"github.com/muster-cloud/muster/registry/internal/claims"
 	"github.com/muster-cloud/muster/registry/internal/core"
-	"github.com/muster-cloud/muster/registry/internal/fleet"
 	"github.com/muster-cloud/muster/registry/internal/projects"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/internal/volumes"
@@ -221,13 +220,6 @@ func (r *Area) Begin(v View, w *Writes, in model.RollbackProjectInput, plan *mod
 	}
 	if err := r.stageVolumes(v, w, u); err != nil {
 		return err
-	}
-	for _, name := range swapOf(v, in.Name, u).Volumes {
-		for i := range state.InstancesWith(v, name) {
-			if err := fleet.CheckUnprotected(i); err != nil {
-				return err
-			}
-		}
 	}
 	u.Status, u.StatusReason = model.UndoDownloading, stepOfUndo(model.UndoDownloading)
 	return writeUndo(v, w, in.Name, *u)

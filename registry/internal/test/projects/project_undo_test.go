@@ -295,6 +295,18 @@ func TestUndoPoint_PinsBackupVersionImageAndSecret(t *testing.T) {
 	})
 }
 
+func TestUndo_TerminatesNoStandaloneInstance(t *testing.T) {
+	t.Parallel()
+	InUndoShop(t, func(t *testing.T, s *UndoShop) {
+		s.Up(ThreeTiers("rename", "web2"))
+		mounts := ShopFile("reader @data").Apps[0].App.Volumes
+		mounts[0].ReadOnly = true
+		i := s.Launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Volumes: mounts})
+		_, err := s.TryUndo(0, model.UndoInput{Restore: []string{"data"}})
+		s.Has(err, fmt.Sprintf("used by instance %s, which belongs to no app", i.ID))
+	})
+}
+
 func TestUndo_AsksAboutASharedVolume(t *testing.T) {
 	t.Parallel()
 	InUndoShop(t, func(t *testing.T, s *UndoShop) {

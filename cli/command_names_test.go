@@ -79,7 +79,7 @@ func unknownWord(c *cobra.Command, words []string, hasCue bool) string {
 	return ""
 }
 
-// goStrings returns the string literals of Go source. It joins those that are added to each other, and marks the
+// goStrings returns the string literals of Go source. It joins concatenated literals, and marks the
 // value of a field Command.
 func goStrings(source []byte) []string {
 	var s scanner.Scanner

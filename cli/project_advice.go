@@ -11,7 +11,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// projectCommands maps commands that take an app to those that do the same for a project.
+// projectCommands maps each app command to its equivalent for a project.
 func projectCommands() map[string]string {
 	return map[string]string{
 		"muster rm":           "muster down -p PROJECT",

@@ -12,8 +12,8 @@ import (
 
 var _ driver.Dialer = (*Driver)(nil)
 
-// DialMachine fails without sending a packet: no command runs, and the machine's address may be somebody else's in the
-// real network.
+// DialMachine fails without sending a packet. Nothing listens in a simulated machine, and a real host may have its
+// address.
 func (d *Driver) DialMachine(_ context.Context, machine, network, address string) (net.Conn, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

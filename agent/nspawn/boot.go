@@ -39,7 +39,7 @@ func (d *Driver) describeNewDisk(r *machine.Record) error {
 	values, _ := stored.(map[string][]byte)
 	userData, found := values[given.UserDataID]
 	if given.UserDataID != "" && !found {
-		return errors.New("its user data is missing")
+		return errors.New("its user data is missing: launch a new instance with --user-data")
 	}
 	text, err := json.Marshal(machine.FirstBoot{SSHKeys: given.SSHKeys, UserData: userData})
 	if err != nil {

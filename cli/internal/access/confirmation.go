@@ -11,8 +11,8 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// Confirmation is one that the server asks for by refusing a request. An older server never does, and so is never sent
-// the field.
+// Confirmation describes a risk that the user must accept. The client sends its field only after the server has refused
+// the request, because older servers do not know the field.
 type Confirmation struct {
 	Code     string // for --acknowledge
 	Field    string // of the CONFLICT

@@ -1,8 +1,6 @@
 package instance
 
 import (
-	"cmp"
-
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
@@ -38,7 +36,10 @@ func (b *firstBootFlags) applyTo(in *model.LaunchInstanceInput) error {
 		return nil
 	}
 	text, err := textfile.Read(b.userData, model.MaxUserDataBytes)
-	if err := cmp.Or(err, textfile.CheckUTF8(string(text))); err != nil {
+	if err != nil {
+		return exit.UsageError("--user-data: %w", err)
+	}
+	if err := textfile.CheckUTF8(string(text)); err != nil {
 		return exit.UsageError("--user-data: %w", err)
 	}
 	in.UserData = string(text)

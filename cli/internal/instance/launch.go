@@ -113,7 +113,13 @@ func (l *launchFlags) input(
 	if namesImage && in.CPULimit == 0 && in.MemLimitMB == 0 {
 		in.Type = cmp.Or(in.Type, model.Small)
 	}
-	if err := cmp.Or(spec.RequireSize(&in), l.lifeCycle.applyTo(f, &in), l.firstBoot.applyTo(&in)); err != nil {
+	if err := spec.RequireSize(&in); err != nil {
+		return in, err
+	}
+	if err := l.lifeCycle.applyTo(f, &in); err != nil {
+		return in, err
+	}
+	if err := l.firstBoot.applyTo(&in); err != nil {
 		return in, err
 	}
 	env, err := l.env.Load(cli.Std)

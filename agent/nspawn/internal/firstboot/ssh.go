@@ -66,7 +66,7 @@ func generateKey(kind string) (crypto.Signer, error) {
 	return key, err
 }
 
-// authorizeKeys adds keys to those that may log in as root.
+// authorizeKeys adds keys to root's authorized_keys.
 func authorizeKeys(root machine.Rootfs, keys []string) error {
 	if len(keys) == 0 {
 		return nil

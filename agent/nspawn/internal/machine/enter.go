@@ -93,7 +93,7 @@ func boundingSet(status []byte) (uint64, error) {
 }
 
 // confine permanently removes every privilege from the thread that the machine's process 1 lacks. With setuid,
-// set-user-id programs still gain those that it has.
+// set-user-id programs can still gain the privileges of process 1.
 func confine(bound uint64, setuid bool) error {
 	unix.Umask(0o022)
 	// Keyrings have no namespace, so the machine could read the keys of the agent's session. An error means that the

@@ -43,6 +43,14 @@ func TestDev(t *testing.T) {
 		`  instance   i-1 "hello" is still here: RUNNING at 10.213.0.2, NANO 25% of a core, 128 MiB (`,
 		`  service    svc-1 "site" is still here: HEALTHY at http://127.0.0.1:30000/ (`,
 	)
+	update := func(flag string) {
+		command(t, "nsenter", "--net=/run/netns/"+d.netns, "muster", "instance", "update", "i-1", flag)
+	}
+	d.meanwhile = func() { update("--protected") }
+	if story := d.run(t, "EPHEMERAL=1"); !strings.Contains(story, `i-1 "hello" is protected, and stays RUNNING`) {
+		t.Errorf("with a protected instance:\n%s", story)
+	}
+	d.meanwhile = func() { update("--protected=false") }
 	third := d.run(t, "EPHEMERAL=1")
 	wantLines(t, third, `Ctrl-C stops it. All instances are terminated then.`, `stopped: 1 instance terminated, data in `+d.dir)
 	machines, err := os.ReadDir(filepath.Join(d.dir, "agent", "machines"))

@@ -78,6 +78,7 @@ func TestExamine_SaysWhatToDo(t *testing.T) {
 		{"silent nspawn", func(f *doctor.Facts) { f.NspawnVersion = "" }, "systemd-nspawn", doctor.Warn, "systemd-nspawn --version"},
 		{"no nft", func(f *doctor.Facts) { f.Nft = false }, "nftables", doctor.Warn, "apt-get install nftables"},
 		{"no image", func(f *doctor.Facts) { f.Images = nil }, "images", doctor.Warn, "muster image build-minimal"},
+		{"only pulled images", func(f *doctor.Facts) { f.Images, f.PulledImages = nil, 2 }, "images", doctor.OK, "2 from the server"},
 		{"no image and no busybox", func(f *doctor.Facts) { f.Images, f.BusyboxErr = nil, wrong }, "images", doctor.Warn, "none can be built: it is wrong; mend it"},
 		{"no busybox, but an image", func(f *doctor.Facts) { f.BusyboxErr = wrong }, "images", doctor.OK, "minimal"},
 		{"damaged images", func(f *doctor.Facts) { f.ImagesErr = wrong }, "images", doctor.Fail, "mend it"},

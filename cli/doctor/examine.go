@@ -155,6 +155,8 @@ func (f Facts) images() Finding {
 		return told("images", Fail, f.ImagesErr)
 	case len(f.Images) > 0:
 		return Finding{"images", OK, strings.Join(f.Images, ", ")}
+	case f.PulledImages > 0:
+		return Finding{"images", OK, fmt.Sprintf("%d from the server", f.PulledImages)}
 	case f.BusyboxErr != nil:
 		return told("images", Warn, fmt.Errorf("there are none, and none can be built: %w", f.BusyboxErr))
 	}

@@ -22,6 +22,7 @@ type Facts struct {
 	Nft           bool   // nft is installed
 	BusyboxErr    error
 	Images        []string // local images
+	PulledImages  int      // the number of images from the server
 	ImagesErr     error
 
 	DiskLimitErr error // why disk limits are not supported

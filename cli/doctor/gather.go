@@ -104,11 +104,18 @@ func (f *Facts) lookForPrograms(ctx context.Context) {
 }
 
 func (f *Facts) lookForImages(stateDir string) {
-	images, err := image.Open(filepath.Join(stateDir, "images")).List()
-	f.ImagesErr = err
+	store := image.Open(filepath.Join(stateDir, "images"))
+	images, err := store.List()
+	if err != nil {
+		f.ImagesErr = err
+		return
+	}
 	for _, i := range images {
 		f.Images = append(f.Images, i.Name)
 	}
+	pulled, err := store.Pulled()
+	f.PulledImages = len(pulled)
+	f.ImagesErr = err
 }
 
 // lookAtDirectory examines a directory, or its first existing parent.

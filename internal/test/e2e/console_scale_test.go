@@ -10,9 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/cdp"
-	"github.com/chromedp/cdproto/heapprofiler"
-	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -198,7 +195,7 @@ func (c *consoleSite) browse(b *tab, size scale) {
 		}
 		for _, mark := range []time.Duration{2 * time.Minute, size.lasts} {
 			if heaps[mark] == 0 && time.Since(began) >= mark {
-				heaps[mark] = heapOf(b)
+				heaps[mark] = liveBytes(b)
 			}
 		}
 	}
@@ -207,7 +204,7 @@ func (c *consoleSite) browse(b *tab, size scale) {
 	p95 := took[len(took)*95/100]
 	c.t.Logf("%d interactions: median %.0f ms, 95 %% within %.0f ms, longest %.0f ms", len(took), took[len(took)/2], p95, took[len(took)-1])
 	for _, mark := range slices.Sorted(maps.Keys(heaps)) {
-		c.t.Logf("memory of the page after %s: %.1f MB", mark, heaps[mark]/1e6)
+		c.t.Logf("live objects of the page after %s: %.1f MB", mark, heaps[mark]/1e6)
 	}
 	// The browser shares its cores with the server and all agents, so the limit is on the page's own time.
 	isSlow := costs.logSummary() >= 100*time.Millisecond
@@ -218,15 +215,6 @@ func (c *consoleSite) browse(b *tab, size scale) {
 	if isSlow || grows {
 		c.t.Error("the page is too slow, or grows")
 	}
-}
-
-// heapOf returns the bytes that scripts and the document hold after a garbage collection.
-func heapOf(b *tab) float64 {
-	_, err := chromedp.Call(b.ctx, heapprofiler.CollectGarbage, cdp.Empty{})
-	must(b.t, err)
-	heap, err := chromedp.Call(b.ctx, runtime.GetHeapUsage, cdp.Empty{})
-	must(b.t, err)
-	return heap.UsedSize + heap.EmbedderHeapUsedSize
 }
 
 // logged returns the revisions of the changes after a cursor.

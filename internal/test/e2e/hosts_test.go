@@ -222,7 +222,10 @@ func (h *hosts) terminateAll(ctx context.Context) {
 			h.t.Errorf("list what to terminate: %v", err)
 			return
 		}
-		if _, err := h.api.TerminateInstance(ctx, i.ID); err != nil && i.Status != model.Terminated {
+		if i.Status == model.Terminated {
+			continue
+		}
+		if _, err := h.api.TerminateInstance(ctx, i.ID); err != nil {
 			h.t.Error(err)
 		}
 	}

@@ -91,7 +91,7 @@ test: ## run the quick tests: about 5 minutes; TIER=ci adds the end-to-end scena
 	@$(MAKE) --no-print-directory setup
 	@go run ./internal/test/runner $(TIER)
 
-test-all: ## run every test with its full load, the race detector and cgroup v2: as root
+test-all: ## run every test with its full load, the race detector and cgroup v2: hours, as root
 	@$(MAKE) --no-print-directory --keep-going --jobs=1 check test race test-v2 TIER=all
 
 test-v2: ## run the tests of instances on pure cgroup v2, in a virtual machine: minutes, as root

@@ -102,3 +102,14 @@ func TestOptions_Validate(t *testing.T) {
 		t.Errorf("the defaults: %v", err)
 	}
 }
+
+func TestPulse_BlamesThePauseForAProbeThatItInterrupts(t *testing.T) {
+	start := time.Now()
+	p := liveness.NewPulse(10*time.Second, time.Now)
+	p.Look(start)
+	p.Look(start.Add(time.Minute))
+	p.Deaf("the port does not answer")
+	if got := p.Take(); got != "the server was paused for 1m0s" {
+		t.Errorf("the reason is %q", got)
+	}
+}

@@ -47,11 +47,14 @@ func (p *Pulse) Look(now time.Time) {
 	p.at, p.wallAt = now, wall
 }
 
-// Deaf records a reason, found by the caller, why heartbeats could not arrive.
+// Deaf records a reason, found by the caller, why heartbeats could not arrive. It keeps a pending reason, because a
+// pause also makes the caller's probe time out.
 func (p *Pulse) Deaf(why string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.heardNot = why
+	if p.heardNot == "" {
+		p.heardNot = why
+	}
 }
 
 // Pending reports whether Take would return a reason.

@@ -215,13 +215,24 @@ func (w *partitionSite) serverStandsStill(t *testing.T, before, after func()) {
 		t.Fatal(err)
 	}
 	pass(3 * weatherUnhealthy)
+	resumed := time.Now()
 	if err := w.server.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
 	after()
 	w.until("the server says that it stood still", func() bool {
 		changes, err := w.api.Changes(t.Context(), client.ChangesInput{Since: info.Cursor, ObjectID: string(model.ExpiryPostponed)})
-		return err == nil && slices.ContainsFunc(changes.Edges, func(e client.ChangeEdge) bool { return strings.Contains(e.Node.Reason, "the server was paused") })
+		if err != nil {
+			return false
+		}
+		for _, e := range changes.Edges {
+			if e.Node.At.After(resumed) {
+				// On a busy machine, expiry can be postponed before the pause, which then only extends that.
+				wasPostponed := e.Node.Status == string(model.Clear)
+				return wasPostponed || strings.Contains(e.Node.Reason, "the server was paused")
+			}
+		}
+		return false
 	})
 	pass(2 * weatherUnhealthy) // a node that did not return would become UNHEALTHY now
 	w.wantExactly()

@@ -191,8 +191,14 @@ func (w *world) useSingleApp(p *project, _ string) {
 	w.demandEffect("deployApp", deployment("idle", name, "b"), w.appRuns(name, "b", "b"))
 	w.demandEffect("rollbackApp", fields{"id": name}, w.appRuns(name, "a", "a"))
 	w.demandEffect("deployApp", deployment("exit", "1", ""), w.appRuns(name, "a", "a"))
+
+	confined := deployment("idle", name, "a")
+	confined["runtime"] = fields{"userNamespace": true}
+	runsConfined := w.appRuns(name, "a"+inUserNamespace, "a"+inUserNamespace)
+	w.demandEffect("deployApp", confined, runsConfined)
 	w.demandEffect("stopApp", fields{"id": name}, w.appRuns(name))
-	w.demandEffect("startApp", fields{"id": name}, w.appRuns(name, "a", "a"))
+	w.demandEffect("startApp", fields{"id": name}, runsConfined)
+	w.demandEffect("rollbackApp", fields{"id": name}, w.appRuns(name, "a", "a"))
 	w.demandEffect("removeApp", fields{"id": name}, w.appRuns(name))
 }
 
@@ -206,10 +212,22 @@ func (w *world) appRuns(name string, builds ...string) goal {
 		for _, h := range w.hosts {
 			for _, process := range h.processes() {
 				if process.State == driver.Running && slices.Contains(process.Spec.Command, name) {
-					got = append(got, process.Spec.Command[2])
+					got = append(got, process.Spec.Command[2]+h.namespaceOf(process.Spec.Machine))
 				}
 			}
 		}
 		return want(slices.Equal(got, builds), "want the builds %q, got %q", builds, got)
 	}
+}
+
+const inUserNamespace = " in a user namespace"
+
+// namespaceOf returns inUserNamespace if a container has one, or "".
+func (h *host) namespaceOf(container string) string {
+	for _, m := range h.list() {
+		if m.Spec.Machine == container && m.Spec.Runtime.HasUserNamespace() {
+			return inUserNamespace
+		}
+	}
+	return ""
 }

@@ -134,6 +134,7 @@ soak: ## the long version: each fuzz target for 1m, 1,000 new seeds of the simul
 	@internal/build/setup.sh ci
 	@internal/build/fuzz.sh $(or $(FUZZTIME),60s)
 	go test ./internal/test/simulation -run='TestSimulation$$' -v -timeout=3h -simulation.first=$(or $(FIRST),$$(date +%s)) -simulation.seeds=$(or $(SEEDS),1000)
+	go test ./internal/test/simulation -run='TestPersistent$$' -timeout=1h -simulation.first=$(or $(FIRST),$$(date +%s)) -simulation.seeds=100
 	RAPID_CHECKS=5000 go test -run=. -count=1 -timeout=3h $$(git grep -l '"pgregory.net/rapid"' '*_test.go' | xargs dirname | sort -u | sed 's|^|./|')
 	go test -race -count=10 -timeout=2h $(RACE)
 

@@ -235,6 +235,9 @@ func (r *Area) stepMember(v View, w *Writes, o *observedApp) bool {
 		failRollout(v, w, o, "", "")
 	case m.finished:
 		a.EditMember().CompletedRelease = a.TargetRelease
+		if a.RollsOut() { // in the same commit, or a request could supersede a migration that has run
+			completeRollout(v, w, a, o.target)
+		}
 		w.App(a, "its program has ended with status 0")
 	case a.HasCompleted() && a.RollsOut():
 		w.App(a, completeRollout(v, w, a, o.target))

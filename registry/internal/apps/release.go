@@ -136,6 +136,16 @@ func (r *Area) setTargetRelease(v View, w *Writes, a *model.App, release *model.
 		release.Status, release.StatusReason, release.Output = model.ReleaseRollingOut, "", ""
 		release.ReasonOutput = ""
 		w.Release(release, cause)
+	} else {
+		keepCurrentCompleted(a)
+	}
+}
+
+// keepCurrentCompleted stops a one-shot that returns to its current release from running it again. A superseded release
+// may have taken its place as the last completed one, because a rollback marks the release that it skips.
+func keepCurrentCompleted(a *model.App) {
+	if isOneShot(a) && a.Member.CompletedRelease > a.CurrentRelease {
+		a.EditMember().CompletedRelease = a.CurrentRelease
 	}
 }
 

@@ -254,10 +254,7 @@ func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 	volumes.ChooseFills(v, a, failed, v.Release(a.ID, a.CurrentRelease))
 	a.TargetRelease, a.Paused = a.CurrentRelease, false
 	a.UpdatedReplicas = a.ReadyReplicas - a.UpdatedReplicas
-	if isOneShot(a) && a.Member.CompletedRelease > a.CurrentRelease {
-		// A superseded release has completed since the current one, so the current one must not run again.
-		a.EditMember().CompletedRelease = a.CurrentRelease
-	}
+	keepCurrentCompleted(a)
 	if current := v.Release(a.ID, a.CurrentRelease); current != nil {
 		a.Rollout = a.Requested.For(current)
 		if a.Rollout.Surge > 0 && o.app.Rollout.Surge == 0 {

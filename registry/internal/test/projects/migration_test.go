@@ -2,8 +2,10 @@ package projects_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -80,6 +82,67 @@ func TestMigration_FinishesBeforeALaterRequest(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The rollback to version 1 skips its migration, so the last completed release is not the current one.
+func TestMigration_AReturnToItsCurrentReleaseRunsNothing(t *testing.T) {
+	t.Parallel()
+	rollBack := func(s *fixture.Shop, version int) {
+		s.Must(s.Versions().Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop", Version: version}))
+	}
+	for name, request := range map[string]func(*fixture.Shop){
+		"its file":                  func(s *fixture.Shop) { s.Apply(fixture.ThreeTiers("migrate2", "web2")) },
+		"a rollback of its project": func(s *fixture.Shop) { rollBack(s, 2) },
+		"a rollback of its app": func(s *fixture.Shop) {
+			_, err := s.RollbackApp(fixture.Ctx, model.RollbackAppInput{ID: "shop/migrate"})
+			fixture.WantCode(s.T, err, "")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+				s.Acts["migrate2"] = "exit 0"
+				s.Up(fixture.ThreeTiers("migrate", "web2"))
+				s.Up(fixture.ThreeTiers("migrate2", "web2"))
+				s.Starts = nil
+				betweenSteps(s, func() {
+					rollBack(s, 1)
+					request(s)
+				})
+				s.Advance(time.Minute)
+				s.Reach(model.ProjectRunning, "")
+				s.Started("web2")
+			})
+		})
+	}
+}
+
+// betweenSteps restarts web, and holds all rollouts after the first step of that until requests has returned.
+func betweenSteps(s *fixture.Shop, requests func()) {
+	done := make(chan struct{})
+	defer close(done)
+	synctest.Wait()
+	s.RolloutStep = func(_, _ string) { <-done }
+	_, err := s.RestartApp(fixture.Ctx, model.RestartAppInput{ID: "shop/web"})
+	fixture.WantCode(s.T, err, "")
+	s.AdvanceUnreported(time.Second)
+	requests()
+}
+
+// Between two commits, a request could supersede a migration that has run, and leave the former one current.
+func TestMigration_BecomesCurrentAsItCompletes(t *testing.T) {
+	t.Parallel()
+	inMigration(t, model.MigrationsBeside, func(t *testing.T, s *fixture.Shop) {
+		s.Acts["slow"] = "exit 0"
+		s.Reach(model.ProjectRunning, "")
+		_, changes := fixture.Replay(t, s.Server, s.View().Head().Revision)
+		first := slices.IndexFunc(changes, func(c *model.Change) bool {
+			return c.App != nil && c.App.HasCompleted() && c.App.TargetRelease == 2
+		})
+		if first < 0 {
+			t.Fatal("release 2 has not completed")
+		}
+		fixture.Equal(t, "the current release", 2, changes[first].App.CurrentRelease)
+	})
 }
 
 func TestMigration_KeepsADatabaseThatHasJustStarted(t *testing.T) {

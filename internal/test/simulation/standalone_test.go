@@ -191,13 +191,12 @@ func (w *world) useSingleApp(p *project, _ string) {
 	w.demandEffect("deployApp", deployment("idle", name, "b"), w.appRuns(name, "b", "b"))
 	w.demandEffect("rollbackApp", fields{"id": name}, w.appRuns(name, "a", "a"))
 	w.demandEffect("deployApp", deployment("exit", "1", ""), w.appRuns(name, "a", "a"))
+	w.demandEffect("stopApp", fields{"id": name}, w.appRuns(name))
+	w.demandEffect("startApp", fields{"id": name}, w.appRuns(name, "a", "a"))
 
 	confined := deployment("idle", name, "a")
 	confined["runtime"] = fields{"userNamespace": true}
-	runsConfined := w.appRuns(name, "a"+inUserNamespace, "a"+inUserNamespace)
-	w.demandEffect("deployApp", confined, runsConfined)
-	w.demandEffect("stopApp", fields{"id": name}, w.appRuns(name))
-	w.demandEffect("startApp", fields{"id": name}, runsConfined)
+	w.demandEffect("deployApp", confined, w.appRuns(name, "a"+inUserNamespace, "a"+inUserNamespace))
 	w.demandEffect("rollbackApp", fields{"id": name}, w.appRuns(name, "a", "a"))
 	w.demandEffect("removeApp", fields{"id": name}, w.appRuns(name))
 }

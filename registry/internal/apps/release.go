@@ -137,16 +137,31 @@ func (r *Area) setTargetRelease(v View, w *Writes, a *model.App, release *model.
 		release.ReasonOutput = ""
 		w.Release(release, cause)
 	} else {
-		keepCurrentCompleted(a)
+		keepCurrentCompleted(v, a)
 	}
 }
 
 // keepCurrentCompleted stops a one-shot that returns to its current release from running it again. A superseded release
 // may have taken its place as the last completed one, because a rollback marks the release that it skips.
-func keepCurrentCompleted(a *model.App) {
-	if isOneShot(a) && a.Member.CompletedRelease > a.CurrentRelease {
+func keepCurrentCompleted(v View, a *model.App) {
+	if a.Member == nil || a.Member.CompletedRelease <= a.CurrentRelease {
+		return
+	}
+	if isOneShot(a) || hasCurrentEnded(v, a) {
 		a.EditMember().CompletedRelease = a.CurrentRelease
 	}
+}
+
+// hasCurrentEnded reports whether a version records that the current release of an app has ended with status 0.
+func hasCurrentEnded(v View, a *model.App) bool {
+	for _, version := range core.VersionsOf(v, a.Project) {
+		for _, entry := range version.Apps {
+			if entry.AppID == a.ID && entry.Release == a.CurrentRelease && entry.Ended {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // placedReplicas returns how many replica numbers have an instance on a healthy node.

@@ -254,7 +254,7 @@ func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 	volumes.ChooseFills(v, a, failed, v.Release(a.ID, a.CurrentRelease))
 	a.TargetRelease, a.Paused = a.CurrentRelease, false
 	a.UpdatedReplicas = a.ReadyReplicas - a.UpdatedReplicas
-	keepCurrentCompleted(a)
+	keepCurrentCompleted(v, a)
 	if current := v.Release(a.ID, a.CurrentRelease); current != nil {
 		a.Rollout = a.Requested.For(current)
 		if a.Rollout.Surge > 0 && o.app.Rollout.Surge == 0 {

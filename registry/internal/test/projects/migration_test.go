@@ -116,6 +116,28 @@ func TestMigration_AReturnToItsCurrentReleaseRunsNothing(t *testing.T) {
 	}
 }
 
+func TestMigration_WithoutDependentsStaysAsItWasAfterAReturn(t *testing.T) {
+	t.Parallel()
+	for command, status := range map[string]model.AppStatus{"migrate2": model.AppCompleted, "serve": model.AppRunning} {
+		t.Run(command, func(t *testing.T) {
+			fixture.WithShop(t, []int{4096}, func(t *testing.T, s *fixture.Shop) {
+				s.Acts["migrate2"] = "exit 0"
+				s.Up(fixture.ShopFile("web", "migrate"))
+				s.Up(fixture.ShopFile("web", "migrate="+command))
+				s.Starts = nil
+				betweenSteps(s, func() {
+					for _, version := range []int{1, 2} {
+						s.Must(s.Versions().Rollback(fixture.Ctx, model.RollbackProjectInput{Name: "shop", Version: version}))
+					}
+				})
+				s.Advance(time.Minute)
+				s.Started("web")
+				fixture.Equal(t, "its status", status, s.View().AppAt("shop/migrate").Status)
+			})
+		})
+	}
+}
+
 // betweenSteps restarts web, and holds all rollouts after the first step of that until requests has returned.
 func betweenSteps(s *fixture.Shop, requests func()) {
 	done := make(chan struct{})

@@ -102,7 +102,9 @@ func recordSchema(_ context.Context, t *tree) error {
 	return nil
 }
 
-func (t *tree) loadModule() (*goapi.Module, error) { return goapi.Load(t.source, "client", "model") }
+func (t *tree) loadModule() (*goapi.Module, error) {
+	return goapi.Load(t.source, "client", "model", goapi.Executor)
+}
 
 func checkGo(_ context.Context, t *tree) ([]promise.Broken, error) {
 	module, err := t.loadModule()

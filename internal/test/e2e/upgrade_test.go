@@ -25,6 +25,9 @@ const thirdRelease = "f542515"
 // fourthRelease has no list of operations, and its undo points have no ids.
 const fourthRelease = "c8a43f7"
 
+// fifthRelease has no persistent instances.
+const fifthRelease = "772964c"
+
 // lastRelease stands for the commit of the baseline of internal/test/compat.
 const lastRelease = ""
 
@@ -50,6 +53,13 @@ type upgrade struct {
 func TestUpgrade(t *testing.T) { upgradeWithProject(t, lastRelease, "server first") }
 
 func TestUpgrade_AgentsFirst(t *testing.T) { upgradeWithProject(t, lastRelease, "agents first") }
+
+// TestUpgrade_FromFifthRelease skips the later releases, in both orders.
+func TestUpgrade_FromFifthRelease(t *testing.T) {
+	for _, order := range []string{"agents first", "server first"} {
+		t.Run(order, func(t *testing.T) { upgradeWithProject(t, fifthRelease, order) })
+	}
+}
 
 // TestUpgrade_FromFourthRelease skips the later releases, in both orders.
 func TestUpgrade_FromFourthRelease(t *testing.T) {

@@ -107,16 +107,24 @@ func TestBackup_OfTheServer(t *testing.T) {
 func TestBackup_OfAVolume(t *testing.T) {
 	since(t, withApps, func(t *testing.T, r release) {
 		o := openServer(t, r)
-		key := o.ask([]byte(`{"query": "mutation { revealVolumeBackupKey(input: {reason: \"test\"}) { key } }"}`))
 		backups := field(o.apps(), "volumeRecord", "backups").([]any)
 		id := field(backups, len(backups)-1, "id").(string)
-		t.Setenv("RESTIC_PASSWORD", field(key, "revealVolumeBackupKey", "key").(string))
-		t.Setenv("RESTIC_REPOSITORY", filepath.Join(o.dir, "volume-backups", "rows"))
-		out, err := exec.Command("restic", "--no-cache", "--no-lock", "dump", id, "/rows/row").CombinedOutput()
-		if err != nil || string(out) != "in the backup\n" {
-			t.Errorf("the backup has %q, %v", out, err)
+		if got := o.readBackup("rows", id, "row"); got != "in the backup\n" {
+			t.Errorf("the backup has %q", got)
 		}
 	})
+}
+
+// readBackup returns a file from the backup of a volume.
+func (o *opened) readBackup(volume, id, file string) string {
+	key := o.ask([]byte(`{"query": "mutation { revealVolumeBackupKey(input: {reason: \"test\"}) { key } }"}`))
+	o.t.Setenv("RESTIC_PASSWORD", field(key, "revealVolumeBackupKey", "key").(string))
+	o.t.Setenv("RESTIC_REPOSITORY", filepath.Join(o.dir, "volume-backups", volume))
+	out, err := exec.Command("restic", "--no-cache", "--no-lock", "dump", id, "/"+volume+"/"+file).CombinedOutput()
+	if err != nil {
+		o.t.Fatalf("restic: %v: %s", err, out)
+	}
+	return string(out)
 }
 
 // TestAgent_Layers finds the files of both layers in the image that the agent has pulled.

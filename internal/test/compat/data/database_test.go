@@ -32,7 +32,8 @@ func compareColumns(t *testing.T, r release) {
 		t.Fatalf("there are only %d tables", len(was))
 	}
 	for name, want := range was {
-		if len(want) == 0 && (r == first || !mayBeEmpty(name)) {
+		isOptional := r == withRoot || r != first && mayBeEmpty(name) // the small set leaves apps to the earlier ones
+		if len(want) == 0 && !isOptional {
 			t.Errorf("no %s are recorded", name)
 		}
 		if name == "server_starts" { // has gained this start

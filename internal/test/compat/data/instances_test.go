@@ -61,3 +61,20 @@ func TestServer_UploadedService(t *testing.T) {
 		}
 	})
 }
+
+// TestBackup_OfAVolumeThatIsARoot finds a persistent instance, its root, and the earlier content in its backup.
+func TestBackup_OfAVolumeThatIsARoot(t *testing.T) {
+	since(t, withRoot, func(t *testing.T, r release) {
+		o := openServer(t, r)
+		r.compare(t, o.dir, "persistent",
+			o.named("instances", "dev", "status rootVolume userNamespace restart stopGrace volumes { name path }"))
+		if got := readFile(t, o.dir, "agent/volumes/dev.root/srv/note"); string(got) != "in the backup\nafter the backup\n" {
+			t.Errorf("the root has %q", got)
+		}
+		listed := o.ask([]byte(`{"query": "{ volumeRecord(name: \"dev.root\") { backups { id } } }"}`))
+		id := field(listed, "volumeRecord", "backups", 0, "id").(string)
+		if got := o.readBackup("dev.root", id, "srv/note"); got != "in the backup\n" {
+			t.Errorf("the backup has %q", got)
+		}
+	})
+}

@@ -42,11 +42,15 @@ const (
 	withProjects release = "f542515"
 	withUndo     release = "c8a43f7"
 	withDisk     release = "772964c"
+	withRoot     release = "7cbf217"
 )
 
-// since runs a test for the data of a release and of each later one.
+// since runs a test for the data of a release and of each later one that builds on it.
 func since(t *testing.T, oldest release, test func(*testing.T, release)) {
 	all := []release{first, withApps, withProjects, withUndo, withDisk}
+	if oldest == first || oldest == withRoot { // its data has no apps
+		all = append(all, withRoot)
+	}
 	for _, r := range all[slices.Index(all, oldest):] {
 		t.Run(string(r), func(t *testing.T) { test(t, r) })
 	}

@@ -105,6 +105,9 @@ func (c *comparison) compare(before, now *types.Package, concern func(name strin
 		if strings.HasPrefix(text, "value changed") && c.module.isOperationText(now.Scope().Lookup(what)) {
 			continue
 		}
+		if c.module.followsSchema(before, what, text) {
+			continue
+		}
 		c.broken = append(c.broken, broken(before, what, text))
 	}
 }

@@ -288,7 +288,7 @@ func TestServers_OnlyInTheDirectoryThatIsNamed(t *testing.T) {
 	keyFile := filepath.Join(t.TempDir(), "admin.key")
 	_, withdraw := announce(t, lookup, keyFile)
 	defer withdraw()
-	dir := t.TempDir()
+	dir := filepath.Join(t.TempDir(), "run") // muster creates it, whatever the umask
 	named := func(name string) (string, bool) {
 		if name == "MUSTER_RUN_DIR" {
 			return dir, true

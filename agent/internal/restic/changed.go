@@ -16,8 +16,16 @@ import (
 // clean, and two writes within a tick of the kernel's clock leave the same time. This file closes both gaps.
 
 // Settle writes the dirty pages of a volume to the disk, and returns a time after which each write changes the ctime of
-// its file at least once.
+// its file at least once. A volume in memory has no such time, because its pages never become clean. It gets the zero
+// time, with which every file counts as changed.
 func Settle(volume string) (time.Time, error) {
+	var system unix.Statfs_t
+	if err := unix.Statfs(volume, &system); err != nil {
+		return time.Time{}, &fs.PathError{Op: "statfs", Path: volume, Err: err}
+	}
+	if fscall.IsTmpfs(&system) {
+		return time.Time{}, nil
+	}
 	since := time.Now().Add(-2 * time.Second) // some file systems have coarse times
 	return since, fscall.SyncfsAt(volume)
 }

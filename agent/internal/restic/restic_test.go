@@ -89,3 +89,9 @@ func TestNewest_SkipsTheHalfOfAnInterruptedJob(t *testing.T) {
 		t.Errorf("with its log, the newest is %s", got)
 	}
 }
+
+func TestSettle_TrustsNoTimesInMemory(t *testing.T) {
+	if since, err := restic.Settle("/dev/shm"); err != nil || !since.IsZero() {
+		t.Errorf("files from before %v count as unchanged, %v", since, err)
+	}
+}

@@ -76,7 +76,11 @@ func TestPlain_EqualsTheOriginalAfterEachUpdate(t *testing.T) {
 	mapped, err := unix.Mmap(int(file.Fd()), 0, 1, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
 	check(t, err)
 	defer func() { _ = unix.Munmap(mapped) }()
-	c.NoteSettled(settledNow(t))
+	var system unix.Statfs_t
+	check(t, unix.Statfs(from, &system))
+	if system.Type != unix.TMPFS_MAGIC { // there no write changes a time, so a backup notes none
+		c.NoteSettled(settledNow(t))
+	}
 	for range 2 { // the second write changes no time
 		mapped[0]++
 		settledNow(t)

@@ -11,10 +11,13 @@ $(error `make $(MAKECMDGOALS)` needs Linux: run it in a Debian virtual machine, 
 endif
 endif
 
+# sudo resets PATH, so also look where Go's own instructions install it. Before make 4.4, $(shell) ignores the export.
+export PATH := $(PATH):/usr/local/go/bin
+
 BIN := bin/muster
 # The newest patch of Go. An older Go downloads and uses it, unless GOTOOLCHAIN forbids that.
 GO_PATCH := 1.26.12
-TOOLCHAIN := $(if $(filter-out help clean install,$(MAKECMDGOALS)),$(shell internal/build/toolchain.sh $(GO_PATCH)))
+TOOLCHAIN := $(if $(filter-out help clean install,$(MAKECMDGOALS)),$(shell PATH="$(PATH)" internal/build/toolchain.sh $(GO_PATCH)))
 ifneq ($(TOOLCHAIN),)
 export GOTOOLCHAIN := $(TOOLCHAIN)
 endif
@@ -27,7 +30,7 @@ ifndef DWARF
 BUILD_FLAGS += -gcflags=all=-dwarf=false -ldflags=-w
 export CGO_CFLAGS ?= -O2
 endif
-export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell GOTOOLCHAIN=local go env GOFLAGS 2>/dev/null)) $(BUILD_FLAGS)
+export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell PATH="$(PATH)" GOTOOLCHAIN=local go env GOFLAGS 2>/dev/null)) $(BUILD_FLAGS)
 # Tests and checks are limited by processor time, so they trade memory for fewer garbage collections.
 # The programs that tests start do not inherit this.
 test lint vet check-source check-client check-generated: export GOGC ?= 400

@@ -50,6 +50,30 @@ program_of() {
 	esac
 }
 
+# install_line prints the command of Fedora or Arch that installs some Debian packages. It fails on other distributions.
+install_line() {
+	local tool package
+	if command -v dnf >/dev/null; then
+		tool='dnf install'
+	elif command -v pacman >/dev/null; then
+		tool='pacman -S --needed'
+	else
+		return 1
+	fi
+	printf 'sudo %s' "$tool"
+	for package; do
+		case ${tool%% *}:$package in
+		dnf:libc6-dev) package=glibc-devel ;;
+		dnf:iproute2) package=iproute ;;
+		pacman:libc6-dev) package=glibc ;;
+		pacman:systemd-container) package=systemd ;;
+		*:busybox-static) package=busybox ;;
+		*:procps) package=procps-ng ;;
+		esac
+		printf ' %s' "$package"
+	done
+}
+
 # missing prints those of its arguments that are not installed.
 missing() {
 	local package
@@ -149,8 +173,13 @@ progress() {
 
 # install_or_tell installs its arguments as root, and says what to do otherwise.
 install_or_tell() {
+	local line
 	if ! command -v apt-get >/dev/null; then
-		echo "setup: install your distribution's packages for these of Debian: $*" >&2
+		if [[ $want = @(run|quick|generate) ]] && line=$(install_line "$@"); then
+			printf 'setup: some packages are missing; install them with:\n\n    %s\n\n' "$line" >&2
+		else
+			echo "setup: install your distribution's packages for these of Debian: $*" >&2
+		fi
 	elif [ "$(id -u)" -eq 0 ]; then
 		install "$@"
 		return

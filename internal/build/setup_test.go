@@ -24,8 +24,8 @@ echo "dlstatus:1:50.0000:Retrieving" >&3; echo "Reading package lists..."
 // onTerminal is a variable for setUp that runs the script on a terminal.
 const onTerminal = "TERM=dumb"
 
-// notDebian is a variable for setUp that removes Debian's package tools.
-const notDebian = "DISTRIBUTION=fedora"
+// notDebian is a variable for setUp that removes Debian's package tools. The name of another tool follows it.
+const notDebian = "PACKAGE_TOOL="
 
 // setUp runs setup.sh in a copy of what it needs, on a Debian machine without curl and Node.js.
 func setUp(t *testing.T, what string, env string) (said, calls string, err error) {
@@ -40,8 +40,12 @@ func setUp(t *testing.T, what string, env string) (said, calls string, err error
 			t.Fatal(err)
 		}
 	}
+	tool, isOther := strings.CutPrefix(env, notDebian)
+	if isOther {
+		write(t, filepath.Join(bin, tool), "")
+	}
 	for name, text := range fakes {
-		if env == notDebian && (name == "apt-get" || name == "dpkg-query") {
+		if isOther && (name == "apt-get" || name == "dpkg-query") {
 			continue
 		}
 		write(t, filepath.Join(bin, name), "#!/usr/bin/env bash\n"+text+"\n")
@@ -94,8 +98,16 @@ func TestSetup(t *testing.T) {
 		"an old Go":           {what: "quick", env: "GO=1.19.8", fails: true, says: []string{"is Go 1.19.8", "https://go.dev/dl/"}},
 		"Go gets a newer one": {what: "run", env: "GO=1.24.4"},
 		"another distribution": {
-			what: "run", env: notDebian, fails: true,
+			what: "run", env: notDebian + "emerge", fails: true,
 			says: []string{"install your distribution's packages for these of Debian: gcc", "without a C compiler"},
+		},
+		"Fedora": {
+			what: "run", env: notDebian + "dnf", fails: true,
+			says: []string{"sudo dnf install gcc glibc-devel systemd-container busybox "},
+		},
+		"Arch": {
+			what: "run", env: notDebian + "pacman", fails: true,
+			says: []string{"sudo pacman -S --needed gcc glibc systemd busybox "},
 		},
 		"packages fail": {
 			what: "quick", env: "BROKEN=1", fails: true, calls: missing,

@@ -317,6 +317,9 @@ func (t *quickstart) checkMachine(ctx context.Context) error {
 	if lack == nil && (!t.flags.launch || t.hadAgent()) {
 		return launchcheck.Inspect()
 	}
+	if err := launchcheck.CheckSystemd(ctx); err != nil {
+		return err
+	}
 	err := launchcheck.Try(ctx, t.flags.agent.driverOptions(nil))
 	if obstacle, found := errors.AsType[*launchcheck.Obstacle](err); found {
 		return obstacle

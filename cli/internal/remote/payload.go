@@ -15,11 +15,9 @@ import (
 
 	"github.com/muster-cloud/muster/cli/internal/buildversion"
 	"github.com/muster-cloud/muster/examples/systemd"
+	"github.com/muster-cloud/muster/internal/sys/distro"
 	"github.com/muster-cloud/muster/model"
 )
-
-// minSystemd is the oldest version of systemd that muster works with.
-const minSystemd = 252
 
 // Payload contains the files that Install sends to a machine.
 type Payload struct {
@@ -74,9 +72,10 @@ func checkSystem(f Facts) error {
 	case f.Systemd == 0:
 		return model.Errorf(model.Conflict,
 			"%s is not run by systemd; install muster there as docs/guides/install.md says", f.System)
-	case f.Systemd < minSystemd:
+	case f.Systemd < distro.MinSystemd:
 		return model.Errorf(model.Conflict,
-			"%s has systemd %d, and muster needs %d or later; upgrade the machine", f.System, f.Systemd, minSystemd)
+			"%s has systemd %d, and muster needs %d or later; upgrade the machine",
+			f.System, f.Systemd, distro.MinSystemd)
 	case f.Arch != "amd64" && f.Arch != "arm64" && f.Arch != runtime.GOARCH:
 		return model.Errorf(model.Conflict, "the machine is %s, and muster runs on amd64 and arm64", f.Arch)
 	}

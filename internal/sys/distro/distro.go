@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// MinSystemd is the oldest version of systemd that muster works with.
+const MinSystemd = 252
+
 // Install returns the command that installs a package on this machine. The package has its name in Debian.
 func Install(name string) string {
 	release, _ := os.ReadFile("/etc/os-release") // without the file, the distribution is unknown
@@ -28,6 +31,8 @@ func InstallOn(release, name string) string {
 		return "apt-get install " + name
 	case is("fedora"), is("rhel"):
 		return "dnf install " + strings.TrimSuffix(name, "-static") // busybox is static there
+	case is("arch"):
+		return "pacman -S " + strings.NewReplacer("-static", "", "-container", "").Replace(name)
 	case is("suse"):
 		return "zypper install " + name
 	}

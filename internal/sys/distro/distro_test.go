@@ -14,6 +14,7 @@ func TestInstallOn(t *testing.T) {
 		"Fedora busybox": {"ID=fedora\n", "busybox-static", "dnf install busybox"},
 		"AlmaLinux":      {"ID=\"almalinux\"\nID_LIKE=\"rhel centos fedora\"\n", "nftables", "dnf install nftables"},
 		"openSUSE":       {"ID=\"opensuse-leap\"\nID_LIKE=\"suse opensuse\"\n", "nftables", "zypper install nftables"},
+		"Arch":           {"ID=arch\n", "systemd-container", "pacman -S systemd"},
 		"unknown":        {"ID=nixos\n", "nftables", "install the package nftables"},
 		"no file":        {"", "nftables", "install the package nftables"},
 	} {

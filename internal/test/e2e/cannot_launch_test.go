@@ -63,8 +63,12 @@ func (c *checkout) startDev(prefix, flags string) (string, func(os.Signal) error
 
 // breakNspawn makes every launch fail in a way that only a trial finds, and returns the repair.
 func (c *checkout) breakNspawn() (repair func()) {
+	return c.replaceNspawn("echo refused by a sandbox; exit 1")
+}
+
+func (c *checkout) replaceNspawn(script string) (undo func()) {
 	program := filepath.Join(c.t.TempDir(), "systemd-nspawn")
-	check(c.t, os.WriteFile(program, []byte("#!/bin/sh\necho refused by a sandbox; exit 1\n"), 0o755))
+	check(c.t, os.WriteFile(program, []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 	c.t.Setenv("PATH", filepath.Dir(program)+":"+os.Getenv("PATH"))
 	return func() { check(c.t, os.Remove(program)) }
 }
@@ -119,6 +123,14 @@ func (c *checkout) checkRefusalsOfSimulation(muster string) {
 			c.t.Error(err)
 		}
 	}
+}
+
+func TestDev_SimulatesANodeWithAnOldSystemd(t *testing.T) {
+	c := openCheckout(t)
+	c.replaceNspawn("echo 'systemd 249 (249.11)'")
+	told, _ := c.startDev("", "")
+	wantLines(t, told, "  containers cannot run here, because systemd 249 is too old",
+		`  instance   i-1 "simulated-hello" launched: RUNNING`)
 }
 
 func TestDev_ReplacesASimulatedNode(t *testing.T) {

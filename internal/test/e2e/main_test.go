@@ -53,6 +53,8 @@ func TestMain(m *testing.M) {
 			"TestLaptop":            prepareLaptop,
 			"TestLaptop_Recovers":   prepareLaptop,
 			"TestPersistent_Debian": prepareDebian,
+
+			"TestSSHKeys_KeepTheirOptions": prepareDebian,
 		},
 	}))
 }

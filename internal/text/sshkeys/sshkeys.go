@@ -38,3 +38,19 @@ func isKey(line string) bool {
 	}
 	return slices.Contains(strings.Fields(line), key.Type()) // sshd compares the type, which the parser may skip
 }
+
+// HasOptions reports whether a line is a key with options, such as restrict or command=.
+func HasOptions(line string) bool {
+	_, _, options, _, _ := ssh.ParseAuthorizedKey([]byte(line))
+	return len(options) > 0
+}
+
+// WithoutOptions returns the type, the key and the comment of a line, separated by one space. It returns "" for a line
+// that is no key.
+func WithoutOptions(line string) string {
+	key, comment, _, _, err := ssh.ParseAuthorizedKey([]byte(line))
+	if err != nil {
+		return ""
+	}
+	return strings.TrimSpace(strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key))) + " " + comment)
+}

@@ -1,7 +1,6 @@
 package firstboot
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -29,7 +28,7 @@ func replaceKeys(root machine.Rootfs, keys []string) error {
 			}
 		}
 	}
-	return errors.Join(writeFile(root, rootKeysFile, text, 0o600), replaceSeededKeys(root, keys))
+	return errors.Join(authorizeKeys(root, keys), replaceSeededKeys(root, keys))
 }
 
 func listHomes(root machine.Rootfs) ([]string, error) {
@@ -58,22 +57,4 @@ func setAside(root machine.Rootfs, file string) error {
 		return err
 	}
 	return syncFile(root, path.Dir(file))
-}
-
-// replaceSeededKeys keeps cloud-init from authorizing the original's keys again after a `cloud-init clean`.
-func replaceSeededKeys(root machine.Rootfs, keys []string) error {
-	text, err := root.Text(seedDir+"meta-data", 1<<20)
-	if err != nil {
-		return err
-	}
-	var metaData map[string]any
-	if json.Unmarshal([]byte(text), &metaData) != nil || metaData == nil {
-		return nil // seedCloudInit has not written it
-	}
-	metaData["public-keys"] = keys
-	changed, err := json.Marshal(metaData)
-	if err != nil {
-		return err
-	}
-	return writeFile(root, seedDir+"meta-data", string(changed), 0o600)
 }

@@ -1,7 +1,6 @@
 package firstboot
 
 import (
-	"encoding/json"
 	"errors"
 
 	"github.com/muster-cloud/muster/agent/driver"
@@ -30,17 +29,10 @@ func hasCloudInit(root machine.Rootfs) bool {
 
 // seedCloudInit writes the files of the NoCloud data source. They stay on the disk, because cloud-init reads them at
 // each boot, and runs the user data again only if the instance-id changes.
-func seedCloudInit(root machine.Rootfs, spec driver.Spec, first machine.FirstBoot) error {
-	metaData, err := json.Marshal(map[string]any{ // JSON is YAML
-		"instance-id":    spec.Disk,
-		"local-hostname": machine.Hostname(spec),
-		"public-keys":    append([]string{}, first.SSHKeys...),
-	})
-	if err != nil {
-		return err
-	}
-	err = errors.Join(writeFile(root, "/etc/cloud/cloud.cfg.d/99_muster.cfg", cloudConfig, 0o644),
-		writeFile(root, seedDir+"meta-data", string(metaData), 0o600))
+func seedCloudInit(root machine.Rootfs, spec driver.Spec, first machine.FirstBoot, logins cloudLogins) error {
+	metaData := map[string]any{"instance-id": spec.Disk, "local-hostname": machine.Hostname(spec)}
+	err := errors.Join(writeFile(root, "/etc/cloud/cloud.cfg.d/99_muster.cfg", cloudConfig, 0o644),
+		seedKeys(root, metaData, first.SSHKeys, logins))
 	// An image exported from an instance contains that instance's user data, which must not run again.
 	keepsOwnData := len(first.UserData) == 0 && root.Has(seedDir+"user-data") && !root.Has(ownerFile)
 	if err != nil || keepsOwnData {

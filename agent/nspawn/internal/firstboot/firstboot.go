@@ -27,10 +27,17 @@ func Apply(root machine.Rootfs, spec driver.Spec, first machine.FirstBoot) error
 	if err := errors.Join(renewMachineID(root), renewHostKeys(root)); err != nil {
 		return err
 	}
-	if hasCloudInit(root) {
-		return seedCloudInit(root, spec, first)
+	if !hasCloudInit(root) {
+		return errors.Join(authorizeKeys(root, first.SSHKeys), installScript(root, string(first.UserData)))
 	}
-	return errors.Join(authorizeKeys(root, first.SSHKeys), installScript(root, string(first.UserData)))
+	logins := readLogins(string(first.UserData))
+	if err := seedCloudInit(root, spec, first, logins); err != nil {
+		return err
+	}
+	if logins.DisableRoot || !logins.AllowLaunchKeys {
+		return nil
+	}
+	return authorizeKeys(root, first.SSHKeys)
 }
 
 // writeFile replaces a file, and creates its directory with the same readers.

@@ -105,15 +105,16 @@ func usedRoot(t *testing.T, name string, files ...string) machine.Rootfs {
 
 func TestApply_ReplacesTheKeysOfAClone(t *testing.T) {
 	const ofRoot, ofAnn = "/root/.ssh/authorized_keys", "/srv/ann/.ssh/authorized_keys"
+	const before = "old\nkey \"quoted\"\n"
 	for name, c := range map[string]struct {
 		previous                 string
 		keys                     []string
 		root, ann, aside, seeded string
 	}{
-		"a clone with keys":     {"dev", []string{"new"}, "new\n", "", "oldold", `["new"]`},
-		"a clone without keys":  {"dev", nil, "old", "oldold", "", "quoted"},
-		"the same instance":     {"twin", []string{"new"}, "old\nnew\n", "oldold", "", "quoted"},
-		"a root from elsewhere": {"", []string{"new"}, "old\nnew\n", "oldold", "", "quoted"},
+		"a clone with keys":     {"dev", []string{"new"}, "new\n", "", before + "old", `["new"]`},
+		"a clone without keys":  {"dev", nil, before, "oldold", "", "quoted"},
+		"the same instance":     {"twin", []string{"new"}, before + "new\n", "oldold", "", "quoted"},
+		"a root from elsewhere": {"", []string{"new"}, before + "new\n", "oldold", "", "quoted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := usedRoot(t, c.previous, ofRoot, ofAnn, ofAnn+"2")

@@ -66,14 +66,17 @@ func generateKey(kind string) (crypto.Signer, error) {
 	return key, err
 }
 
-const rootKeysFile = "/root/.ssh/authorized_keys"
+const (
+	rootKeysFile = "/root/.ssh/authorized_keys"
+	maxKeysBytes = 1 << 20
+)
 
 // authorizeKeys adds keys to root's authorized_keys.
 func authorizeKeys(root machine.Rootfs, keys []string) error {
 	if len(keys) == 0 {
 		return nil
 	}
-	text, err := root.Text(rootKeysFile, 1<<20)
+	text, err := root.Text(rootKeysFile, maxKeysBytes)
 	if err != nil {
 		return err
 	}

@@ -95,8 +95,11 @@ func (s *supervisor) noteSystemd() (err error) {
 	return errors.Join(err, os.Remove(stagedPath(pid1.Program)), os.Remove(stagedPath(pid1.BootFile)))
 }
 
-// applyFirstBoot prepares a root that has never booted.
+// applyFirstBoot prepares a root that has never booted, and repairs the first boot of an older agent.
 func applyFirstBoot(root machine.Rootfs, r machine.Record) error {
+	if err := firstboot.RestoreKeyOptions(root); err != nil {
+		return fmt.Errorf("restore the options of root's ssh keys: %w", err)
+	}
 	file := filepath.Join(r.Disk, machine.FirstBootFile)
 	text, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {

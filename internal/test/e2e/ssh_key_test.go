@@ -1,0 +1,43 @@
+package e2e_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestSSHKeys_KeepTheirOptions logs in to a real sshd as both users, after a real cloud-init has run.
+func TestSSHKeys_KeepTheirOptions(t *testing.T) {
+	c := openCheckout(t)
+	archive, err := filepath.EvalSymlinks(debianLink)
+	check(t, err)
+	c.startDev("", "--cpus 8")
+	c.runCommand(pageCommand{command: `set -e; bin/muster image import debian ` + archive + `
+for key in plain limited own; do ssh-keygen -q -t ed25519 -N '' -f $key; done
+echo "restrict,command=\"echo forced\" $(cat limited.pub)" >limited.line`})
+	own, err := os.ReadFile(c.dir + "/own.pub")
+	check(t, err)
+	for name, data := range map[string]struct{ options, asRoot, asUser string }{
+		"open":       {"", "root", "debian"},
+		"restricted": {`command="echo forced" `, "Please login as", "forced"},
+	} {
+		check(t, os.WriteFile(c.dir+"/data", []byte("#cloud-config\nssh_authorized_keys:\n- "+data.options+string(own)), 0o600))
+		c.runCommand(pageCommand{command: "bin/muster instance launch --image debian --name " + name +
+			" --ssh-key plain.pub --ssh-key limited.line --user-data data --wait --wait-timeout 10m"})
+		for _, login := range []struct{ user, key, want string }{
+			{"root", "plain", "root"},
+			{"debian", "plain", "debian"},
+			{"root", "limited", "forced"},
+			{"debian", "limited", "forced"},
+			{"root", "own", data.asRoot},
+			{"debian", "own", data.asUser},
+		} {
+			got := c.awaitText("bin/muster ssh "+login.user+"@"+name+" -- -q -F /dev/null -i "+login.key+
+				" -o IdentitiesOnly=yes -o BatchMode=yes -o UserKnownHostsFile=known id -un", "")
+			if !strings.HasPrefix(got, login.want) {
+				t.Errorf("%s@%s with the key %s prints %q, want %q", login.user, name, login.key, got, login.want)
+			}
+		}
+	}
+}
